@@ -12,7 +12,7 @@
     reason = "a tool for developers: it prints, and stops at what is wrong"
 )]
 
-use console::world::DemoApproverConsole;
+use console::world::ApproverConsoleAvailability;
 use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::path::Path;
@@ -32,7 +32,7 @@ use divan::Bencher;
 use monitor::snapshot::Snapshot;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::text::glyphs::Charset;
 use payments::time::{Now, Seconds};
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
@@ -96,7 +96,7 @@ async fn million() -> DemoEnvironment {
         .expect("a vacuum");
     println!(
         "{}: a million payments made in {:.0?}",
-        world.server_source(),
+        world.postgres_server_source(),
         begun.elapsed()
     );
     world
@@ -145,7 +145,7 @@ fn model() -> Model {
         name: "demo".to_owned(),
         kind: EnvironmentKind::Demo,
     };
-    let context = Context {
+    let context = OperatorContext {
         environment,
         operator: Operator::new("bench"),
         role: String::new(),
@@ -162,7 +162,7 @@ fn model() -> Model {
         look,
         poll_every: Seconds(2),
         normals: BTreeMap::new(),
-        second: DemoApproverConsole::None,
+        second: ApproverConsoleAvailability::None,
         practice: PracticeDrillCatalogue::default(),
         team: console::world::team::TeamSettings::default(),
     };

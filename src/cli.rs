@@ -173,7 +173,7 @@ fn print_help_or_usage_error(error: &clap::Error, out: &mut Out<'_>) -> ExitCode
 fn run_in_async_runtime(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     if let Some(file) = &cli.common.log {
         let cannot = |error| {
-            Failure::not_known(format!(
+            Failure::with_not_known_exit_code(format!(
                 "--log: {} cannot be written: {error}",
                 file.display()
             ))
@@ -181,7 +181,7 @@ fn run_in_async_runtime(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         log::start_file_logging(file).map_err(cannot)?;
     }
     if cli.common.record.is_some() && !matches!(cli.command, None | Some(Command::Demo(_))) {
-        return Err(Failure::not_known(
+        return Err(Failure::with_not_known_exit_code(
             "--record works only with the console and the demo. Use unstuck --record FILE or \
              unstuck demo --record FILE.",
         ));
@@ -198,7 +198,7 @@ fn run_in_async_runtime(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         .enable_all()
         .build();
     let runtime = runtime.map_err(|error| {
-        Failure::not_known(format!("Worker threads could not be started: {error}"))
+        Failure::with_not_known_exit_code(format!("Worker threads could not be started: {error}"))
     })?;
     runtime.block_on(Box::pin(dispatch_command(cli, out)))
 }
@@ -317,7 +317,7 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             ),
             _,
         )
-        | (Some(_), [] | [_, _, ..]) => Err(Failure::not_known(
+        | (Some(_), [] | [_, _, ..]) => Err(Failure::with_not_known_exit_code(
             "This command works on one database at a time. Choose one with -e NAME.",
         )),
     }

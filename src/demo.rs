@@ -13,20 +13,20 @@ use std::time::Duration;
 use crate::cli::args::{CommonArgs, DemoArgs, DemoProviderKind};
 use crate::cli::console::{check_recording_possible, create_recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::shell::open::Console;
+use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
 use config::settings;
 use console::ui::Appearance;
 use console::world::lesson::PracticeDrillCatalogue;
 use console::world::team::TeamSettings;
-use console::world::{ConsoleSettings, DemoApproverConsole, WriteMode};
+use console::world::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
 use demo::incident::Incident;
 use demo::provider::{IdempotencySupport, ProviderFeatures};
 use demo::world::{
     self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions,
 };
-use engine::account::{self, Account};
+use engine::account::{self, ProviderAccountContext};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::observer::Observer;
@@ -34,7 +34,7 @@ use engine::sources::ExternalDataSources;
 use monitor::alarm::{self, Level};
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::{Operator, ProviderName};
-use payments::policy::{Context, Policy};
+use payments::policy::{OperatorContext, Policy};
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 use provider::{HttpProvider, ProviderRequestLimits};
@@ -88,7 +88,7 @@ pub async fn run(
     check_recording_possible(record)?;
     let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb_terminal();
     if args.drill.is_some() && !terminal {
-        return Err(Failure::not_known(
+        return Err(Failure::with_not_known_exit_code(
             "A drill runs in the console, so it needs a terminal.",
         ));
     }
@@ -128,7 +128,7 @@ struct Demo {
     // Dropped first, so that nobody can join a demo that is shutting down.
     _second: SecondOperatorFile,
     world: DemoEnvironment,
-    console: Console,
+    console: ConsoleSetupAndConnections,
 }
 
 impl Demo {
@@ -152,14 +152,14 @@ impl Demo {
         let join = format!(
             "{} demo --join {}",
             current_program_command(),
-            quote_for_shell(&second.directory().to_string_lossy())
+            quote_for_shell(&second.join_file_directory().to_string_lossy())
         );
         let store = StoreOptions::new(world.operator_connect_options());
         let console = seat.build_console(
             store,
             world.provider_url(),
             provider.keys,
-            DemoApproverConsole::Free(join),
+            ApproverConsoleAvailability::Free(join),
         )?;
         Ok(Self {
             _second: second,
@@ -172,7 +172,7 @@ impl Demo {
     fn greeting(&self) -> String {
         format!(
             "{}. The demo's data is temporary and is removed when you quit.",
-            self.world.server_source()
+            self.world.postgres_server_source()
         )
     }
 
@@ -198,7 +198,7 @@ impl Demo {
     /// Runs the simulated incident without a terminal, and prints a `check` status line every few seconds until one
     /// shows the incident.
     async fn run_headless(self, incident: &Incident, out: &mut Out<'_>) -> Result<(), Failure> {
-        let Console {
+        let ConsoleSetupAndConnections {
             observer, setup, ..
         } = &self.console;
         let store = observer.store();
@@ -244,11 +244,13 @@ impl DemoConsoleSettings {
         mut store: StoreOptions,
         provider_url: String,
         keys: IdempotencySupport,
-        second: DemoApproverConsole,
-    ) -> Result<Console, Failure> {
+        second: ApproverConsoleAvailability,
+    ) -> Result<ConsoleSetupAndConnections, Failure> {
         let name = ProviderName::new(demo::service::DEMO_PROVIDER_NAME);
         let adapter = provider::built_in_adapter("lab").ok_or_else(|| {
-            Failure::not_known("The demo's provider adapter is missing from this build.")
+            Failure::with_not_known_exit_code(
+                "The demo's provider adapter is missing from this build.",
+            )
         })?;
         let mut adapter = adapter
             .with_provider_name(name.clone())
@@ -263,7 +265,7 @@ impl DemoConsoleSettings {
         };
         store.policy = demo_policy();
         store.environment = Some(environment.clone());
-        let context = Context {
+        let context = OperatorContext {
             environment,
             operator: self.operator,
             role: String::new(),
@@ -290,13 +292,13 @@ impl DemoConsoleSettings {
             world::DEMO_ENVIRONMENT_NAME,
             Arc::clone(&store),
         );
-        let account = Account::new(in_memory);
+        let account = ProviderAccountContext::new(in_memory);
         if account.provider().can_list_charges_by_time() {
             let reconciler =
                 Reconciler::new(Arc::clone(&account), ReconciliationRunMode::Continuous);
             sources.live.subscriptions = reconciler.start();
         }
-        Ok(Console {
+        Ok(ConsoleSetupAndConnections {
             setup,
             providers: vec![account],
             observer: Observer::new(store, sources),

@@ -19,7 +19,7 @@ pub fn run(
     _: EnvVarReader<'_>,
     _: &mut Out<'_>,
 ) -> Ready<CommandResult> {
-    ready(Err(Failure::not_known(DEMO_MISSING_MESSAGE)))
+    ready(Err(Failure::with_not_known_exit_code(DEMO_MISSING_MESSAGE)))
 }
 
 /// Returns an empty list of drills.
@@ -27,13 +27,13 @@ pub fn available_drills() -> PracticeDrillCatalogue {
     PracticeDrillCatalogue::default()
 }
 
-/// Replaces `unstuck lab` in a build that has no demo.
+/// The stand-in for the `unstuck lab` command in a build without the demo. It only reports that the demo is missing.
 pub mod lab {
     use super::{CommandResult, DEMO_MISSING_MESSAGE, Failure, Out, Ready, ready};
     use crate::cli::args::LabCommand;
 
     /// Reports that this build has no demo services to measure.
     pub fn run(_: &LabCommand, _: &mut Out<'_>) -> Ready<CommandResult> {
-        ready(Err(Failure::not_known(DEMO_MISSING_MESSAGE)))
+        ready(Err(Failure::with_not_known_exit_code(DEMO_MISSING_MESSAGE)))
     }
 }

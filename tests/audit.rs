@@ -4,7 +4,7 @@ mod export;
 mod read_back;
 mod verify;
 
-use guard::chain::{ChainHeadHash, HashChainVerification, HashChainVerifier};
+use guard::chain::{AuditChainHeadHash, HashChainVerification, HashChainVerifier};
 use serde_json::json;
 use store::postgres::PgStore;
 
@@ -53,7 +53,8 @@ async fn tamper(ground: &mut Ground, deed: &str) {
 
 /// Walks the log as the console's role.
 async fn walked(store: &PgStore, noted: Option<&str>) -> HashChainVerification {
-    let mut walk = HashChainVerifier::new(noted.map(|head| ChainHeadHash::parse(head).unwrap()));
+    let mut walk =
+        HashChainVerifier::new(noted.map(|head| AuditChainHeadHash::parse(head).unwrap()));
     let mut after = None;
     loop {
         let page = store.read_audit_log_page(after).await.unwrap();

@@ -11,12 +11,12 @@ use console::msg::{BulkTaskResponse, PlanDialogResponse};
 use console::texts::{PASTE_DISABLED_NOTICE, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE};
 use console::{Effect, Msg, WriteMode, update};
 use guard::plan::PLAN_EXPIRED_MESSAGE;
-use guard::saved_plan::{PlanStepReport, PlanStepResult, PlanStepStatus, Progress};
-use payments::evidence::{Absence, Class, LookupOutcome, Observed};
+use guard::saved_plan::{BulkTaskProgress, PlanStepReport, PlanStepResult, PlanStepStatus};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
 use payments::record::Record;
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 
 use crate::support::console::Console;
 use crate::support::rendered::{draw, has_text, words};
@@ -24,7 +24,7 @@ use crate::support::scenario::{charge, incident, stuck_records};
 
 /// A charge of its own for each record, captured.
 pub fn captured(record: &Record) -> LookupOutcome {
-    let mut found: Observed = charge(record, Class::Succeeded);
+    let mut found: ObservedCharge = charge(record, ChargeStatusClass::Succeeded);
     found.provider_ref = ProviderRef::new(format!(
         "ch_{}",
         record.id.key.confirmation_suffix().unwrap_or_default()
@@ -37,7 +37,7 @@ pub fn captured(record: &Record) -> LookupOutcome {
     LookupOutcome::Found {
         observed: vec![found],
         unanswered: None,
-        others: Absence::Consistent,
+        others: AbsenceCertainty::Consistent,
     }
 }
 
@@ -58,7 +58,7 @@ fn shows(console: &Console, text: &str) {
 fn phase(console: &Console) -> &DialogPhase {
     &console
         .model
-        .plan_dialog()
+        .plan_dialog_if_open()
         .expect("a plan dialog")
         .steps
         .phase
@@ -129,9 +129,9 @@ pub fn end_run(console: &mut Console, statuses: [PlanStepStatus; 3]) {
         result: PlanStepResult::new(status, "The engine explains the result here."),
     };
     let reports = statuses.into_iter().enumerate().map(report).collect();
-    let progress = Progress {
+    let progress = BulkTaskProgress {
         done: 3,
-        ..Progress::start(3)
+        ..BulkTaskProgress::with_total(3)
     };
     for msg in [
         BulkTaskResponse::Batch(progress, reports),
@@ -218,7 +218,10 @@ fn escape_stops_after_the_batch_and_twice_asks_whether_to_leave() {
     ] {
         console.keys(key);
         assert_eq!(
-            console.model.plan_dialog().map(|plan| plan.steps.wish),
+            console
+                .model
+                .plan_dialog_if_open()
+                .map(|plan| plan.steps.wish),
             Some(wish)
         );
     }
@@ -305,7 +308,7 @@ fn a_look_up_gives_each_marked_payment_its_next_step_and_changes_nothing() {
     let console = looked_up("dark");
     for id in [0, 1, 2].map(nth) {
         let step = console.model.world.next_recovery_step(&id, console.now);
-        assert!(matches!(step, Some(Step::Adopt { .. })), "{step:?}");
+        assert!(matches!(step, Some(RecoveryStep::Adopt { .. })), "{step:?}");
     }
     assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));
 }
@@ -347,9 +350,9 @@ fn two_currencies_are_typed_side_by_side() {
         .context
         .policy
         .approval_limits
-        .set(Money::new(50_000, "JPY"));
+        .set_limit_for_currency(Money::new(50_000, "JPY"));
     console.keys("ar");
-    let plan = console.model.plan_dialog().expect("a plan");
+    let plan = console.model.plan_dialog_if_open().expect("a plan");
     assert_eq!(
         plan.confirmation_phrase().expect("a phrase").display_text(),
         "prod 3 EUR 740.40 JPY 1200"

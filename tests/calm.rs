@@ -6,7 +6,7 @@ mod real;
 use console::WriteMode;
 use monitor::alarm::{self, AlarmAssessment, AlarmThresholds, Level};
 use monitor::snapshot::{DataWarning, Signal, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::money::MoneyAtRisk;
 use payments::rule::RuleState;
 use payments::time::Seconds;
@@ -58,8 +58,8 @@ const SILENCES: &[MissingAnswer] = &[
     }),
 ];
 
-fn slow<T>() -> Answer<T> {
-    Answer::not_known("no answer within the time limit")
+fn slow<T>() -> DatabaseQueryOutcome<T> {
+    DatabaseQueryOutcome::not_known("no answer within the time limit")
 }
 
 fn without(signal: Signal) -> Snapshot {
@@ -72,7 +72,7 @@ fn without(signal: Signal) -> Snapshot {
         .filter(|pulse| pulse.signal != signal)
         .cloned()
         .collect();
-    snapshot.signals = Answer::known(pulses, snapshot.db_now);
+    snapshot.signals = DatabaseQueryOutcome::known(pulses, snapshot.db_now);
     snapshot
 }
 
@@ -150,8 +150,9 @@ fn a_signal_without_a_row_is_not_known_unless_there_is_no_table_for_it() {
 #[test]
 fn what_this_schema_cannot_answer_does_not_keep_it_from_being_good() {
     let mut snapshot = calm();
-    snapshot.providers = Answer::off("calls to providers are not kept");
-    snapshot.reconciliation = Answer::off("there are no payments");
+    snapshot.providers =
+        DatabaseQueryOutcome::disabled_for_schema("calls to providers are not kept");
+    snapshot.reconciliation = DatabaseQueryOutcome::disabled_for_schema("there are no payments");
     snapshot.rules[0].state = RuleState::Off {
         why: "there is no outbox".to_owned(),
     };
@@ -180,7 +181,12 @@ fn approvals_that_are_off_are_not_called_not_known() {
         .words()
     };
     assert!(audit(slow()).contains("pending approval requests"));
-    assert!(!audit(Answer::off("nothing is decided on Citus")).contains("NOT KNOWN"));
+    assert!(
+        !audit(DatabaseQueryOutcome::disabled_for_schema(
+            "nothing is decided on Citus"
+        ))
+        .contains("NOT KNOWN")
+    );
 }
 
 #[test]

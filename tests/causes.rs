@@ -2,15 +2,15 @@
 
 use monitor::cause::{self, RecordsWithSameCause, change_events_before_incident};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, ProviderName};
 use payments::live::{
     LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
     reconciliation_rule_reports,
 };
-use payments::money::Count;
+use payments::money::ExactOrCappedCount;
 use payments::payment::PaymentStatus;
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
 use payments::time::Seconds;
 
@@ -29,10 +29,10 @@ fn snapshot_with(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapsho
         who: None,
     });
     Snapshot {
-        stuck: Answer::known(records, noon()).into(),
-        unknown: Answer::known(Vec::new(), noon()).into(),
-        providers: Answer::known(Vec::new(), noon()),
-        changes: Answer::known(changes.collect(), noon()),
+        stuck: DatabaseQueryOutcome::known(records, noon()).into(),
+        unknown: DatabaseQueryOutcome::known(Vec::new(), noon()).into(),
+        providers: DatabaseQueryOutcome::known(Vec::new(), noon()),
+        changes: DatabaseQueryOutcome::known(changes.collect(), noon()),
         ..calm()
     }
 }
@@ -58,9 +58,9 @@ fn held_by(pod: &str, key: &str, old: u64) -> Record {
 fn groups(snapshot: &Snapshot) -> Vec<RecordsWithSameCause> {
     cause::group_records_by_cause(
         snapshot,
-        &cause::unresolved_records_at_positions(
+        &cause::unresolved_records_by_index(
             snapshot,
-            &cause::unresolved_record_positions(snapshot, LATE),
+            &cause::unresolved_record_list_indexes(snapshot, LATE),
         ),
     )
 }
@@ -137,7 +137,7 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         open("young", 35, "stripe"),
     ]);
     let mut snapshot = Snapshot {
-        unknown: Answer::known(records, noon()).into(),
+        unknown: DatabaseQueryOutcome::known(records, noon()).into(),
         ..snapshot_with(Vec::new(), &[])
     };
     snapshot.signals_off.insert(
@@ -154,7 +154,8 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     ];
     assert_eq!(reported(&groups(&snapshot)), expected);
     snapshot.stuck =
-        Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
+        DatabaseQueryOutcome::known(vec![open("a key of one of them", 600, "stripe")], noon())
+            .into();
     assert_eq!(
         reported(&groups(&snapshot)),
         expected,
@@ -180,9 +181,9 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         .iter_mut()
         .find(|one| one.signal == Signal::Unknown)
         .unwrap()
-        .count = Count::Exactly(4);
+        .count = ExactOrCappedCount::Exactly(4);
     let live = vec![LiveReconciliationSummary {
-        compared: Some(Window {
+        compared: Some(TimeWindow {
             from: ago(600),
             to: noon(),
         }),
@@ -192,8 +193,8 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         )
     }];
     let snapshot = Snapshot {
-        signals: Answer::known(pulse, noon()),
-        unknown: Answer::known((1..=4).map(open).collect(), noon()).into(),
+        signals: DatabaseQueryOutcome::known(pulse, noon()),
+        unknown: DatabaseQueryOutcome::known((1..=4).map(open).collect(), noon()).into(),
         rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
         live,
         signals_off: [(Signal::Pending, String::new())].into(),

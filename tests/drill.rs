@@ -3,14 +3,14 @@
 use console::drill::{Drill, debrief};
 use console::msg::Msg;
 use console::screen::overview::next_step::suggest_next_action;
-use console::world::DemoApproverConsole;
+use console::world::ApproverConsoleAvailability;
 use console::world::lesson::{
     DrillGoal, DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
 };
 use console::{Model, WriteMode};
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
-use payments::evidence::{Absence, LookupOutcome};
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 
 use crate::support::console::Console;
 use crate::support::recorded::RecordedConsole;
@@ -59,7 +59,7 @@ fn started(lesson: PracticeDrillGuide) -> Console {
     let mut console = Console::blank("dark", WriteMode::On);
     console.model = Model::new(console::ConsoleSettings {
         practice: practice(Some(lesson)),
-        second: DemoApproverConsole::Free("unstuck demo --join DIR".into()),
+        second: ApproverConsoleAvailability::Free("unstuck demo --join DIR".into()),
         ..setup(look("dark"), WriteMode::On)
     });
     console.send(Msg::Connected(Box::new(facts())));
@@ -182,7 +182,7 @@ fn after_a_retry_request_the_coach_says_that_the_service_may_charge() {
         .model
         .world
         .retry_requests
-        .note_retry_requested(stuck_records().remove(0).id, None);
+        .track_own_retry_request(stuck_records().remove(0).id, None);
     says(&console, "Your service may now charge once.");
 }
 
@@ -190,17 +190,17 @@ fn after_a_retry_request_the_coach_says_that_the_service_may_charge() {
 fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
     for (second, drilled, says) in [
         (
-            DemoApproverConsole::None,
+            ApproverConsoleAvailability::None,
             None,
             "Start one in another terminal",
         ),
         (
-            DemoApproverConsole::Free("x".into()),
+            ApproverConsoleAvailability::Free("x".into()),
             None,
             "This is a demo without a coach.",
         ),
         (
-            DemoApproverConsole::Free("x".into()),
+            ApproverConsoleAvailability::Free("x".into()),
             Some(lesson(DrillGoal::Finish)),
             "This is the drill oom-kill.",
         ),
@@ -237,7 +237,7 @@ fn when_nothing_is_stuck_any_more_the_clock_stands() {
 fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
     let mut console = finishing();
     console.provider = LookupOutcome::NotFound {
-        absence: Absence::Consistent,
+        absence: AbsenceCertainty::Consistent,
         why: "no charge with this key".into(),
     };
     says(console.keys("2<Enter>l"), "Press a, then h, to escalate.");
@@ -269,7 +269,7 @@ fn an_intent_without_an_outcome_is_not_known_in_the_debrief() {
         ..crate::support::scenario::log().remove(0)
     };
     console.poll(Snapshot {
-        log: Answer::known(vec![intent], console.now.0),
+        log: DatabaseQueryOutcome::known(vec![intent], console.now.0),
         ..incident()
     });
     tells(&console, "adopt: NOT KNOWN");

@@ -3,10 +3,10 @@
 use console::fleet::MultiDatabaseConsole;
 use console::keys::key::{Chord, Key};
 use console::msg::SnapshotPollResult;
-use console::place::{Place, ScreenId};
+use console::place::{ConsolePage, ScreenId};
 use console::{Effect, Msg, WriteMode};
-use monitor::snapshot::{DataWarning, OperatorAttention, Snapshot};
-use payments::money::{Count, Money, MoneyAtRisk};
+use monitor::snapshot::{DataWarning, OperatorAttentionLevel, Snapshot};
+use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk};
 use payments::time::{Now, Seconds};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -17,7 +17,7 @@ use crate::support::scenario::{calm, incident, noon};
 
 fn stuck(count: u64, minor: i64) -> Snapshot {
     let at_risk = MoneyAtRisk {
-        count: Some(Count::Exactly(count)),
+        count: Some(ExactOrCappedCount::Exactly(count)),
         money: [Money::new(minor, "EUR")].into_iter().collect(),
         unpriced: 0,
     };
@@ -183,9 +183,9 @@ fn a_digit_on_the_summary_page_opens_its_tab_and_starts_no_search() {
     };
     assert_eq!(
         after("707"),
-        (Place::Screen(ScreenId::SUPPORT_TICKET), true)
+        (ConsolePage::Screen(ScreenId::SUPPORT_TICKET), true)
     );
-    assert_eq!(after("01"), (Place::Screen(ScreenId::OVERVIEW), true));
+    assert_eq!(after("01"), (ConsolePage::Screen(ScreenId::OVERVIEW), true));
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
     };
     let close = |fleet: &MultiDatabaseConsole| -> Vec<usize> {
         (0..fleet.consoles.len())
-            .filter(|nth| fleet.consoles[*nth].world.attention == OperatorAttention::Close)
+            .filter(|nth| fleet.consoles[*nth].world.attention == OperatorAttentionLevel::Close)
             .collect()
     };
     assert_eq!(close(&some(4)), [0, 1, 2, 3]);
@@ -242,8 +242,11 @@ fn an_idle_console_is_redrawn_every_five_seconds() {
     assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[5; 7][..]));
     assert_eq!(
         one.consoles[0].world.attention,
-        OperatorAttention::Unattended
+        OperatorAttentionLevel::Unattended
     );
     one.update(0, Msg::Key(Chord::from_char('j')), Now(now));
-    assert_eq!(one.consoles[0].world.attention, OperatorAttention::Close);
+    assert_eq!(
+        one.consoles[0].world.attention,
+        OperatorAttentionLevel::Close
+    );
 }

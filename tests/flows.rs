@@ -3,7 +3,7 @@
 use console::dialog::Dialog;
 use console::model::QuitState;
 use console::msg::{Msg, PlanDialogResponse};
-use console::place::{Place, ScreenId};
+use console::place::{ConsolePage, ScreenId};
 use console::texts::{
     DATABASE_LOST_BANNER, PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, TYPED_TOO_FAST_NOTICE,
     WILL_NOT_HAPPEN_HEADING,
@@ -12,8 +12,8 @@ use console::world::latest_poll::DataFreshness;
 use console::{Effect, WriteMode, update};
 use guard::log::Outcome;
 use guard::plan::PLAN_EXPIRED_MESSAGE;
-use payments::answer::Answer;
-use payments::evidence::{Absence, LookupOutcome};
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{Key, LogId, RecordId, Version};
 use payments::rule::{RuleState, Severity};
 use payments::time::Seconds;
@@ -135,7 +135,8 @@ fn the_phrase_takes_no_paste_and_no_burst() {
 fn a_newer_version_refuses_the_plan_aloud() {
     let mut console = at_the_phrase();
     let mut snapshot = incident();
-    if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
+    if let DatabaseQueryOutcome::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck)
+    {
         value[0].version = Version::new("e".repeat(64));
     }
     console.poll(snapshot);
@@ -192,7 +193,7 @@ fn not_found_is_not_proof() {
     let mut console = Console::showing(incident());
     console.keys("2<Enter>");
     console.provider = LookupOutcome::NotFound {
-        absence: Absence::Consistent,
+        absence: AbsenceCertainty::Consistent,
         why: "no charge with this key".into(),
     };
     console.keys("l");
@@ -335,11 +336,17 @@ fn filter_sort_and_history() {
     console.keys("/<C-u><Enter>o");
     shows(&console, "Sort: MONEY");
     console.keys("gj<Enter>[");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK_PAYMENTS));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Screen(ScreenId::STUCK_PAYMENTS)
+    );
     console.keys("]");
-    assert!(matches!(console.model.place, Place::Record(..)));
+    assert!(matches!(console.model.place, ConsolePage::Record(..)));
     console.keys("J<Esc>5-");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK_PAYMENTS));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Screen(ScreenId::STUCK_PAYMENTS)
+    );
 }
 
 #[test]
@@ -377,7 +384,7 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     console.keys("<Enter>");
     shows(&console, "ord-88252-4QPE63");
     assert!(
-        matches!(console.model.place, Place::Record(..)),
+        matches!(console.model.place, ConsolePage::Record(..)),
         "{:?}",
         console.model.place
     );
@@ -437,7 +444,7 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
 fn the_command_line_opens_screens_and_records_and_nothing_else() {
     let mut console = Console::showing(incident());
     console.keys(":invariants<Enter>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::RULES));
+    assert_eq!(console.model.place, ConsolePage::Screen(ScreenId::RULES));
     console.keys(":open shop-eu ord-88213-7Q4K91<Enter>");
     shows(&console, "We asked acme-psp");
     console.keys(":resume shop-eu ord-88213-7Q4K91<Enter>");
@@ -477,7 +484,7 @@ fn leaving_while_something_was_sent_asks_first() {
     assert!(effects.is_empty());
     assert_eq!(console.model.leave, QuitState::WhenSettled);
     let run = console.model.last_run;
-    let acted = console::msg::ActionResult {
+    let acted = console::msg::OperatorActionResult {
         outcome: Outcome::Done {
             log: Some(LogId(1)),
             detail: None,
@@ -535,7 +542,7 @@ fn a_key_without_letters_is_confirmed_by_the_plan_hash() {
         odd.id.clone(),
         crate::support::scenario::record_facts(&odd, console.now.0),
     );
-    snapshot.stuck = Answer::known(vec![odd], console.now.0).into();
+    snapshot.stuck = DatabaseQueryOutcome::known(vec![odd], console.now.0).into();
     console.poll(snapshot);
     console.keys("2ao<Enter>");
     console

@@ -2,14 +2,14 @@
 
 use config::{Config, ConfigSearchLocations};
 use console::keys::key::{Chord, all_key_chords};
-use console::place::{Place, ScreenId};
+use console::place::{ConsolePage, ScreenId};
 use console::tab::{Screen, ScreenInfo};
 use console::ui::{Canvas, Line};
 use console::world::team::{ConsoleUserRole, TeamSettings};
 use console::{ConsoleData, ConsoleSettings, Model, Msg, WriteMode};
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
-use payments::evidence::{Evidence, LookupOutcome, Mode};
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::{Evidence, LiveOrTestMode, LookupOutcome};
 use payments::ids::RecordId;
 use payments::record::RecoveryPoint;
 use payments::time::{Now, Seconds};
@@ -327,7 +327,7 @@ fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
     let LookupOutcome::Found { observed, .. } = &mut console.provider else {
         panic!("a charge")
     };
-    observed[0].mode = Some(Mode::Test);
+    observed[0].mode = Some(LiveOrTestMode::Test);
     console
         .keys("2lar")
         .shows("REFUSED. The provider responded in the wrong mode");
@@ -348,7 +348,7 @@ fn a_look_up_that_fails_stops_no_other() {
         })
         .collect();
     let mut console = Console::showing(Snapshot {
-        stuck: Answer::known(all.clone(), noon()).into(),
+        stuck: DatabaseQueryOutcome::known(all.clone(), noon()).into(),
         ..incident()
     });
     console.records.extend(
@@ -379,7 +379,10 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
             );
             console.keys("<Esc>").keys(before).key(key);
             console.settle();
-            assert!(console.model.place.takes_search_text(), "{before} {key}");
+            assert!(
+                console.model.place.has_support_search_box(),
+                "{before} {key}"
+            );
             assert!(
                 console
                     .effects
@@ -389,7 +392,7 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
             );
             let planned = console
                 .model
-                .plan_dialog()
+                .plan_dialog_if_open()
                 .map(|plan| plan.steps.request.title());
             assert!(
                 matches!(
@@ -427,7 +430,7 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
     let mut console = with("");
     assert_eq!(
         console.keys("9").model.place,
-        Place::Screen(ScreenId::OVERVIEW)
+        ConsolePage::Screen(ScreenId::OVERVIEW)
     );
     console.model.screens.tabs.push(Box::new(Payouts));
     console
@@ -444,10 +447,10 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_reported() {
     let seen = async |command: &str| {
         let feed = engine::changes::DeployChangeFeed::new(command.to_owned());
         let mut snapshot = Snapshot {
-            changes: Answer::off("no table"),
+            changes: DatabaseQueryOutcome::disabled_for_schema("no table"),
             ..incident()
         };
-        feed.wait_for_first_run().await;
+        feed.wait_for_first_command_run().await;
         feed.add_changes_to_snapshot(&mut snapshot);
         snapshot
     };
@@ -486,7 +489,7 @@ fn a_limit_that_is_none_is_reported() {
 fn a_console_that_stays_open_forgets_what_ended_and_keeps_what_waits() {
     let mut console = Console::at("2<Enter><Esc>j<Enter>");
     console.settle_reads();
-    let on_view = console.model.place.open_record_id().unwrap().clone();
+    let on_view = console.model.place.id_of_open_record().unwrap().clone();
     assert_eq!(console.model.world.records.len(), 2);
     let later = |console: &mut Console, snapshot: Snapshot| {
         console.wait(120);

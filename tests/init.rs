@@ -5,7 +5,10 @@ mod shops;
 mod stored_ids;
 
 use demo::sql;
-use discover::{Certainty, Discovery, Inspector, Proposal, ProposedTableMapping};
+use discover::{
+    DatabaseInspector, DiscoveredDatabase, MappingGuessCertainty, ProposedDatabaseMapping,
+    ProposedTableMapping,
+};
 use mapping::ColumnRoleSource;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions as _, PgConnection};
@@ -36,16 +39,16 @@ async fn made(tables: &str) -> (WatchedDatabase, PgConnectOptions) {
     (database, reader)
 }
 
-async fn found(tables: &str) -> Discovery {
+async fn found(tables: &str) -> DiscoveredDatabase {
     let (_database, reader) = made(tables).await;
-    Inspector::new(&PgStore::new(StoreOptions::new(reader)))
+    DatabaseInspector::new(&PgStore::new(StoreOptions::new(reader)))
         .discover()
         .await
         .unwrap()
 }
 
 /// `payments.amount` of a proposal as text; with a question mark when it is not sure.
-fn output(proposal: &Proposal, what: &str) -> String {
+fn output(proposal: &ProposedDatabaseMapping, what: &str) -> String {
     let (relation, role) = what.split_once('.').unwrap();
     let relation: Option<&ProposedTableMapping> = match relation {
         "payments" => proposal.payments.as_ref(),
@@ -55,7 +58,7 @@ fn output(proposal: &Proposal, what: &str) -> String {
     let Some(relation) = relation else {
         return "none".to_owned();
     };
-    let (text, certainty) = match (role, relation.get(role)) {
+    let (text, certainty) = match (role, relation.field_mapping_for_role(role)) {
         ("from", _) => (relation.from.clone(), relation.certainty),
         (_, None) => return "none".to_owned(),
         (_, Some(entry)) => {
@@ -76,7 +79,7 @@ fn output(proposal: &Proposal, what: &str) -> String {
             (text, entry.certainty)
         }
     };
-    if certainty == Certainty::Sure {
+    if certainty == MappingGuessCertainty::Sure {
         text
     } else {
         format!("{text}?")

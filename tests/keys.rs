@@ -113,7 +113,7 @@ fn d_twice_describes_and_backspace_does_nothing_in_lists() {
     assert!(console.model.dialog.is_none());
     assert!(matches!(
         console.model.place,
-        console::place::Place::Record(..)
+        console::place::ConsolePage::Record(..)
     ));
     let mut console = Console::at("2");
     let before = console.model.place.clone();
@@ -173,7 +173,7 @@ fn a_paste_without_brackets_is_swallowed_as_a_burst() {
 
 #[test]
 fn fifty_newer_records_leave_the_cursor_where_it_was() {
-    use payments::answer::Answer;
+    use payments::answer::DatabaseQueryOutcome;
     use payments::record::RecoveryPoint;
     let mut console = Console::at("2jj");
     let on = console.model.selected_record_id();
@@ -191,7 +191,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
         })
         .collect();
     records.extend(stuck_records());
-    snapshot.stuck = Answer::known(records, noon()).into();
+    snapshot.stuck = DatabaseQueryOutcome::known(records, noon()).into();
     console.poll(snapshot);
     assert_eq!(
         console.model.selected_record_id(),
@@ -245,7 +245,15 @@ fn a_confirm_step_cannot_be_answered_before_it_was_seen() {
     update(&mut console.model, Msg::Drawn, drawn);
     let soon = Now(drawn.0 + chrono::TimeDelta::milliseconds(100));
     let effects = update(&mut console.model, Msg::Key(Key::Enter.into()), soon);
-    let phase = |console: &Console| console.model.plan_dialog().unwrap().steps.phase.clone();
+    let phase = |console: &Console| {
+        console
+            .model
+            .plan_dialog_if_open()
+            .unwrap()
+            .steps
+            .phase
+            .clone()
+    };
     assert!(effects.is_empty(), "{effects:?}");
     assert_eq!(phase(&console), DialogPhase::Plan);
     let later = Now(drawn.0 + chrono::TimeDelta::milliseconds(900));
@@ -264,7 +272,7 @@ fn without_act_only_look_ups_can_be_planned() {
     ] {
         let mut console = Console::with(incident(), "dark", WriteMode::Off);
         console.keys(&format!("2a{letter}"));
-        assert!(console.model.plan_dialog().is_none(), "{letter}");
+        assert!(console.model.plan_dialog_if_open().is_none(), "{letter}");
         assert_eq!(console.lookups, usize::from(planned), "{letter}");
         if !planned {
             let notice = console

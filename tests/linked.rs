@@ -8,11 +8,11 @@ mod ownership;
 
 use std::sync::Arc;
 
-use engine::account::{Account, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
-use payments::evidence::{Absence, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use provider::HttpProvider;
 use serde_json::{Value, json};
 use store::postgres::PgStore;
@@ -123,12 +123,13 @@ impl Shop {
             .await
             .unwrap()
             .unwrap();
-        let query = Query::for_record(&facts.detail, Operator::new("kim"));
+        let query =
+            ProviderLookUpQuery::for_idempotency_record(&facts.detail, Operator::new("kim"));
         let setup =
             ProviderAccountSetup::in_memory(Arc::clone(provider), "shop", Arc::clone(&self.store));
         ask_provider_about_payments(
             &self.store,
-            &Account::new(setup),
+            &ProviderAccountContext::new(setup),
             &[query],
             EvidenceFreshness::Fresh,
         )
@@ -151,15 +152,19 @@ impl Shop {
 
 /// Each charge as `REF CLASS`, with `?` after an unattributed one.
 fn charges(evidence: &Evidence) -> Vec<String> {
-    let line = |hit: &payments::evidence::Observed| {
-        let warning = if hit.is_unattributed() { "?" } else { "" };
+    let line = |hit: &payments::evidence::ObservedCharge| {
+        let warning = if hit.is_matched_only_by_amount_and_time() {
+            "?"
+        } else {
+            ""
+        };
         format!("{} {:?}{warning}", hit.provider_ref, hit.class)
     };
     evidence.charges().iter().map(line).collect()
 }
 
 #[track_caller]
-fn absence(evidence: &Evidence) -> Absence {
+fn absence(evidence: &Evidence) -> AbsenceCertainty {
     let LookupOutcome::NotFound { absence, .. } = &evidence.outcome else {
         panic!("{evidence:?}")
     };

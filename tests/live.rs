@@ -12,7 +12,7 @@ mod states;
 
 use std::sync::Arc;
 
-use engine::account::{Account, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
@@ -139,7 +139,10 @@ fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconc
 }
 
 fn once(setup: ProviderAccountSetup) -> Reconciler {
-    Reconciler::new(Account::new(setup), ReconciliationRunMode::Once)
+    Reconciler::new(
+        ProviderAccountContext::new(setup),
+        ReconciliationRunMode::Once,
+    )
 }
 
 fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> ProviderAccountSetup {
@@ -157,7 +160,7 @@ fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> ProviderAcc
 async fn update(reconciler: &mut Reconciler, later: u64) -> Vec<LiveReconciliationSummary> {
     loop {
         let now = Seconds(later).after(clock::now().0);
-        let summaries = reconciler.update_results(now).await;
+        let summaries = reconciler.reconcile_if_due_and_summarise(now).await;
         if !matches!(
             summaries[0].status,
             LiveReconciliationStatus::CatchingUp | LiveReconciliationStatus::NotStarted

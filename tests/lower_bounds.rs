@@ -1,7 +1,7 @@
 //! Counts and amounts from a truncated list must be shown as lower bounds.
 
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::money::Money;
 use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleState, RuleViolation};
 use payments::settlement::Reconciliation;
@@ -41,7 +41,7 @@ fn truncated_breaks_show_a_minimum_count_and_amount() {
         ..breaks()
     };
     let snapshot = Snapshot {
-        reconciliation: Answer::known(truncated, noon()),
+        reconciliation: DatabaseQueryOutcome::known(truncated, noon()),
         ..calm()
     };
     Console::showing(snapshot)

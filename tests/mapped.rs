@@ -16,7 +16,7 @@ mod writes;
 use std::sync::Arc;
 
 use monitor::alarm::Level;
-use monitor::snapshot::{OperatorAttention, Signal, Snapshot};
+use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
 use payments::rule::{RuleCheckCoverage, RuleState};
@@ -430,8 +430,8 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
 async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_opens_it() {
     let (_ground, store) = opened(&TRANSFERS.replace("g <= 3", "true"), TRANSFERS_DESCRIBED).await;
     for (attention, listed) in [
-        (OperatorAttention::Distant, 50),
-        (OperatorAttention::Close, 100),
+        (OperatorAttentionLevel::Distant, 50),
+        (OperatorAttentionLevel::Close, 100),
     ] {
         store.set_user_attention_level(attention);
         let snapshot = store.poll().await.unwrap();

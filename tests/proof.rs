@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use demo::sql;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::RefusedActionEvent;
 use mapping::named_query::NamedQuery;
 use pgconnect::ConnectionPoolingMode;
@@ -55,10 +55,10 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
             .unwrap();
         let stuck = &records[nth];
         for request in [
-            Request::Hold,
-            Request::Note,
-            Request::Escalate,
-            Request::Release,
+            RequestedAction::Hold,
+            RequestedAction::Note,
+            RequestedAction::Escalate,
+            RequestedAction::Release,
         ] {
             let armed = kim.armed(request, stuck).await.unwrap();
             kim.act(armed).await;
@@ -75,7 +75,7 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         }
         kim.resume(stuck).await;
         // A refusal, and one that a person typed.
-        assert!(kim.plan(Request::Hold, stuck).await.is_err());
+        assert!(kim.plan(RequestedAction::Hold, stuck).await.is_err());
         let (operator, environment) = (kim.context.operator.clone(), "demo".to_owned());
         let what = "typed: rm -rf payments; DELETE FROM payments".to_owned();
         let event = RefusedActionEvent {

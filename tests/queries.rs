@@ -199,7 +199,7 @@ async fn every_query_answers_with_the_same_columns_whatever_is_installed() {
             let known = answers
                 .entry(query.as_str())
                 .or_insert_with(|| found.clone());
-            assert_eq!(*known, found, "{}", checked.file());
+            assert_eq!(*known, found, "{}", checked.source_file_name());
         }
         for file in &reference.rules {
             let found = columns(&mut ground, file.checked.sql()).await;

@@ -1,9 +1,9 @@
 //! Screen 6: what it says of reports and breaks, and what its keys do. It never changes anything.
 
 use console::WriteMode;
-use console::place::{Place, ScreenId};
+use console::place::{ConsolePage, ScreenId};
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
 use payments::money::Money;
 use payments::settlement::{BreakKind, Reconciliation};
@@ -37,7 +37,7 @@ fn shows_not(console: &Console, text: &str) {
 
 fn with(all: Reconciliation) -> Snapshot {
     Snapshot {
-        reconciliation: Answer::known(all, noon()),
+        reconciliation: DatabaseQueryOutcome::known(all, noon()),
         ..incident()
     }
 }
@@ -120,7 +120,10 @@ fn the_overview_counts_the_open_mismatches_and_leads_here() {
     let mut items = overview.list.row_order().iter();
     let row = items.position(|item| *item == settlement).unwrap();
     console.keys(&"j".repeat(row)).keys("<Enter>");
-    assert_eq!(console.model.place.screen(), ScreenId::SETTLEMENT);
+    assert_eq!(
+        console.model.place.underlying_screen_id(),
+        ScreenId::SETTLEMENT
+    );
     assert!(
         !rendered(&Console::showing(calm()), 140, 40).contains("settlement break"),
         "quiet when there is none"
@@ -198,9 +201,15 @@ fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
     assert!(console.model.dialog.is_none());
     let id: RecordId = stuck_records().remove(0).id;
     console.keys("G<Enter>");
-    assert_eq!(console.model.place, Place::Record(id, ScreenId::SETTLEMENT));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Record(id, ScreenId::SETTLEMENT)
+    );
     console.keys("<Esc>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::SETTLEMENT));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Screen(ScreenId::SETTLEMENT)
+    );
     assert_eq!(
         settlement(&console).list.cursor(),
         Some(&71),
@@ -282,7 +291,10 @@ fn v_judges_the_customer_of_a_break() {
     let mut console = at_six(incident());
     console.keys("v");
     match console.model.selected_record_id() {
-        Some(id) => assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT)),
+        Some(id) => assert_eq!(
+            console.model.place,
+            ConsolePage::Ticket(id, ScreenId::SETTLEMENT)
+        ),
         None => shows(&console, "No record is selected."),
     }
     let with_record = breaks().breaks.iter().position(|one| one.record.is_some());
@@ -291,7 +303,10 @@ fn v_judges_the_customer_of_a_break() {
     for _ in 0..order(&console).len() {
         if let Some(id) = console.model.selected_record_id() {
             console.keys("v");
-            assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT));
+            assert_eq!(
+                console.model.place,
+                ConsolePage::Ticket(id, ScreenId::SETTLEMENT)
+            );
             return;
         }
         console.keys("j");

@@ -1,11 +1,11 @@
 //! Films: they show what was shown, without customers and without words that people wrote.
 
 use chrono::TimeDelta;
-use console::place::{Place, ScreenId};
+use console::place::{ConsolePage, ScreenId};
 use console::{Msg, WriteMode};
 use guard::saved_plan::PlanStepStatus;
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -17,12 +17,12 @@ use crate::support::scenario::{facts, incident, stuck_records};
 /// The incident with people's words as a film has them: a film of it can be compared to the letter.
 fn without_free_text() -> Snapshot {
     let mut snapshot = incident();
-    if let Answer::Known { value, .. } = &mut snapshot.log {
+    if let DatabaseQueryOutcome::Known { value, .. } = &mut snapshot.log {
         for entry in value {
             entry.reason = Some("xxxx-xx xxxxx xxxxxxxx xxxx".into());
         }
     }
-    if let Answer::Known { value, .. } = &mut snapshot.escalated {
+    if let DatabaseQueryOutcome::Known { value, .. } = &mut snapshot.escalated {
         for handed in value {
             handed.note = "xxx xxxxxxx xxxx".into();
         }
@@ -185,7 +185,7 @@ fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
     console.keys(&format!("5:open {} {}<Enter>", id.scope, id.key));
     assert_eq!(
         console.model.place,
-        Place::Record(id.clone(), ScreenId::RULES)
+        ConsolePage::Record(id.clone(), ScreenId::RULES)
     );
     let recording = recording(console);
     let (shown, recorded) = recording.screenshots.last().expect("a picture");
@@ -195,12 +195,14 @@ fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
 #[test]
 fn what_names_a_customer_is_masked_and_stays_the_same_thing() {
     let mut snapshot = incident();
-    if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
+    if let DatabaseQueryOutcome::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck)
+    {
         value[0].id = RecordId::new("anna@example.org", "k-1");
         value[1].id = RecordId::new("anna@example.org", "k-2");
     }
-    snapshot.recoverer =
-        Answer::not_known("postgres://ops:hunter2@db/payments says no; card 4111 1111 1111 1111");
+    snapshot.recoverer = DatabaseQueryOutcome::not_known(
+        "postgres://ops:hunter2@db/payments says no; card 4111 1111 1111 1111",
+    );
     let mut console = recorded(snapshot);
     console.keys("21");
     let text = recording(console).text();

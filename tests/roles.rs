@@ -84,7 +84,7 @@ async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
         offered, listed,
         "queries/install and the store's calls.rs name the same functions"
     );
-    for needed in guard::action::Request::ALL
+    for needed in guard::action::RequestedAction::ALL
         .iter()
         .filter_map(|request| request.database_function())
     {
@@ -608,6 +608,6 @@ async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() 
             .shows("Looked up")
             .keys("ar")
             .shows("not an operator");
-        assert!(console.model.plan_dialog().is_none(), "{group}");
+        assert!(console.model.plan_dialog_if_open().is_none(), "{group}");
     }
 }

@@ -9,8 +9,8 @@ use guard::approval::ApprovalState;
 use guard::log::Outcome;
 use guard::saved_plan::PlanStepStatus;
 use monitor::snapshot::{DataWarning, Signal, Snapshot};
-use payments::answer::Answer;
-use payments::evidence::{Absence, LookupOutcome};
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
@@ -150,8 +150,8 @@ fn with_an_unreachable_database() -> Snapshot {
 
 /// What most teams have: a table of payments, and nothing beside it.
 fn payments_only() -> Snapshot {
-    fn off<T>() -> Answer<T> {
-        Answer::Off {
+    fn off<T>() -> DatabaseQueryOutcome<T> {
+        DatabaseQueryOutcome::Off {
             why: "no table is mapped".to_owned(),
         }
     }
@@ -175,7 +175,7 @@ fn payments_only() -> Snapshot {
         snapshot
             .signals_off
             .insert(signal, "no table is mapped".to_owned());
-        if let Answer::Known { value, .. } = &mut snapshot.signals {
+        if let DatabaseQueryOutcome::Known { value, .. } = &mut snapshot.signals {
             value.retain(|pulse| pulse.signal != signal);
         }
     }
@@ -223,7 +223,8 @@ const SCENES: &[Scene] = &[
     }),
     ("reconciliation, no report", |look| {
         let mut snapshot = incident();
-        snapshot.reconciliation = Answer::known(Reconciliation::default(), snapshot.db_now);
+        snapshot.reconciliation =
+            DatabaseQueryOutcome::known(Reconciliation::default(), snapshot.db_now);
         let mut console = Console::with(snapshot, look, WriteMode::On);
         console.keys("6");
         console
@@ -305,7 +306,7 @@ const SCENES: &[Scene] = &[
     ("look-up: not found", |look| {
         let mut console = at(look, "2<Enter>al");
         console.provider = LookupOutcome::NotFound {
-            absence: Absence::Consistent,
+            absence: AbsenceCertainty::Consistent,
             why: "no charge with this key".into(),
         };
         console.keys("<Enter>");
@@ -353,7 +354,9 @@ const SCENES: &[Scene] = &[
     ("resume: a newer version while reading", |look| {
         let mut console = looked_up(look, "ar<Enter>");
         let mut snapshot = incident();
-        if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
+        if let DatabaseQueryOutcome::Known { value, .. } =
+            std::sync::Arc::make_mut(&mut snapshot.stuck)
+        {
             value[0].version = Version::new("e".repeat(64));
         }
         console.poll(snapshot);
@@ -447,7 +450,9 @@ const SCENES: &[Scene] = &[
     ("stuck, marked, one changed since", |look| {
         let mut console = at(look, "2 jj j ");
         let mut snapshot = incident();
-        if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
+        if let DatabaseQueryOutcome::Known { value, .. } =
+            std::sync::Arc::make_mut(&mut snapshot.stuck)
+        {
             value[2].version = Version::new("e".repeat(64));
         }
         console.poll(snapshot);
@@ -707,7 +712,7 @@ proptest! {
         odd.provider = Some(ProviderName::new(&key));
         let mut console = Console::showing(incident());
         console.records.insert(odd.id.clone(), record_facts(&odd, console.now.0));
-        snapshot.stuck = Answer::known(vec![odd], console.now.0).into();
+        snapshot.stuck = DatabaseQueryOutcome::known(vec![odd], console.now.0).into();
         console.poll(snapshot);
         console.send(Msg::Resized(width, height));
         for keys in ["2", "<Enter>", "t", "ta", "l", "<Esc>", "<Del>"] {

@@ -6,12 +6,12 @@ use console::Msg;
 use console::keys::key::all_key_chords;
 use console::msg::SnapshotPollResult;
 use console::retry_text;
-use console::world::DemoApproverConsole;
-use guard::approval::{ResumeRequest, ResumeState};
+use console::world::ApproverConsoleAvailability;
+use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::log::Outcome;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Attempt, Holder, Operator, ProviderRef, RecordId, ResumeId, Version};
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, RecordStatus};
@@ -32,31 +32,37 @@ fn id() -> RecordId {
 }
 
 /// It, handed back by dana forty seconds ago.
-pub fn requested_retry(state: ResumeState) -> ResumeRequest {
+pub fn requested_retry(state: ResumeRequestState) -> ResumeRequest {
     let record = stuck_records().remove(0);
     let (worker, detail) = match state {
-        ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Expired => (None, None),
-        ResumeState::Taken => (Some("recoverer-1"), None),
-        ResumeState::Finished => (Some("recoverer-1"), Some("charged once, ch_5150")),
-        ResumeState::Refused => (
+        ResumeRequestState::Waiting
+        | ResumeRequestState::Unanswered
+        | ResumeRequestState::Expired => (None, None),
+        ResumeRequestState::Taken => (Some("recoverer-1"), None),
+        ResumeRequestState::Finished => (Some("recoverer-1"), Some("charged once, ch_5150")),
+        ResumeRequestState::Refused => (
             Some("recoverer-1"),
             Some("the order was cancelled meanwhile"),
         ),
-        ResumeState::Withdrawn => (Some("operator:lee"), Some("the recoverer is switched off")),
+        ResumeRequestState::Withdrawn => {
+            (Some("operator:lee"), Some("the recoverer is switched off"))
+        }
     };
     let at = match state {
-        ResumeState::Waiting => ago(40),
-        ResumeState::Unanswered | ResumeState::Taken => ago(130),
-        ResumeState::Finished | ResumeState::Refused | ResumeState::Withdrawn => ago(160),
-        ResumeState::Expired => ago(960),
+        ResumeRequestState::Waiting => ago(40),
+        ResumeRequestState::Unanswered | ResumeRequestState::Taken => ago(130),
+        ResumeRequestState::Finished
+        | ResumeRequestState::Refused
+        | ResumeRequestState::Withdrawn => ago(160),
+        ResumeRequestState::Expired => ago(960),
     };
     let state_at = match state {
-        ResumeState::Waiting | ResumeState::Unanswered => at,
-        ResumeState::Expired => ago(60),
-        ResumeState::Taken
-        | ResumeState::Finished
-        | ResumeState::Refused
-        | ResumeState::Withdrawn => ago(12),
+        ResumeRequestState::Waiting | ResumeRequestState::Unanswered => at,
+        ResumeRequestState::Expired => ago(60),
+        ResumeRequestState::Taken
+        | ResumeRequestState::Finished
+        | ResumeRequestState::Refused
+        | ResumeRequestState::Withdrawn => ago(12),
     };
     ResumeRequest {
         number: ResumeId(7),
@@ -85,13 +91,13 @@ pub fn requested_retry(state: ResumeState) -> ResumeRequest {
 pub fn with(resumes: &[ResumeRequest], at: Instant) -> Snapshot {
     Snapshot {
         db_now: at,
-        resumes: Answer::known(resumes.to_vec(), at),
+        resumes: DatabaseQueryOutcome::known(resumes.to_vec(), at),
         ..incident()
     }
 }
 
 /// A console that has seen the record handed back, in this state.
-pub fn console(state: ResumeState) -> Console {
+pub fn console(state: ResumeRequestState) -> Console {
     console_in("dark", &requested_retry(state))
 }
 
@@ -108,7 +114,7 @@ fn hands(console: &mut Console, request: &ResumeRequest) {
     let now = console.now.0;
     let record_facts = console.records.get_mut(&id()).expect("a record");
     record_facts.resumes = vec![request.clone()];
-    if request.state == ResumeState::Taken {
+    if request.state == ResumeRequestState::Taken {
         let record = &mut record_facts.detail.record;
         record.lease = Lease {
             until: Some(Seconds(600).after(now)),
@@ -119,7 +125,7 @@ fn hands(console: &mut Console, request: &ResumeRequest) {
 }
 
 /// The database has it in this state from now on.
-fn turns(console: &mut Console, state: ResumeState) {
+fn turns(console: &mut Console, state: ResumeRequestState) {
     let at = console.now.0;
     let now = requested_retry(state);
     let known = console.records[&id()]
@@ -185,7 +191,7 @@ fn notice(console: &Console) -> String {
 
 #[test]
 fn the_list_says_since_when_and_the_record_says_the_same() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2");
     shows(&console, "released 40s");
     console.keys("<Enter>");
@@ -197,7 +203,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
         &console,
         "NEXT  wait for the recoverer, or withdraw the request",
     );
-    turns(&mut console, ResumeState::Unanswered);
+    turns(&mut console, ResumeRequestState::Unanswered);
     shows(&console, "! NOT CLAIMED  hb_7 was released for retry 41s");
     shows(
         &console,
@@ -205,7 +211,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     );
     console.keys("<Esc>");
     shows(&console, "UNCLAIMED 41s");
-    turns(&mut console, ResumeState::Taken);
+    turns(&mut console, ResumeRequestState::Taken);
     shows(&console, "claimed 0s");
     console.keys("<Enter>");
     shows(
@@ -216,11 +222,11 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
 
 #[test]
 fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
-    let mut console = console(ResumeState::Taken);
+    let mut console = console(ResumeRequestState::Taken);
     console.keys("4");
     finish(&mut console);
     console.wait(5);
-    turns(&mut console, ResumeState::Finished);
+    turns(&mut console, ResumeRequestState::Finished);
     assert_eq!(
         notice(&console),
         "hb_7 of shop-eu/ord-88213-7Q4K91 was FINISHED by recoverer-1: charged once, ch_5150."
@@ -247,28 +253,28 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
 fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
     let ends = [
         (
-            ResumeState::Finished,
+            ResumeRequestState::Finished,
             "was FINISHED by recoverer-1",
             "ok FINISHED",
         ),
         (
-            ResumeState::Refused,
+            ResumeRequestState::Refused,
             "was REFUSED by recoverer-1: the order was cancelled meanwhile",
             "The recoverer REFUSED it",
         ),
         (
-            ResumeState::Withdrawn,
+            ResumeRequestState::Withdrawn,
             "was withdrawn by operator:lee",
             "withdrawn by operator:lee",
         ),
         (
-            ResumeState::Expired,
+            ResumeRequestState::Expired,
             "has expired: no recoverer claimed it",
             "EXPIRED UNCLAIMED",
         ),
     ];
     for (state, reported, shown) in ends {
-        let mut console = console(ResumeState::Waiting);
+        let mut console = console(ResumeRequestState::Waiting);
         console.keys("2<Enter>");
         console.wait(1);
         turns(&mut console, state);
@@ -284,12 +290,12 @@ fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
 
 #[test]
 fn taken_and_never_reported_is_not_known_and_may_still_be_reported_later() {
-    let mut console = console(ResumeState::Taken);
+    let mut console = console(ResumeRequestState::Taken);
     console.keys("2<Enter>");
     console.wait(1);
     let mut late = ResumeRequest {
         worker: Some("recoverer-1".into()),
-        ..requested_retry(ResumeState::Expired)
+        ..requested_retry(ResumeRequestState::Expired)
     };
     late.state_at = console.now.0;
     console.records.get_mut(&id()).expect("a record").resumes = vec![late.clone()];
@@ -303,7 +309,7 @@ fn taken_and_never_reported_is_not_known_and_may_still_be_reported_later() {
     shows(&console, "? Released for retry, result NOT KNOWN");
     shows(&console, "may have been charged. To look it up");
     console.wait(1);
-    turns(&mut console, ResumeState::Finished);
+    turns(&mut console, ResumeRequestState::Finished);
     assert!(
         notice(&console).contains("was FINISHED"),
         "{}",
@@ -313,7 +319,7 @@ fn taken_and_never_reported_is_not_known_and_may_still_be_reported_later() {
 
 #[test]
 fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
-    let mut console = console(ResumeState::Taken);
+    let mut console = console(ResumeRequestState::Taken);
     console.keys("2<Enter>");
     for _ in 0..3 {
         console.wait(2);
@@ -330,7 +336,7 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
     console.keys("<Esc>");
     shows(&console, "released ?");
     assert_eq!(notice(&console), "");
-    turns(&mut console, ResumeState::Finished);
+    turns(&mut console, ResumeRequestState::Finished);
     assert!(
         notice(&console).contains("was FINISHED"),
         "{}",
@@ -340,13 +346,13 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
 
 #[test]
 fn a_list_that_cannot_be_read_is_reported_once_the_last_reading_is_old() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2");
     for _ in 0..15 {
         console.wait(2);
         let unread = Snapshot {
             db_now: console.now.0,
-            resumes: Answer::not_known("the role may not read decision"),
+            resumes: DatabaseQueryOutcome::not_known("the role may not read decision"),
             ..incident()
         };
         console.poll(unread);
@@ -359,16 +365,16 @@ fn a_list_that_cannot_be_read_is_reported_once_the_last_reading_is_old() {
 
 #[test]
 fn readings_out_of_order_end_nothing_twice_and_reopen_nothing() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2<Enter>");
     let before = console.now.0;
     console.wait(6);
-    turns(&mut console, ResumeState::Finished);
+    turns(&mut console, ResumeRequestState::Finished);
     // A poll that was overtaken.
     let old = SnapshotPollResult {
         generation: 1,
         result: Ok(std::sync::Arc::new(with(
-            &[requested_retry(ResumeState::Taken)],
+            &[requested_retry(ResumeRequestState::Taken)],
             before,
         ))),
         next_try: None,
@@ -377,20 +383,20 @@ fn readings_out_of_order_end_nothing_twice_and_reopen_nothing() {
     shows(&console, "ok FINISHED");
     // A newer poll whose slow panels are older than the record's own reading, and one that claims it is open again.
     for at in [before, Seconds(60).after(console.now.0)] {
-        console.poll(with(&[requested_retry(ResumeState::Waiting)], at));
+        console.poll(with(&[requested_retry(ResumeRequestState::Waiting)], at));
         console.settle();
         shows(&console, "ok FINISHED");
     }
     // A record that was read earlier and arrives later.
     let mut late = crate::support::scenario::record_facts(&stuck_records().remove(0), before);
-    late.resumes = vec![requested_retry(ResumeState::Taken)];
+    late.resumes = vec![requested_retry(ResumeRequestState::Taken)];
     console.send(Msg::RecordFacts(id(), Ok(Some(Box::new(late)))));
     shows(&console, "ok FINISHED");
 }
 
 #[test]
 fn one_that_vanishes_is_not_known_and_reported_once() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2");
     console
         .records
@@ -415,7 +421,7 @@ fn one_that_vanishes_is_not_known_and_reported_once() {
     console.wait(9);
     console.poll(with(&[], console.now.0));
     assert_eq!(notice(&console), "", "told once");
-    turns(&mut console, ResumeState::Waiting);
+    turns(&mut console, ResumeRequestState::Waiting);
     shows(&console, "waiting for the recoverer");
 }
 
@@ -426,12 +432,12 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
         .model
         .world
         .retry_requests
-        .note_retry_requested(id(), Some(ResumeId(6)));
+        .track_own_retry_request(id(), Some(ResumeId(6)));
     let older = ResumeRequest {
         number: ResumeId(6),
         action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
-        ..requested_retry(ResumeState::Refused)
+        ..requested_retry(ResumeRequestState::Refused)
     };
     console.poll(with(std::slice::from_ref(&older), noon()));
     assert_eq!(
@@ -441,7 +447,7 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
     );
     console.wait(2);
     console.poll(with(
-        &[requested_retry(ResumeState::Finished), older],
+        &[requested_retry(ResumeRequestState::Finished), older],
         console.now.0,
     ));
     assert!(
@@ -457,11 +463,14 @@ fn what_others_released_for_retry_is_shown_and_not_announced() {
         operator: Operator::new("lee"),
         ..requested_retry(state)
     };
-    let mut console = console_in("dark", &request(ResumeState::Taken));
+    let mut console = console_in("dark", &request(ResumeRequestState::Taken));
     console.keys("2");
     shows(&console, "claimed 12s");
     console.wait(2);
-    console.poll(with(&[request(ResumeState::Finished)], console.now.0));
+    console.poll(with(
+        &[request(ResumeRequestState::Finished)],
+        console.now.0,
+    ));
     assert_eq!(notice(&console), "");
 }
 
@@ -474,19 +483,19 @@ fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
         id: stuck_records().remove(1).id,
         ..requested_retry(state)
     };
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.poll(with(
         &[
-            requested_retry(ResumeState::Waiting),
-            other(ResumeState::Waiting),
+            requested_retry(ResumeRequestState::Waiting),
+            other(ResumeRequestState::Waiting),
         ],
         noon(),
     ));
     console.wait(3);
     console.poll(with(
         &[
-            requested_retry(ResumeState::Finished),
-            other(ResumeState::Refused),
+            requested_retry(ResumeRequestState::Finished),
+            other(ResumeRequestState::Refused),
         ],
         console.now.0,
     ));
@@ -501,7 +510,7 @@ fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
 
 #[test]
 fn a_finished_record_that_cannot_be_read_is_asked_for_again() {
-    let mut console = console(ResumeState::Taken);
+    let mut console = console(ResumeRequestState::Taken);
     console.keys("2<Enter>");
     finish(&mut console);
     console.wait(5);
@@ -509,7 +518,7 @@ fn a_finished_record_that_cannot_be_read_is_asked_for_again() {
     console.poll(with(
         &[ResumeRequest {
             state_at: at,
-            ..requested_retry(ResumeState::Finished)
+            ..requested_retry(ResumeRequestState::Finished)
         }],
         at,
     ));
@@ -535,7 +544,7 @@ fn a_finished_record_that_cannot_be_read_is_asked_for_again() {
     console.poll(with(
         &[ResumeRequest {
             state_at: at,
-            ..requested_retry(ResumeState::Finished)
+            ..requested_retry(ResumeRequestState::Finished)
         }],
         console.now.0,
     ));
@@ -544,7 +553,7 @@ fn a_finished_record_that_cannot_be_read_is_asked_for_again() {
 
 #[test]
 fn a_recoverer_that_died_is_not_said_to_be_charging() {
-    let mut console = console(ResumeState::Taken);
+    let mut console = console(ResumeRequestState::Taken);
     console
         .records
         .get_mut(&id())
@@ -564,17 +573,17 @@ fn a_recoverer_that_died_is_not_said_to_be_charging() {
 
 #[test]
 fn finished_is_an_alarm_when_the_record_says_otherwise() {
-    let mut console = console(ResumeState::Taken);
+    let mut console = console(ResumeRequestState::Taken);
     console.keys("2<Enter>");
     console.wait(5);
-    turns(&mut console, ResumeState::Finished);
+    turns(&mut console, ResumeRequestState::Finished);
     shows(&console, "ok FINISHED");
     shows(&console, "!! no  record is processing");
 }
 
 #[test]
 fn while_it_waits_nobody_else_goes_on_and_the_menu_says_why() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2<Enter>a");
     shows(&console, "w  Withdraw the retry request");
     shows(
@@ -591,7 +600,7 @@ fn while_it_waits_nobody_else_goes_on_and_the_menu_says_why() {
         console.keys("<Esc>a");
     }
     console.keys("<Esc>");
-    turns(&mut console, ResumeState::Taken);
+    turns(&mut console, ResumeRequestState::Taken);
     console.keys("aw");
     shows(&console, "It can no longer be withdrawn.");
     assert_eq!(console.acts, 0);
@@ -606,7 +615,7 @@ const REASON: &str = "the recoverer is switched off";
 
 #[test]
 fn withdrawing_takes_a_reason_and_is_read_back() {
-    let mut console = console(ResumeState::Unanswered);
+    let mut console = console(ResumeRequestState::Unanswered);
     console.keys("2<Enter>aw");
     shows(&console, "withdraw hb_7: no recoverer can claim it");
     console.keys("<Enter>");
@@ -624,11 +633,11 @@ fn withdrawing_takes_a_reason_and_is_read_back() {
 
 #[test]
 fn withdrawing_what_was_taken_meanwhile_sends_nothing() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2<Enter>aw<Enter>");
     console.write(REASON);
     let record_facts = console.records.get_mut(&id()).expect("a record");
-    record_facts.resumes = vec![requested_retry(ResumeState::Taken)];
+    record_facts.resumes = vec![requested_retry(ResumeRequestState::Taken)];
     console.keys("<Enter>");
     shows(&console, "REFUSED. recoverer-1 claimed hb_7 at");
     assert_eq!(console.acts, 0);
@@ -636,7 +645,7 @@ fn withdrawing_what_was_taken_meanwhile_sends_nothing() {
 
 #[test]
 fn a_withdrawal_that_came_too_late_is_reported_and_read_back() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     console.keys("2<Enter>aw<Enter>");
     console.write(REASON);
     console.verdict = Some(Outcome::Conflict {
@@ -655,7 +664,7 @@ fn a_withdrawal_that_came_too_late_is_reported_and_read_back() {
 fn no_key_withdraws_anything_before_its_reason() {
     for place in ["2<Enter>a", "2<Enter>aw", "2<Enter>aw<Enter>"] {
         for key in all_key_chords() {
-            let mut console = console(ResumeState::Waiting);
+            let mut console = console(ResumeRequestState::Waiting);
             console.keys(place);
             console.key(key);
             console.settle_reads();
@@ -668,16 +677,19 @@ fn no_key_withdraws_anything_before_its_reason() {
 fn the_overview_counts_open_ones_and_is_calm_without() {
     let mut console = Console::showing(incident());
     shows_not(&console, "released for retry");
-    console.poll(with(&[requested_retry(ResumeState::Finished)], noon()));
+    console.poll(with(
+        &[requested_retry(ResumeRequestState::Finished)],
+        noon(),
+    ));
     shows_not(&console, "released for retry ");
     let two = ResumeRequest {
         number: ResumeId(8),
         action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
-        ..requested_retry(ResumeState::Taken)
+        ..requested_retry(ResumeRequestState::Taken)
     };
     console.poll(with(
-        &[two.clone(), requested_retry(ResumeState::Waiting)],
+        &[two.clone(), requested_retry(ResumeRequestState::Waiting)],
         noon(),
     ));
     shows(
@@ -685,7 +697,7 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
         "released for retry 1 waiting · 1 claimed, may be charging · oldest 2m10s (tab 8)",
     );
     console.poll(with(
-        &[two, requested_retry(ResumeState::Unanswered)],
+        &[two, requested_retry(ResumeRequestState::Unanswered)],
         noon(),
     ));
     shows(
@@ -693,7 +705,10 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
         "! released for retry 1 NOT CLAIMED · 1 claimed, may be charging",
     );
     let calm = Snapshot {
-        resumes: Answer::known(vec![requested_retry(ResumeState::Unanswered)], noon()),
+        resumes: DatabaseQueryOutcome::known(
+            vec![requested_retry(ResumeRequestState::Unanswered)],
+            noon(),
+        ),
         ..crate::support::scenario::calm()
     };
     console.poll(calm);
@@ -703,15 +718,18 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
 
 #[test]
 fn the_audit_screen_lists_them_open_ones_first() {
-    let mut console = console(ResumeState::Waiting);
+    let mut console = console(ResumeRequestState::Waiting);
     let done = ResumeRequest {
         number: ResumeId(9),
         action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
-        ..requested_retry(ResumeState::Finished)
+        ..requested_retry(ResumeRequestState::Finished)
     };
-    console.poll(with(&[done, requested_retry(ResumeState::Waiting)], noon()));
+    console.poll(with(
+        &[done, requested_retry(ResumeRequestState::Waiting)],
+        noon(),
+    ));
     console.keys("8");
     let rendered = rendered(&console);
     let place = |text: &str| {
@@ -733,7 +751,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
         notice(&console),
         "The :second command works only in a demo. On a real database, the approver starts their own console."
     );
-    console.model.world.setup.second = DemoApproverConsole::Here;
+    console.model.world.setup.second = ApproverConsoleAvailability::Here;
     console.keys(":second<Enter>");
     assert!(
         notice(&console).starts_with("This is already the approver's console."),
@@ -741,7 +759,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
         notice(&console)
     );
     let command = "/opt/unstuck demo --join /tmp/unstuck-lab-a1B2c3";
-    console.model.world.setup.second = DemoApproverConsole::Free(command.into());
+    console.model.world.setup.second = ApproverConsoleAvailability::Free(command.into());
     console.keys(":second<Enter>");
     shows(&console, command);
     console.keys("y");
@@ -752,7 +770,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
 #[test]
 fn hostile_words_of_a_recoverer_stay_words() {
     let evil = "ok\u{1b}[2J\u{202e}FINISHED\n\u{200b}";
-    let mut request = requested_retry(ResumeState::Refused);
+    let mut request = requested_retry(ResumeRequestState::Refused);
     (request.worker, request.detail) = (Some(evil.repeat(40)), Some(evil.repeat(400)));
     request.operator = Operator::new(evil);
     let mut console = console_in("dark", &request);

@@ -1,11 +1,14 @@
 //! The ticket screen: from what a customer gave to what may be said, following only the words on the screen.
-use console::place::{Place, ScreenId};
+use console::place::{ConsolePage, ScreenId};
 use console::{Msg, WriteMode};
-use payments::evidence::{Absence, ChargeAmounts, Class, LookupOutcome, Mode, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LiveOrTestMode, LookupOutcome,
+    ObservedCharge,
+};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::record::Record;
 use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
-use triage::verdict::Verdict;
+use triage::verdict::DoubleChargeVerdict;
 
 use crate::support::console::Console;
 use crate::support::desk::{Desk, ambiguous, candidate, case, oldest, unasked};
@@ -103,7 +106,7 @@ fn shows_not(console: &Console, text: &str) {
     );
 }
 
-fn verdict(console: &Console) -> Verdict {
+fn verdict(console: &Console) -> DoubleChargeVerdict {
     console
         .model
         .screens
@@ -176,7 +179,10 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     let mut console = several("dark");
     shows(&console, "3 payments match.");
     shows(&console, "from 2 scopes: ");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::SUPPORT_TICKET));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
+    );
     console.keys("<Enter>");
     shows(
         &console,
@@ -185,7 +191,10 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     console.keys("<Esc><Up><Enter>");
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::SUPPORT_TICKET));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
+    );
     shows(&console, "3 payments match.");
 }
 
@@ -213,7 +222,7 @@ fn an_answer_to_an_older_search_is_dropped() {
     };
     wish(&mut console);
     let old = console::effect::SearchSequenceNumber(0);
-    console.send(Msg::Ticket(console::msg::SupportScreenResponse::Found(
+    console.send(Msg::Ticket(console::msg::TicketScreenResponse::Found(
         old,
         Ok(vec![]),
     )));
@@ -227,7 +236,7 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
     for keys in ["2v", "2<Enter>v", "3gv"] {
         let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
         console.keys(keys);
-        let Place::Ticket(id, _) = console.model.place.clone() else {
+        let ConsolePage::Ticket(id, _) = console.model.place.clone() else {
             panic!("{keys}: {:?}", console.model.place)
         };
         console.desk.cases.insert(id, case("twice"));
@@ -237,14 +246,14 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
         assert!(
             !matches!(
                 console.model.place,
-                Place::Ticket(..) | Place::Screen(ScreenId::SUPPORT_TICKET)
+                ConsolePage::Ticket(..) | ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
             ),
             "{keys}"
         );
     }
     let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("1v");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::OVERVIEW));
+    assert_eq!(console.model.place, ConsolePage::Screen(ScreenId::OVERVIEW));
 }
 
 #[test]
@@ -300,14 +309,14 @@ fn both_captured(record: &Record) -> LookupOutcome {
     };
     LookupOutcome::Found {
         unanswered: None,
-        others: Absence::Consistent,
-        observed: vec![Observed {
+        others: AbsenceCertainty::Consistent,
+        observed: vec![ObservedCharge {
             provider_ref: ProviderRef::new(charge),
             aliases: Vec::new(),
             reference: Some(PaymentId::new(payment)),
             order: Some(OrderId::new("A1")),
             provider_key: Some(ProviderKey::new(format!("pay:{}", record.id))),
-            class: Class::Succeeded,
+            class: ChargeStatusClass::Succeeded,
             raw: "captured".into(),
             money: ChargeAmounts {
                 amount: 12_840,
@@ -316,7 +325,7 @@ fn both_captured(record: &Record) -> LookupOutcome {
                 currency: "EUR".into(),
             },
             created_at: case("twice").now,
-            mode: Some(Mode::Live),
+            mode: Some(LiveOrTestMode::Live),
             details: payments::evidence::ChargeDetails::default(),
         }],
     }
@@ -346,8 +355,12 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
             console.desk.cases.insert(oldest(), case("twice"));
         }
         console.keys("<Esc>R");
-        assert!(matches!(console.model.place, Place::Ticket(..)));
-        assert_eq!(verdict(&console), Verdict::ChargedTwice, "{acting:?}");
+        assert!(matches!(console.model.place, ConsolePage::Ticket(..)));
+        assert_eq!(
+            verdict(&console),
+            DoubleChargeVerdict::ChargedTwice,
+            "{acting:?}"
+        );
         shows(&console, "ANSWER  Charged TWICE.");
         shows_not(&console, NOT_ASKED);
     }
@@ -435,11 +448,11 @@ fn the_export_is_three_files_with_nobody_in_them() {
         );
         assert!(!file.text.contains("dana"), "{}", file.text);
     }
-    let again: triage::case::Case =
+    let again: triage::case::SupportCase =
         serde_json::from_str(&console.desk.exported[0].text).expect("a bundle that can be read");
     assert_eq!(
         triage::verdict::decide_support_case_verdict(&again).verdict,
-        Verdict::ChargedTwice
+        DoubleChargeVerdict::ChargedTwice
     );
 }
 
@@ -489,10 +502,10 @@ fn a_recording_shows_what_was_shown_and_nobodys_name() {
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));
     let mut snapshot = incident();
-    if let payments::answer::Answer::Known { value, .. } = &mut snapshot.log {
+    if let payments::answer::DatabaseQueryOutcome::Known { value, .. } = &mut snapshot.log {
         value.clear();
     }
-    if let payments::answer::Answer::Known { value, .. } = &mut snapshot.escalated {
+    if let payments::answer::DatabaseQueryOutcome::Known { value, .. } = &mut snapshot.escalated {
         value.clear();
     }
     console.poll(snapshot);
@@ -534,7 +547,7 @@ fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
     let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("7ord_88213").shows("FIND  ord_88213");
     console.keys("<Enter>");
-    assert!(matches!(console.model.place, Place::Ticket(..)));
+    assert!(matches!(console.model.place, ConsolePage::Ticket(..)));
 }
 
 #[test]
@@ -544,7 +557,10 @@ fn a_digit_starts_a_search_if_another_key_follows_and_opens_its_tab_otherwise() 
     console.shows("FIND  88213");
 
     console.keys("<Esc>2").wait(2);
-    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK_PAYMENTS));
+    assert_eq!(
+        console.model.place,
+        ConsolePage::Screen(ScreenId::STUCK_PAYMENTS)
+    );
     assert!(console.model.has_no_dialog_or_prompt());
 }
 
@@ -572,7 +588,7 @@ fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     }];
     let mut console = with("dark", desk, WriteMode::Off);
     console.keys("7/card ending 3652, 128.40 EUR<Enter><Enter>");
-    assert!(matches!(console.model.place, Place::Ticket(..)));
+    assert!(matches!(console.model.place, ConsolePage::Ticket(..)));
     shows(&console, "this may be another customer");
     shows(&console, "Not used to find this: 3652.");
     shows_not(&console, "TELL THE CUSTOMER");

@@ -2,7 +2,7 @@
 -- of their orders.
 -- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…", "is_refunded": false}]; $2 bigint: the row limit.
 -- `tie` is the strongest id that links the row to the charge. Our refunds are read only for charges
--- that the provider has refunded. The values of `placement` are those of `OrderPlacedBeforeCapture` in
+-- that the provider has refunded. The values of `placement` are those of `UncapturedOrderState` in
 -- crates/payments/src/live/rows.rs.
 -- roles: payments.succeeded
 WITH asked AS (

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 
 use config::settings::CommandLineOverrides;
-use guard::chain::ChainHeadHash;
+use guard::chain::AuditChainHeadHash;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
 use values::{TimeRangeStart, parse_audit_log_id, parse_lookup_id, since};
@@ -331,8 +331,8 @@ pub struct ResolveUnfinishedActionsArgs {
 pub struct VerifyArgs {
     /// A hash that an earlier run printed as "head"; detects rows that were removed from the end of
     /// the log since then
-    #[arg(long, visible_alias = "latest-hash", value_name = "HASH", value_parser = ChainHeadHash::parse)]
-    pub head: Option<ChainHeadHash>,
+    #[arg(long, visible_alias = "latest-hash", value_name = "HASH", value_parser = AuditChainHeadHash::parse)]
+    pub head: Option<AuditChainHeadHash>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]

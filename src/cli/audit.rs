@@ -16,7 +16,7 @@ use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
 use config::settings::Settings;
 use guard::chain::{
-    ChainHeadHash, HashChainVerification, HashChainVerifier, LoggedActionWithoutOutcome,
+    AuditChainHeadHash, HashChainVerification, HashChainVerifier, LoggedActionWithoutOutcome,
 };
 use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
@@ -25,11 +25,12 @@ use store::chain::AuditChainPage;
 use store::postgres::PgStore;
 
 pub async fn run(args: &AuditArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
-    let store = connect::build_store_for_command(settings).map_err(Failure::result_undetermined)?;
+    let store =
+        connect::build_store_for_command(settings).map_err(Failure::for_undetermined_result)?;
     let facts = store
         .connect()
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let log = DatabaseAuditLog { store, facts };
     match &args.what {
         AuditCommand::Verify(args) => verify::run(args, &log, out).await,
@@ -85,7 +86,7 @@ impl DatabaseAuditLog {
     /// by the database's clock.
     async fn verify_hash_chain(
         &self,
-        noted: Option<ChainHeadHash>,
+        noted: Option<AuditChainHeadHash>,
         out: &mut Out<'_>,
     ) -> Result<(HashChainVerification, Instant), Failure> {
         let (mut walk, mut read_at) = (HashChainVerifier::new(noted), None);
@@ -94,9 +95,9 @@ impl DatabaseAuditLog {
             read_at = Some(page.at);
             PagingControl::On
         });
-        walking.await.map_err(Failure::result_undetermined)?;
+        walking.await.map_err(Failure::for_undetermined_result)?;
         let at = read_at
-            .ok_or_else(|| Failure::result_undetermined("the audit log could not be read"))?;
+            .ok_or_else(|| Failure::for_undetermined_result("the audit log could not be read"))?;
         out.print_line(&format!(
             "Audit log of {}, read at {}",
             self.describe_location(),
@@ -105,8 +106,8 @@ impl DatabaseAuditLog {
         Ok((self.finish_hash_chain_check(walk), at))
     }
 
-    /// Ends the check of the hash chain. Naming an environment writes a row and rows are never removed, so the log of a
-    /// named environment must not be empty.
+    /// Completes the verification of the audit log's hash chain. An empty log counts as broken if the database has an
+    /// environment name, because setting that name writes a log row and rows are never removed.
     fn finish_hash_chain_check(&self, walk: HashChainVerifier) -> HashChainVerification {
         let walked = walk.finish();
         if self.facts.environment.is_some() {

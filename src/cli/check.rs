@@ -15,7 +15,7 @@ use super::args::{CheckArgs, CheckFormat};
 use super::out::StdoutState;
 use super::out::{ExitCode, Out, escape_invisible_in_json};
 use crate::cli::connect;
-use crate::shell::open::Console;
+use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::poll;
 use config::settings::Settings;
 use console::ConsoleSettings;
@@ -27,7 +27,7 @@ use monitor::approvals::{
 };
 use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
-use monitor::situation::AssessedSnapshot;
+use monitor::situation::SnapshotWithAlarms;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::money::{MoneyAtRisk, Totals};
@@ -65,18 +65,25 @@ pub async fn run(
 pub fn report_unusable_configuration(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
     let why = "the configuration or the command line has errors, so nothing was checked. Run: unstuck \
      doctor";
-    print_check_results(&[DatabaseCheckResult::not_known(None, why)], args, out)
+    print_check_results(
+        &[DatabaseCheckResult::with_unknown_status(None, why)],
+        args,
+        out,
+    )
 }
 
 /// Replaces the console on a dumb terminal. It prints a status line whenever the alarm level changes, and once a
 /// minute.
-pub async fn print_status_continuously(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
+pub async fn print_status_continuously(
+    consoles: Vec<ConsoleSetupAndConnections>,
+    out: &mut Out<'_>,
+) -> ExitCode {
     out.print_line(
         "TERM is dumb, so status lines are printed instead of screens. Press Ctrl-c to quit. For \
      details, use unstuck show or unstuck triage.",
     );
     let nobody = || tokio::sync::mpsc::channel(1).0;
-    let start = |one: Console| {
+    let start = |one: ConsoleSetupAndConnections| {
         (
             poll::start_polling(one.observer, one.setup.poll_every, nobody()),
             one.setup,
@@ -126,10 +133,10 @@ impl DatabaseCheckResult {
             Ok(snapshot) => snapshot,
             // This error already says what to do.
             Err(error @ StoreError::CannotAnswer { .. }) => {
-                return Self::not_known(environment, &error.to_string());
+                return Self::with_unknown_status(environment, &error.to_string());
             }
             Err(error) => {
-                return Self::not_known(
+                return Self::with_unknown_status(
                     environment,
                     &format!(
                         "{}. Run: unstuck doctor",
@@ -138,7 +145,7 @@ impl DatabaseCheckResult {
                 );
             }
         };
-        let situation = AssessedSnapshot::new(Arc::clone(&snapshot));
+        let situation = SnapshotWithAlarms::new(Arc::clone(&snapshot));
         let assessment = situation.alarm_assessment(&setup.normals).clone();
         let causes = match assessment.waiting {
             Some(_) => situation
@@ -160,7 +167,7 @@ impl DatabaseCheckResult {
         let worst = alarm::check_command_status_line(&assessment, snapshot.db_now);
         let more = more.chain(responses::describe_http_response_counts(&snapshot, &worst));
         let more = more.chain(live::reconciliation_sentences(&snapshot));
-        let more = more.chain(live::describe_partial_reconciliations(&snapshot, &worst));
+        let more = more.chain(live::describe_unfinished_reconciliations(&snapshot, &worst));
         let more = more.chain(is_unasked.then(|| live::NO_PROVIDER_MESSAGE.to_owned()));
         let more = more.chain(snapshot.remarks.clone());
         let line = more.fold(worst, |line, more| format!("{line} {more}."));
@@ -173,7 +180,7 @@ impl DatabaseCheckResult {
         }
     }
 
-    fn not_known(environment: Option<String>, why: &str) -> Self {
+    fn with_unknown_status(environment: Option<String>, why: &str) -> Self {
         Self {
             environment,
             line: format!("NOT KNOWN: {why}"),
@@ -203,7 +210,7 @@ impl DatabaseCheckResult {
     }
 
     /// The number of resume decisions that the payment service has yet to carry out, or `None` if that is not known.
-    fn decisions_awaiting_service(&self) -> Option<usize> {
+    fn count_pending_resume_decisions(&self) -> Option<usize> {
         Some(pending_resume_decisions(self.snapshot()?)?.len())
     }
 
@@ -214,7 +221,7 @@ impl DatabaseCheckResult {
             json!({
                 "key": format!("{}/{}", part.name, alarm.key),
                 "level": alarm.level,
-                "what": alarm.full_message(),
+                "what": alarm.summary_and_consequence(),
                 "signal": alarm.signal,
                 "money": currency_totals_json(&alarm.money),
                 "since": alarm.since,
@@ -231,7 +238,7 @@ impl DatabaseCheckResult {
             "environment": self.environment,
             "as_of": self.snapshot().map(|snapshot| snapshot.db_now),
             "waiting_for_approval": self.plans_awaiting_approval(),
-            "waiting_for_service": self.decisions_awaiting_service(),
+            "waiting_for_service": self.count_pending_resume_decisions(),
             "responses": self.snapshot().map(responses::response_counts_json),
             "live_reconciliation": self.snapshot().map(live::live_reconciliation_json),
             "not_at_risk": self.snapshot().and_then(|snapshot| snapshot.set_aside.as_ref()).map(live::no_risk_payment_counts_json),
@@ -251,7 +258,7 @@ fn print_check_results(
     let (level, sentence) = combined::summarise_databases(&parts);
     let (code, causes) = (
         exit_code_for_level(level),
-        combined::causes_across_databases(&parts),
+        combined::summarise_causes_across_databases(&parts),
     );
     let line = causes
         .iter()
@@ -316,7 +323,7 @@ fn replace_file_atomically(file: &Path, text: &str) -> io::Result<()> {
 /// Returns the money of all stuck and unknown payments, and the number of those without a known
 /// amount.
 fn money_at_risk_json(at_risk: &MoneyAtRisk) -> Value {
-    json!({ "money": currency_totals_json(&at_risk.money), "unknown_amounts": at_risk.unpriced, "sum": at_risk.money.completeness() })
+    json!({ "money": currency_totals_json(&at_risk.money), "unknown_amounts": at_risk.unpriced, "sum": at_risk.money.sum_completeness() })
 }
 
 fn currency_totals_json(money: &Totals) -> Value {

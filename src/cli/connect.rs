@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::rehearse::last_result::LastRehearsalResult;
-use crate::shell::open::Console;
+use crate::shell::open::ConsoleSetupAndConnections;
 use config::settings::{Settings, SettingsError};
 use console::world::lesson::PracticeDrillCatalogue;
 use console::world::team::TeamSettings;
-use console::world::{ConsoleSettings, DemoApproverConsole};
-use engine::account::Account;
+use console::world::{ApproverConsoleAvailability, ConsoleSettings};
+use engine::account::ProviderAccountContext;
 use engine::changes::DeployChangeFeed;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::observer::Observer;
@@ -86,7 +86,7 @@ pub fn open_provider_accounts(
     settings: &Settings,
     store: &Arc<PgStore>,
     variable: EnvVarReader<'_>,
-) -> (Vec<Arc<Account>>, Vec<String>) {
+) -> (Vec<Arc<ProviderAccountContext>>, Vec<String>) {
     let (mut accounts, mut unusable) = (Vec::new(), Vec::new());
     for (_, opened) in open_configured_providers(settings, variable) {
         let databases = vec![(settings.environment_name().to_owned(), Arc::clone(store))];
@@ -115,7 +115,10 @@ pub fn build_consoles(
     store: fn(&Settings) -> Result<PgStore, SettingsError>,
     cadence: ReconciliationRunMode,
     variable: EnvVarReader<'_>,
-) -> (Vec<Result<Console, SettingsError>>, Vec<String>) {
+) -> (
+    Vec<Result<ConsoleSetupAndConnections, SettingsError>>,
+    Vec<String>,
+) {
     let stores: Vec<_> = all
         .iter()
         .map(|settings| (settings, store(settings).map(Arc::new)))
@@ -212,7 +215,10 @@ pub fn build_consoles(
                 .map(|last| last.text_with_date()),
             ..team
         };
-        let (second, practice) = (DemoApproverConsole::None, PracticeDrillCatalogue::default());
+        let (second, practice) = (
+            ApproverConsoleAvailability::None,
+            PracticeDrillCatalogue::default(),
+        );
         let setup = ConsoleSettings {
             context: settings.safety_check_context(),
             acting,
@@ -223,7 +229,7 @@ pub fn build_consoles(
             practice,
             team,
         };
-        Ok(Console {
+        Ok(ConsoleSetupAndConnections {
             setup,
             observer: Observer::new(store.clone()?, sources),
             providers,
@@ -243,12 +249,12 @@ fn build_provider_account(
     provider: Arc<HttpProvider>,
     databases: Vec<(String, Arc<PgStore>)>,
     variable: EnvVarReader<'_>,
-) -> Arc<Account> {
+) -> Arc<ProviderAccountContext> {
     let names = settings.providers.iter().map(|other| other.name.clone());
     let directory = state_directory(variable).map(|state| state.join("live"));
     let mut unselected_databases = settings.environments_sharing_provider(provider.name());
     unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
-    Account::new(engine::account::ProviderAccountSetup {
+    ProviderAccountContext::new(engine::account::ProviderAccountSetup {
         other_providers: names.filter(|name| name != provider.name()).collect(),
         provider,
         policy: settings.policy.clone(),

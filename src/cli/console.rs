@@ -29,14 +29,14 @@ pub async fn run(
         .iter()
         .any(|settings| settings.environment.is_none() && settings.acting == WriteMode::On)
     {
-        return Err(Failure::not_known(
+        return Err(Failure::with_not_known_exit_code(
             "--act needs a named environment. Add [environments.NAME] with its kind to \
              unstuck.toml (see unstuck.example.toml). The name must match the one installed \
              in the database.",
         ));
     }
     if record.is_some() && all.len() > 1 {
-        return Err(Failure::not_known(
+        return Err(Failure::with_not_known_exit_code(
             "--record works on one database at a time. Choose one with -e NAME.",
         ));
     }
@@ -74,7 +74,9 @@ pub async fn run(
         "Without a terminal, use unstuck check."
     };
     let left = opened.map_err(|error| {
-        Failure::not_known(format!("The terminal cannot be used: {error}. {way_out}"))
+        Failure::with_not_known_exit_code(format!(
+            "The terminal cannot be used: {error}. {way_out}"
+        ))
     })?;
     for summary in left.iter().filter_map(|model| model.last_summary.as_ref()) {
         out.print_error(&format!(
@@ -99,7 +101,7 @@ pub(crate) fn check_recording_possible(file: Option<&Path>) -> Result<(), Failur
     if std::io::stdout().is_terminal() {
         Ok(())
     } else {
-        Err(Failure::not_known(
+        Err(Failure::with_not_known_exit_code(
             "--record needs a terminal, because it records the console's screen.",
         ))
     }
@@ -117,6 +119,6 @@ fn recording_failure(why: &RecordingStartError) -> Failure {
     let message = format!("--record: {why}");
     match why {
         RecordingStartError::Exists(_) => Failure::problem_or_refusal(message),
-        RecordingStartError::Unwritable { .. } => Failure::not_known(message),
+        RecordingStartError::Unwritable { .. } => Failure::with_not_known_exit_code(message),
     }
 }

@@ -22,12 +22,12 @@ use store::record_checks::IdempotencyMappingProblems;
 
 /// The outcome of one check of `unstuck doctor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CheckState {
+pub enum DoctorCheckOutcome {
     /// The check passed.
     Good,
-    /// The feature is not available on these tables, which is not an error.
+    /// The checked feature is not available with this database's tables, which is not an error.
     Off,
-    /// A risk that the configuration cannot remove. It does not change the exit code.
+    /// The check found a risk that no change to the configuration can remove. A warning does not change the exit code.
     Warning,
     /// The check failed, and the fix is known.
     Wrong,
@@ -35,7 +35,7 @@ pub enum CheckState {
     NotKnown,
 }
 
-impl CheckState {
+impl DoctorCheckOutcome {
     /// Returns the sort position of a problem in the output of `unstuck doctor`, or `None` if this outcome is not a
     /// problem.
     fn problem_sort_rank(self) -> Option<u8> {
@@ -51,7 +51,7 @@ impl CheckState {
 /// The result of one check of `unstuck doctor`, which is one line of its output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DoctorFinding {
-    pub standing: CheckState,
+    pub standing: DoctorCheckOutcome,
     /// The text that says what was checked and what was found.
     pub what: String,
     pub fix: Option<String>,
@@ -61,7 +61,7 @@ impl DoctorFinding {
     /// A check that passed.
     pub fn check_passed(what: impl Into<String>) -> Self {
         Self {
-            standing: CheckState::Good,
+            standing: DoctorCheckOutcome::Good,
             what: what.into(),
             fix: None,
         }
@@ -69,7 +69,7 @@ impl DoctorFinding {
 
     pub fn check_failed(what: impl Into<String>, fix: impl Into<String>) -> Self {
         Self {
-            standing: CheckState::Wrong,
+            standing: DoctorCheckOutcome::Wrong,
             what: what.into(),
             fix: Some(fix.into()),
         }
@@ -78,7 +78,7 @@ impl DoctorFinding {
     /// A check that could not be completed, with advice on how to complete it.
     pub fn not_known(what: impl Into<String>, fix: impl Into<String>) -> Self {
         Self {
-            standing: CheckState::NotKnown,
+            standing: DoctorCheckOutcome::NotKnown,
             what: what.into(),
             fix: Some(fix.into()),
         }
@@ -141,11 +141,11 @@ pub async fn run(
     shown.extend(listed.into_iter().map(|(_, one)| one));
     for finding in shown {
         let sign = match finding.standing {
-            CheckState::Good => "ok",
-            CheckState::Off => "--",
-            CheckState::Warning => " !",
-            CheckState::Wrong => "!!",
-            CheckState::NotKnown => " ?",
+            DoctorCheckOutcome::Good => "ok",
+            DoctorCheckOutcome::Off => "--",
+            DoctorCheckOutcome::Warning => " !",
+            DoctorCheckOutcome::Wrong => "!!",
+            DoctorCheckOutcome::NotKnown => " ?",
         };
         out.print_line(&format!("{sign}  {}", finding.what));
         if let Some(fix) = &finding.fix {
@@ -155,7 +155,7 @@ pub async fn run(
     if !hidden.is_empty() {
         let passed = hidden
             .iter()
-            .filter(|(_, one)| one.standing == CheckState::Good)
+            .filter(|(_, one)| one.standing == DoctorCheckOutcome::Good)
             .count();
         out.print_line(&format!(
             "Other checks passed: {passed}. Features that are off: {}. To list them, add --verbose.",
@@ -173,7 +173,7 @@ fn check_last_rehearsal(last: &LastRehearsalResult) -> DoctorFinding {
         return DoctorFinding::check_passed(what);
     }
     DoctorFinding {
-        standing: CheckState::Warning,
+        standing: DoctorCheckOutcome::Warning,
         what,
         fix: Some("run unstuck rehearse".to_owned()),
     }
@@ -182,9 +182,9 @@ fn check_last_rehearsal(last: &LastRehearsalResult) -> DoctorFinding {
 /// Returns the exit code. A failed check takes precedence over one that could not be completed.
 fn exit_code(findings: &[DoctorFinding]) -> ExitCode {
     let any = |standing| findings.iter().any(|finding| finding.standing == standing);
-    if any(CheckState::Wrong) {
+    if any(DoctorCheckOutcome::Wrong) {
         ExitCode::Finding
-    } else if any(CheckState::NotKnown) {
+    } else if any(DoctorCheckOutcome::NotKnown) {
         ExitCode::NotKnown
     } else {
         ExitCode::Ok
@@ -233,11 +233,11 @@ async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFindi
         Err(error) => return vec![database::report_connection_failure(&error, settings)],
     };
     if settings.responses.is_some() {
-        responses::drop_response_table_off_notes(&mut facts);
+        responses::hide_disabled_response_table_queries(&mut facts);
     }
     let mut findings = database::check_database_server_setup(&facts, settings);
     findings.extend(facts.unmapped_key_stores.iter().map(|table| DoctorFinding {
-        standing: CheckState::Warning,
+        standing: DoctorCheckOutcome::Warning,
         what: format!("table {table} {UNMAPPED_KEY_TABLE_MESSAGE}"),
         fix: Some(UNMAPPED_KEY_TABLE_ADVICE.to_owned()),
     }));
@@ -267,7 +267,7 @@ async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFindi
                 settings.policy.skew,
             ));
             if settings.responses.is_none() {
-                findings.extend(responses::advice_to_enable_response_rates(&snapshot));
+                findings.extend(responses::advice_to_enable_409_and_422_rates(&snapshot));
             }
             findings.extend(rules::check_custom_rules(
                 &settings.rules,
@@ -290,12 +290,19 @@ async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFindi
              not_confirmed";
             // A schema version mismatch is already reported on its own line.
             let version = store.schema_version().await.ok();
-            let replacements = store.query_file_replacements().await.unwrap_or_default();
+            let replacements = store
+                .replacement_query_file_statuses()
+                .await
+                .unwrap_or_default();
             let left_out: Vec<String> = replacements
                 .iter()
-                .filter_map(QueryFileOutcome::warning)
+                .filter_map(QueryFileOutcome::unused_file_warning)
                 .collect();
-            findings.extend(replacements.iter().map(database::report_query_file_use));
+            findings.extend(
+                replacements
+                    .iter()
+                    .map(database::report_query_override_file),
+            );
             let upgrade = version.and_then(store::version::SchemaVersion::version_mismatch_message);
             findings.extend(
                 snapshot
@@ -308,7 +315,7 @@ async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFindi
         Err(error) => findings.push(unanswered(format!("test poll: {error}"))),
     }
     let later = store
-        .unmapped_post_payment_statuses()
+        .unmapped_paid_order_statuses()
         .await
         .unwrap_or_default();
     findings.extend(later.iter().map(|status| {

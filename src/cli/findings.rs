@@ -8,19 +8,19 @@ use serde_json::{Value, json};
 use super::check::summary_json;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
-use crate::shell::open::Console;
+use crate::shell::open::ConsoleSetupAndConnections;
 use config::settings::Settings;
 use console::world::WriteMode;
 use engine::live::ReconciliationRunMode;
-use engine::observer::SnapshotDepth;
+use engine::observer::SnapshotDetailLevel;
 use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::log::Outcome;
 use guard::plan::OperatorInput;
 use monitor::snapshot::Snapshot;
 use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::rule::RuleState;
-use payments::settlement::Break;
+use payments::settlement::SettlementBreak;
 use payments::text::safe_text;
 use pgconnect::EnvVarReader;
 
@@ -48,12 +48,12 @@ pub struct AcknowledgeArgs {
 
 /// The console and snapshot of one database after its live reconciliation with the providers has run.
 struct ReconciledDatabase {
-    console: Console,
+    console: ConsoleSetupAndConnections,
     snapshot: Snapshot,
 }
 
 impl ReconciledDatabase {
-    fn settlement_mismatches(&self) -> &[Break] {
+    fn settlement_mismatches(&self) -> &[SettlementBreak] {
         let reports = self.snapshot.reconciliation.value();
         reports.map_or(&[], |all| &all.breaks)
     }
@@ -111,12 +111,14 @@ async fn reconcile_all_databases(
     join_all(compared).await.into_iter().collect()
 }
 
-async fn reconcile_database(console: Console) -> Result<ReconciledDatabase, Failure> {
+async fn reconcile_database(
+    console: ConsoleSetupAndConnections,
+) -> Result<ReconciledDatabase, Failure> {
     let snapshot = console
         .observer
-        .take_snapshot(SnapshotDepth::Reconciled)
+        .take_snapshot(SnapshotDetailLevel::Reconciled)
         .await;
-    let snapshot = snapshot.map_err(Failure::result_undetermined)?;
+    let snapshot = snapshot.map_err(Failure::for_undetermined_result)?;
     Ok(ReconciledDatabase { console, snapshot })
 }
 
@@ -148,7 +150,7 @@ pub async fn list_findings(
         .iter()
         .find_map(ReconciledDatabase::why_findings_may_be_incomplete)
     {
-        Some(why) => Err(Failure::result_undetermined(why)),
+        Some(why) => Err(Failure::for_undetermined_result(why)),
         None => Ok(ExitCode::Ok),
     }
 }
@@ -187,7 +189,7 @@ fn findings_json(database: &ReconciledDatabase) -> Value {
     let snapshot = &database.snapshot;
     let live = snapshot.live.iter();
     let live = live.map(|summary| summary_json(summary, snapshot.db_now, usize::MAX));
-    let mismatch = |one: &Break| {
+    let mismatch = |one: &SettlementBreak| {
         let subject = FindingToAcknowledge::from(one);
         json!({ "id": subject.key, "kind": one.kind, "charge": one.provider_ref, "what": subject.description })
     };
@@ -216,15 +218,15 @@ pub async fn acknowledge_finding(
     }
     let compared = reconcile_all_databases(all, variable).await?;
     let (database, subject) = find_open_finding(&compared, args.id.trim())?;
-    let Console {
+    let ConsoleSetupAndConnections {
         observer, setup, ..
     } = &database.console;
     let store = observer.store();
     let facts = store
         .connect()
         .await
-        .map_err(Failure::result_undetermined)?;
-    let context = Context {
+        .map_err(Failure::for_undetermined_result)?;
+    let context = OperatorContext {
         role: facts.role.clone(),
         ..setup.context.clone()
     };
@@ -246,7 +248,7 @@ pub async fn acknowledge_finding(
         Outcome::Refused { why } | Outcome::Conflict { why } => {
             Err(Failure::problem_or_refusal(why))
         }
-        Outcome::Unknown { why, .. } => Err(Failure::result_undetermined(why)),
+        Outcome::Unknown { why, .. } => Err(Failure::for_undetermined_result(why)),
     }
 }
 

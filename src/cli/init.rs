@@ -16,26 +16,26 @@ use super::args::{CommonArgs, InitArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::{self, last_result};
 use crate::cli::connect;
-use ask::AnswerReader;
+use ask::PromptInputReader;
 use config::settings::Settings;
 use discover::commented::{self, LateWorkerBehaviour};
 use discover::write::{self, MergedConfig, ResumeConfigText};
 use discover::{
-    ChargeComparisonFindings, Discovery, Inspector, ProposedResumeWrites, environment,
-    provider_check, provider_section,
+    DatabaseInspector, DiscoveredDatabase, ProposedResumeWrites, SettingsInferredFromCharges,
+    environment, provider_check, provider_section,
 };
 use draft::ConfigDraft;
 use guard::server::unmapped_key_table_warning;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use payments::time::{age, format_duration};
 use pgconnect::EnvVarReader;
 use provider::Adapter;
-use rehearsal::history::{OperationRowKind, RehearsedRecoveryStep};
-use rehearsal::report::Report;
-use search::{DEFAULT_WORKER_LIFETIME, RehearsalLookups};
-use setup::InitContext;
+use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
+use rehearsal::report::RehearsalReport;
+use search::{DEFAULT_WORKER_LIFETIME, DraftConfigTestLookups};
+use setup::InitCommandContext;
 
 /// Inspects the database, tests the guessed table mapping on finished payments, asks what the data cannot tell, and
 /// writes the configuration.
@@ -47,7 +47,7 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let store = connect::build_store(settings)?;
-    let setup = InitContext::new(args, common, variable)?;
+    let setup = InitCommandContext::new(args, common, variable)?;
     if !args.json
         && !args.no_preset
         && Box::pin(setup.write_matching_preset(&store, settings, out)).await?
@@ -55,7 +55,7 @@ pub async fn run(
     {
         return Ok(ExitCode::Ok);
     }
-    let inspector = Inspector::new(&store);
+    let inspector = DatabaseInspector::new(&store);
     let found = Box::pin(inspector.discover()).await?;
     if args.json {
         out.print_json(&json::proposed_mapping_json(&found.proposal));
@@ -72,7 +72,7 @@ pub async fn run(
     let mut input = std::io::BufReader::new(std::io::stdin());
     let mut answers = setup
         .is_interactive()
-        .then_some(AnswerReader { input: &mut input });
+        .then_some(PromptInputReader { input: &mut input });
     let mut draft = Box::pin(build_first_config_draft(
         &setup,
         settings,
@@ -90,7 +90,7 @@ pub async fn run(
     .await?;
     let history = &look_ups.rehearsal.history;
     let finish = inspector
-        .infer_resume_writes(&draft.found, history, &look_ups.found_charges())
+        .infer_what_resume_should_write(&draft.found, history, &look_ups.found_charges())
         .await;
     let has_finish = settings
         .mapping
@@ -152,11 +152,11 @@ pub async fn run(
 
 /// Builds the first draft of the configuration by determining the tables, the provider and the environment.
 async fn build_first_config_draft<'a>(
-    setup: &'a InitContext<'a>,
+    setup: &'a InitCommandContext<'a>,
     settings: &Settings,
-    inspector: &Inspector<'_>,
-    mut found: Discovery,
-    mut answers: Option<&mut AnswerReader<'_>>,
+    inspector: &DatabaseInspector<'_>,
+    mut found: DiscoveredDatabase,
+    mut answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<ConfigDraft<'a>, Failure> {
     let mut base = setup.base_config_text();
@@ -184,13 +184,13 @@ async fn build_first_config_draft<'a>(
     )
     .await;
     found.list_unmapped_statuses();
-    if let Some(lease) = found.proposal.assume_lease_duration() {
+    if let Some(lease) = found.proposal.set_assumed_lease_if_missing() {
         out.print_line(&format!(
             "No row shows how long a lease lasts, so {lease} is assumed. A shorter `lease` from your \
              service's code makes stuck records appear sooner."
         ));
     }
-    for kind in provider_section::unconfigured_adapters(&providers, &found) {
+    for kind in provider_section::detected_but_unconfigured_providers(&providers, &found) {
         out.print_line(&format!(
             "Some payments seem to go to {kind}. To look them up, the configuration needs \
              [providers.{kind}]."
@@ -212,7 +212,7 @@ async fn build_first_config_draft<'a>(
     if draft
         .proposed_mapping()
         .payments
-        .is_some_and(|payments| payments.get("succeeded").is_none())
+        .is_some_and(|payments| payments.field_mapping_for_role("succeeded").is_none())
     {
         out.print_line(
             "No status value that means \"paid\" was found. Add yours to the payments \
@@ -238,16 +238,16 @@ async fn build_first_config_draft<'a>(
 /// Returns the environment section for a configuration that has none. If the provider's test or live mode is known, it
 /// decides the environment and the user is not asked.
 async fn environment_config_section(
-    setup: &InitContext<'_>,
+    setup: &InitCommandContext<'_>,
     text: &str,
     schema: &str,
-    mode: Option<Mode>,
-    answers: Option<&mut AnswerReader<'_>>,
+    mode: Option<LiveOrTestMode>,
+    answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<Option<String>, Failure> {
     let config = setup
         .parse_config(text)
-        .map_err(|failure| setup.nothing_changed_failure(&failure.why))?;
+        .map_err(|failure| setup.config_left_unchanged_failure(&failure.why))?;
     if !config.environments.is_empty() {
         return Ok(None);
     }
@@ -269,7 +269,7 @@ async fn environment_config_section(
 
 fn show_rehearsal(
     draft: &ConfigDraft<'_>,
-    report: &Report,
+    report: &RehearsalReport,
     out: &mut Out<'_>,
 ) -> Result<(), Failure> {
     if !draft.providers.is_empty() {
@@ -287,15 +287,15 @@ fn show_rehearsal(
     Ok(())
 }
 
-/// Shows the rehearsal of the proposed `[finish]` section, which says what a resume writes. Returns its text if it is
-/// to be turned on, and the rehearsal of the resulting configuration.
+/// Shows the rehearsal of the proposed `[finish]` section, which says what a resume writes to the team's tables.
+/// Returns the section's text if it is to be enabled, and the rehearsal report for the resulting configuration.
 async fn choose_resume_write_config(
     draft: &ConfigDraft<'_>,
     finish: &ProposedResumeWrites,
-    look_ups: &RehearsalLookups,
-    mut answers: Option<&mut AnswerReader<'_>>,
+    look_ups: &DraftConfigTestLookups,
+    mut answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
-) -> Result<(Option<String>, Report), Failure> {
+) -> Result<(Option<String>, RehearsalReport), Failure> {
     let can_write = !draft.providers.is_empty() && draft.proposed_mapping().has_writable_payments();
     let mut finish = if can_write {
         finish.clone()
@@ -306,8 +306,11 @@ async fn choose_resume_write_config(
     let mut operations = look_ups.rehearsal.history.operations.iter();
     let is_linked = !draft.proposed_mapping().lacks_idempotency_link()
         || operations.any(|one| {
-            one.row_showing_outcome(OperationRowKind::Record).is_some()
-                && one.row_showing_outcome(OperationRowKind::Payment).is_some()
+            one.row_as_written_for_outcome(PaymentOperationRowKind::Record)
+                .is_some()
+                && one
+                    .row_as_written_for_outcome(PaymentOperationRowKind::Payment)
+                    .is_some()
         });
     let kept = answers
         .as_deref_mut()
@@ -355,8 +358,9 @@ async fn choose_resume_write_config(
             let is_wanted = draft.setup.args.finish
                 || ask::ask_to_enable_resume_writes(&sections(&late_worker), answers, out);
             if is_wanted {
-                late_worker = ask::ask_for_worker_lifetime(DEFAULT_WORKER_LIFETIME, answers, out)
-                    .unwrap_or(late_worker);
+                late_worker =
+                    ask::ask_how_long_late_worker_may_run(DEFAULT_WORKER_LIFETIME, answers, out)
+                        .unwrap_or(late_worker);
             }
             is_wanted
         }
@@ -411,7 +415,7 @@ async fn save_configuration(
         return Ok(settings);
     }
     write::save_config_atomically(&setup.place, text)
-        .map_err(|why| setup.nothing_changed_failure(&why))?;
+        .map_err(|why| setup.config_left_unchanged_failure(&why))?;
     if draft.providers.is_empty() {
         out.print_line(
             "Payments cannot be looked up or rehearsed until you uncomment the provider section in the \
@@ -434,13 +438,13 @@ async fn save_configuration(
 
 /// Checks the proposed table mapping against the provider, and asks the user about what is still uncertain.
 async fn confirm_proposed_mapping(
-    inspector: &Inspector<'_>,
-    found: &mut Discovery,
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
     provider: Option<&Adapter>,
-    answers: Option<&mut AnswerReader<'_>>,
+    answers: Option<&mut PromptInputReader<'_>>,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> ChargeComparisonFindings {
+) -> SettingsInferredFromCharges {
     let mut report = provider_check::ProviderCheckReport::default();
     if let Some(adapter) = provider {
         report =
@@ -450,9 +454,9 @@ async fn confirm_proposed_mapping(
     let Some(answers) = answers else {
         return report.learned;
     };
-    let before = found.identifying_payment_mappings();
+    let before = found.payment_fields_used_for_links();
     ask::ask_about_uncertain_guesses(found, answers, out);
-    if found.identifying_payment_mappings() != before {
+    if found.payment_fields_used_for_links() != before {
         inspector.discover_linked_orders(found).await;
         if let Some(adapter) = provider {
             report =
@@ -470,7 +474,7 @@ async fn installed_environment(settings: &Settings) -> Option<Environment> {
     store.connect().await.ok()?.environment
 }
 
-fn no_payment_table_message(found: &Discovery) -> String {
+fn no_payment_table_message(found: &DiscoveredDatabase) -> String {
     let tables = found.all;
     format!(
         "No payment table was found in {} among the {tables} tables and views that this \

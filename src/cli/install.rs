@@ -25,13 +25,14 @@ pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";
 /// The reason why nothing was installed.
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
-    /// The environment has no usable name.
+    /// The environment's name is missing or invalid.
     #[error(
         "--environment NAME is missing or invalid. Use only lower-case letters, digits and \
          dashes, because operators type the name to confirm actions."
     )]
     NoName,
-    /// No installation of this environment was found, so the command has to name it. The text holds the flags to add.
+    /// No existing installation was found, so the environment has to be named on the command line. The value holds the
+    /// flags to add.
     #[error(
         "No installation of this environment was found, so the command has to name it. Check that \
          {INSTALL_URL_VARIABLE} is the owner's address of the right database, and run unstuck install --apply {0}"
@@ -75,7 +76,7 @@ pub async fn run(
                 )
         );
         if away {
-            Failure::not_known(error.to_string())
+            Failure::with_not_known_exit_code(error.to_string())
         } else {
             Failure::problem_or_refusal(error.to_string())
         }
@@ -151,7 +152,7 @@ async fn install_script_to_print(
         (_, owner, _) => owner?,
     };
     let script = install::generate_install_script(mapping, &options).await;
-    let suffix = install::read_role_suffix(&options).await;
+    let suffix = install::read_database_role_name_suffix(&options).await;
     script
         .and_then(|script| Ok((script, suffix?)))
         .map_err(InstallError::NoScript)
@@ -204,7 +205,7 @@ async fn apply_install_script(
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let options = owner_connection_options(variable)?;
     let script = install::generate_install_script(mapping, &options).await?;
-    let suffix = install::read_role_suffix(&options).await?;
+    let suffix = install::read_database_role_name_suffix(&options).await?;
     install::execute_install_script(&options, &script.with_role_suffix(&suffix), &environment)
         .await?;
     print_script_warnings(&script, out);
@@ -231,8 +232,9 @@ async fn apply_install_script(
     Ok(())
 }
 
-/// Returns the environment that the flags name. Without `--kind` it is the one that the database already has, and never
-/// the configuration's, which would relabel a database that was reached by mistake.
+/// Returns the environment to record in the database, as the command-line flags name it. Without `--kind`, it is the
+/// environment that the database already has, and never the configuration's, which would relabel a database that was
+/// reached by mistake.
 async fn environment_to_install(
     args: &InstallArgs,
     common: &CommonArgs,
@@ -284,7 +286,7 @@ mod tests {
         }
     }
 
-    fn common(name: Option<&str>) -> CommonArgs {
+    fn args_with_environment(name: Option<&str>) -> CommonArgs {
         CommonArgs {
             environment: name.map(str::to_owned),
             ..CommonArgs::default()
@@ -292,7 +294,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_script_is_printed_as_it_is() {
+    async fn install_script_is_printed_unchanged() {
         let script = install::install_script_for_schema(&built_in::reference_schema());
         let script = script.text();
         assert!(
@@ -303,7 +305,7 @@ mod tests {
         let mut out = Out::new(&mut plain, &mut errors);
         print_install_script(
             &args(false),
-            &common(Some("eu-1")),
+            &args_with_environment(Some("eu-1")),
             None,
             &|_| None,
             &mut out,
@@ -324,18 +326,36 @@ mod tests {
             |name: &str| (name == "UNSTUCK_DATABASE_URL").then(|| "postgres://x".to_owned());
         for odd in [None, Some("x'; SELECT 1"), Some("PROD")] {
             assert!(matches!(
-                apply_install_script(&args(true), &common(odd), None, &console, &mut out).await,
+                apply_install_script(
+                    &args(true),
+                    &args_with_environment(odd),
+                    None,
+                    &console,
+                    &mut out
+                )
+                .await,
                 Err(InstallError::NoName)
             ));
         }
-        let none =
-            apply_install_script(&args(true), &common(Some("eu-1")), None, &console, &mut out)
-                .await;
+        let none = apply_install_script(
+            &args(true),
+            &args_with_environment(Some("eu-1")),
+            None,
+            &console,
+            &mut out,
+        )
+        .await;
         assert!(matches!(none, Err(InstallError::NoAddress)));
         let odd = |_: &str| Some("mysql://me:hunter2@x".to_owned());
-        let error = apply_install_script(&args(true), &common(Some("eu-1")), None, &odd, &mut out)
-            .await
-            .unwrap_err();
+        let error = apply_install_script(
+            &args(true),
+            &args_with_environment(Some("eu-1")),
+            None,
+            &odd,
+            &mut out,
+        )
+        .await
+        .unwrap_err();
         assert!(
             matches!(error, InstallError::BadAddress(_))
                 && !format!("{error} {error:?}").contains("hunter2")

@@ -9,16 +9,16 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::resume::{MARK_AS_PAID_EXPLANATION, MARK_AS_PAID_STEP_NAME};
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::observer::{Observer, SnapshotDepth};
+use engine::observer::{Observer, SnapshotDetailLevel};
 use guard::action::recovery_step_short_name;
-use guard::approval::{ResumeState, WAITING_FOR_SERVICE};
+use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::plan::current_recovery_decision;
 use guard::record_facts::RecordWithHistory;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
@@ -59,10 +59,10 @@ struct ListedRecord<'a> {
 /// Prints the stuck records or the payments with unknown outcome. It exits with 3 if the list may be incomplete.
 pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
     let store = Arc::new(connect::build_store_for_command(settings)?);
-    let observer = Observer::without_sources(Arc::clone(&store));
-    let snapshot = observer.take_snapshot(SnapshotDepth::AllRows).await;
+    let observer = Observer::for_database_only(Arc::clone(&store));
+    let snapshot = observer.take_snapshot(SnapshotDetailLevel::AllRows).await;
     let backlog = UnresolvedPaymentBacklog::from_snapshot(
-        &snapshot.map_err(Failure::result_undetermined)?,
+        &snapshot.map_err(Failure::for_undetermined_result)?,
         settings.policy.stuck_after,
     );
     let answer = match args.which {
@@ -70,9 +70,9 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
         BacklogListKind::Unknown => &backlog.unknown,
     };
     let list = match answer {
-        Answer::Known { value, .. } => value,
-        Answer::NotKnown { why } | Answer::Off { why } => {
-            return Err(Failure::result_undetermined(why));
+        DatabaseQueryOutcome::Known { value, .. } => value,
+        DatabaseQueryOutcome::NotKnown { why } | DatabaseQueryOutcome::Off { why } => {
+            return Err(Failure::for_undetermined_result(why));
         }
     };
     let context = settings.safety_check_context();
@@ -103,7 +103,7 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
     store
         .ensure_all_rows_visible()
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     Ok(ExitCode::Ok)
 }
 
@@ -112,7 +112,7 @@ pub(super) fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failu
     if list.is_cut_off {
         let why =
             format!("only the oldest {MAX_BACKLOG_ROWS} rows were read, and there may be more");
-        return Err(Failure::result_undetermined(why));
+        return Err(Failure::for_undetermined_result(why));
     }
     Ok(())
 }
@@ -123,7 +123,7 @@ async fn next(
     record: &Record,
     backlog: &UnresolvedPaymentBacklog,
     store: &PgStore,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<&'static str, StoreError> {
     if backlog.recently_logged.contains(&record.id)
         && let Some(facts) = store.load_record_with_history(&record.id).await?
@@ -137,14 +137,14 @@ async fn next(
     }
 }
 
-fn next_recovery_step_text(facts: &RecordWithHistory, context: &Context) -> &'static str {
-    if facts.decision_awaiting_service().is_some() {
+fn next_recovery_step_text(facts: &RecordWithHistory, context: &OperatorContext) -> &'static str {
+    if facts.resume_request_awaiting_service().is_some() {
         return WAITING_FOR_SERVICE;
     }
     match facts.open_resume_request().map(|request| request.state) {
-        Some(ResumeState::Waiting) => "released",
-        Some(ResumeState::Unanswered) => "UNCLAIMED",
-        Some(ResumeState::Taken) => "claimed",
+        Some(ResumeRequestState::Waiting) => "released",
+        Some(ResumeRequestState::Unanswered) => "UNCLAIMED",
+        Some(ResumeRequestState::Taken) => "claimed",
         Some(_) | None => recovery_step_short_name(&current_recovery_decision(facts, context).step),
     }
 }

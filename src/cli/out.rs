@@ -8,11 +8,11 @@ use payments::text::safe_text;
 /// The exit code of a command. Monitoring depends on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExitCode {
-    /// For `check`, the status is OK. For the other commands, the work is done.
+    /// The command succeeded. For `check`, this means that the status is OK.
     Ok,
     /// For `check`, the status is a warning. For the other commands, a problem was found or the request was refused.
     Finding,
-    /// The status of `check` is critical.
+    /// The `check` command found a critical alarm.
     Critical,
     /// The result is not known, or the command line was wrong.
     NotKnown,
@@ -35,8 +35,8 @@ impl From<ExitCode> for std::process::ExitCode {
     }
 }
 
-/// The reason why a command ended without a result. An error that is converted with `?` exits as
-/// not known.
+/// The error with which a CLI command ends when it has no result. Any error that is converted with `?` gets the exit
+/// code for "not known".
 #[derive(Debug, PartialEq, Eq)]
 pub struct Failure {
     pub code: ExitCode,
@@ -56,7 +56,7 @@ impl Failure {
         }
     }
 
-    pub fn not_known(why: impl Into<String>) -> Self {
+    pub fn with_not_known_exit_code(why: impl Into<String>) -> Self {
         Self {
             code: ExitCode::NotKnown,
             why: why.into(),
@@ -64,23 +64,23 @@ impl Failure {
     }
 
     /// Creates the failure of a command that ran but could not determine its result.
-    pub fn result_undetermined(why: impl Display) -> Self {
-        Self::not_known(format!("NOT KNOWN: {why}"))
+    pub fn for_undetermined_result(why: impl Display) -> Self {
+        Self::with_not_known_exit_code(format!("NOT KNOWN: {why}"))
     }
 }
 
 impl<E: std::error::Error> From<E> for Failure {
     fn from(error: E) -> Self {
-        Self::not_known(error.to_string())
+        Self::with_not_known_exit_code(error.to_string())
     }
 }
 
 /// Whether stdout can still be written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StdoutState {
-    /// No write has failed so far.
+    /// Stdout is still writable, because no write to it has failed so far.
     Listens,
-    /// The reader closed the pipe.
+    /// The program that was reading stdout has closed the pipe.
     Left,
     /// The output could not be written, as when the disk is full.
     Failed(io::ErrorKind),
@@ -137,13 +137,13 @@ impl<'w> Out<'w> {
     }
 
     /// Whether stderr is a terminal, on which each progress line replaces the previous one.
-    pub fn is_terminal(&self) -> bool {
+    pub fn is_stderr_terminal(&self) -> bool {
         io::stderr().is_terminal()
     }
 
-    /// Writes a progress line to stderr. On a terminal it replaces the previous one.
+    /// Writes a progress message to stderr. On a terminal, it overwrites the previous progress message.
     pub fn print_progress(&mut self, text: &str) {
-        if !self.is_terminal() {
+        if !self.is_stderr_terminal() {
             return self.print_error(text);
         }
         self.clear_progress();

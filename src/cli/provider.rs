@@ -48,7 +48,7 @@ fn built_in_adapter_text(name: &str) -> Result<&'static str, Failure> {
     let found = BUILT_IN_ADAPTERS.iter().find(|(known, _)| *known == name);
     found.map(|(_, text)| *text).ok_or_else(|| {
         let known: Vec<&str> = BUILT_IN_ADAPTERS.iter().map(|(known, _)| *known).collect();
-        Failure::not_known(format!(
+        Failure::with_not_known_exit_code(format!(
             "There is no built-in adapter {name:?}. Choose one of: {}.",
             known.join(", ")
         ))

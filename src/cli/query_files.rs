@@ -7,7 +7,7 @@ use super::out::{Failure, Out};
 use crate::cli::connect;
 use config::read_file_with_limits;
 use config::settings::Settings;
-use mapping::own_rules::{QueryFile, QueryFileOutcome};
+use mapping::own_rules::{QueryFileOutcome, ReplacementQueryFile};
 
 /// The maximum number of files in the folder that `--queries` names.
 pub const MAX_QUERY_FILES: usize = 500;
@@ -16,10 +16,10 @@ pub const MAX_QUERY_FILES: usize = 500;
 const MAX_QUERY_FILE_DEPTH: usize = 3;
 
 /// Reads every file below a folder, except hidden ones.
-pub fn read_query_files(folder: &Path) -> Result<Vec<QueryFile>, Failure> {
+pub fn read_query_files(folder: &Path) -> Result<Vec<ReplacementQueryFile>, Failure> {
     let mut files = Vec::new();
     collect_query_files(folder, &[], &mut files).map_err(|why| {
-        Failure::not_known(format!(
+        Failure::with_not_known_exit_code(format!(
             "--queries: {} cannot be read ({why}). Name the folder that has your SQL files.",
             folder.display()
         ))
@@ -31,7 +31,7 @@ pub fn read_query_files(folder: &Path) -> Result<Vec<QueryFile>, Failure> {
 fn collect_query_files(
     folder: &Path,
     above: &[String],
-    files: &mut Vec<QueryFile>,
+    files: &mut Vec<ReplacementQueryFile>,
 ) -> io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
@@ -47,7 +47,7 @@ fn collect_query_files(
                 "it has more than {MAX_QUERY_FILES} files"
             )));
         } else {
-            files.push(QueryFile {
+            files.push(ReplacementQueryFile {
                 shown: file.display().to_string(),
                 path,
                 text: read_file_with_limits(&file).map_err(|why| why.to_string()),
@@ -61,8 +61,14 @@ fn collect_query_files(
 /// itself to report.
 pub async fn warn_about_unusable_query_files(all: &[Settings], out: &mut Out<'_>) {
     for store in all.iter().flat_map(connect::build_store_for_command) {
-        let replacements = store.query_file_replacements().await.unwrap_or_default();
-        for warning in replacements.iter().filter_map(QueryFileOutcome::warning) {
+        let replacements = store
+            .replacement_query_file_statuses()
+            .await
+            .unwrap_or_default();
+        for warning in replacements
+            .iter()
+            .filter_map(QueryFileOutcome::unused_file_warning)
+        {
             out.print_error(&warning);
         }
     }

@@ -20,7 +20,8 @@ pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -
         return withdraw::run(report, args, settings, out).await;
     }
     let format = find_report_format(args.provider.as_deref().unwrap_or_default())?;
-    let store = connect::build_store_for_command(settings).map_err(Failure::result_undetermined)?;
+    let store =
+        connect::build_store_for_command(settings).map_err(Failure::for_undetermined_result)?;
     let loader = SettlementReportLoader {
         store: store.with_report_load_timeout(),
         operator: settings.operator.clone(),
@@ -61,7 +62,7 @@ fn find_report_format(name: &str) -> Result<&'static SettlementReportFormat, Fai
             .iter()
             .map(|format| format.name)
             .collect();
-        Failure::not_known(format!(
+        Failure::with_not_known_exit_code(format!(
             "--provider {name} is not a known report format. Use one of: {}",
             known.join(", ")
         ))

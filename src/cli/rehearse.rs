@@ -11,13 +11,13 @@ use serde_json::json;
 use super::connect;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
-use engine::account::{Account, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::rehearse::Rehearsal;
-use engine::session::Session;
+use engine::session::OperatorSession;
 use monitor::store_error::StoreError;
 use pgconnect::EnvVarReader;
-use rehearsal::report::{BROKEN_JOIN_COLUMN_LABEL, Report, format_payment_count};
+use rehearsal::report::{COLUMN_LABEL_FOR_UNMATCHED_JOIN, RehearsalReport, format_payment_count};
 use rehearsal::summary::SavedRehearsalSummary;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -37,9 +37,9 @@ pub async fn run(
     let report = rehearsed
         .as_ref()
         .cloned()
-        .unwrap_or_else(|failure| Report {
+        .unwrap_or_else(|failure| RehearsalReport {
             not_judged: vec![failure.why.clone()],
-            ..Report::default()
+            ..RehearsalReport::default()
         });
     if args.json {
         out.print_json(&json!(report));
@@ -60,22 +60,22 @@ pub async fn rehearse_configuration(
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> Result<Report, Failure> {
+) -> Result<RehearsalReport, Failure> {
     let (session, unusable) = open_rehearsal_session(settings, variable)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     for why in unusable {
         out.print_error(&why);
     }
     let mut rehearsal = Rehearsal::begin(&session)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     look_up_finished_payments(&mut rehearsal, &session, out)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let mut report = Box::pin(rehearsal.build_report(&session))
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let learned = rehearsal.calibration_reports(&session).await;
     for adapter in &settings.providers {
         let sentences = learned
@@ -91,7 +91,7 @@ pub async fn rehearse_configuration(
 pub async fn open_rehearsal_session(
     settings: &Settings,
     variable: EnvVarReader<'_>,
-) -> Result<(Session, Vec<String>), StoreError> {
+) -> Result<(OperatorSession, Vec<String>), StoreError> {
     let store =
         connect::build_store_for_command(settings).map_err(|why| StoreError::Unreachable {
             why: why.to_string(),
@@ -107,27 +107,27 @@ pub async fn open_rehearsal_session(
                     settings.environment_name(),
                     Arc::clone(&store),
                 );
-                providers.push(Account::new(setup));
+                providers.push(ProviderAccountContext::new(setup));
             }
             Err(why) => unusable.push(why.to_string()),
         }
     }
     Ok((
-        Session::connect(store, providers, settings.safety_check_context()).await?,
+        OperatorSession::connect(store, providers, settings.safety_check_context()).await?,
         unusable,
     ))
 }
 
 pub async fn look_up_finished_payments(
     rehearsal: &mut Rehearsal,
-    session: &Session,
+    session: &OperatorSession,
     out: &mut Out<'_>,
 ) -> Result<(), StoreError> {
     let all = rehearsal.history.operations.len();
     let elapsed = clock::stopwatch();
     while rehearsal.results.len() < all {
         // A log gets progress lines only if the rehearsal is slow.
-        if out.is_terminal() || elapsed().as_secs() >= 2 {
+        if out.is_stderr_terminal() || elapsed().as_secs() >= 2 {
             out.print_progress(&format!(
                 "Rehearsing: {} of {all} finished payments looked up",
                 rehearsal.results.len()
@@ -138,7 +138,11 @@ pub async fn look_up_finished_payments(
     Ok(())
 }
 
-pub fn print_rehearsal_report(report: &Report, summary: &SavedRehearsalSummary, out: &mut Out<'_>) {
+pub fn print_rehearsal_report(
+    report: &RehearsalReport,
+    summary: &SavedRehearsalSummary,
+    out: &mut Out<'_>,
+) {
     out.print_line(&format!("{}.", summary.headline()));
     print_rehearsal_differences(report, out);
     for (heading, lines) in [
@@ -158,14 +162,14 @@ pub fn print_rehearsal_report(report: &Report, summary: &SavedRehearsalSummary, 
     }
 }
 
-pub fn print_rehearsal_differences(report: &Report, out: &mut Out<'_>) {
+pub fn print_rehearsal_differences(report: &RehearsalReport, out: &mut Out<'_>) {
     for difference in &report.differences {
         let subject = match (difference.column.as_deref(), difference.step) {
             (Some("*"), Some(step)) => format!("[finish.{}] {}", step.as_str(), difference.table),
             (Some(column), Some(step)) => {
                 format!("[finish.{}] {}.{column}", step.as_str(), difference.table)
             }
-            (Some(BROKEN_JOIN_COLUMN_LABEL), None) => "The link to the records".to_owned(),
+            (Some(COLUMN_LABEL_FOR_UNMATCHED_JOIN), None) => "The link to the records".to_owned(),
             _ => "The look-up".to_owned(),
         };
         out.print_line("");

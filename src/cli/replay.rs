@@ -22,7 +22,7 @@ pub async fn run(
     let look = settings::resolve_theme_and_charset(&common.config_overrides(), None, variable)?;
     let recording = recording::load_recording(file).map_err(|refused| match refused {
         RecordingLoadError::Unreadable { .. } | RecordingLoadError::NoFile(_) => {
-            Failure::not_known(refused.to_string())
+            Failure::with_not_known_exit_code(refused.to_string())
         }
         RecordingLoadError::NotARecording(_) | RecordingLoadError::TooLarge(_) => {
             Failure::problem_or_refusal(refused.to_string())
@@ -57,6 +57,8 @@ async fn play_recording(
 ) -> Result<Option<usize>, Failure> {
     let broken_at = recording.broken_at;
     let played = replay::play(recording, look).await;
-    played.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
+    played.map_err(|error| {
+        Failure::with_not_known_exit_code(format!("The terminal cannot be used: {error}"))
+    })?;
     Ok(broken_at)
 }

@@ -11,10 +11,10 @@ use crate::cli::connect;
 use crate::shell::{export, report};
 use config::settings::Settings;
 use engine::live::ReconciliationRunMode;
-use engine::observer::SnapshotDepth;
+use engine::observer::SnapshotDetailLevel;
 use engine::report::{DEFAULT_REPORT_PERIOD, IncidentReportScope, gather_incident_report};
-use engine::session::Session;
-use payments::query::Window;
+use engine::session::OperatorSession;
+use payments::query::TimeWindow;
 use payments::time;
 use pgconnect::EnvVarReader;
 
@@ -55,15 +55,20 @@ pub async fn run(
     );
     let console = consoles
         .pop()
-        .ok_or_else(|| Failure::result_undetermined("no database is selected"))??;
+        .ok_or_else(|| Failure::for_undetermined_result("no database is selected"))??;
     for why in unusable {
         out.print_error(&why);
     }
     let store = Arc::clone(console.observer.store());
-    let session = Session::connect(store, console.providers, console.setup.context).await;
-    let session = session.map_err(Failure::result_undetermined)?;
-    let snapshot = Box::pin(console.observer.take_snapshot(SnapshotDepth::Complete)).await;
-    let snapshot = snapshot.map_err(Failure::result_undetermined)?;
+    let session = OperatorSession::connect(store, console.providers, console.setup.context).await;
+    let session = session.map_err(Failure::for_undetermined_result)?;
+    let snapshot = Box::pin(
+        console
+            .observer
+            .take_snapshot(SnapshotDetailLevel::Complete),
+    )
+    .await;
+    let snapshot = snapshot.map_err(Failure::for_undetermined_result)?;
     let subject = match &args.ticket {
         Some(ticket) => IncidentReportScope::Ticket(ticket.trim().to_owned()),
         None if args.since.is_none() => {
@@ -72,7 +77,7 @@ pub async fn run(
         None => IncidentReportScope::Period(incident_time_window(args, snapshot.db_now)?),
     };
     let report = Box::pin(gather_incident_report(&session, subject, &snapshot)).await;
-    let report = report.map_err(Failure::result_undetermined)?;
+    let report = report.map_err(Failure::for_undetermined_result)?;
     if args.json {
         out.print_json(&report::incident_report_json(&report));
     } else {
@@ -80,7 +85,7 @@ pub async fn run(
     }
     if let Some(file) = &args.customers {
         export::write_new_private_file(file, &report::affected_customers_csv(&report)).map_err(|why| {
-            Failure::not_known(format!(
+            Failure::with_not_known_exit_code(format!(
                 "{} was not written: {why}. Choose a new file name in a folder that you can write to.",
                 file.display()
             ))
@@ -97,7 +102,7 @@ pub async fn run(
     })
 }
 
-fn incident_time_window(args: &ReportArgs, now: time::Instant) -> Result<Window, Failure> {
+fn incident_time_window(args: &ReportArgs, now: time::Instant) -> Result<TimeWindow, Failure> {
     let to = args
         .until
         .map_or(now, |until| until.resolve_start_time(now));
@@ -107,11 +112,11 @@ fn incident_time_window(args: &ReportArgs, now: time::Instant) -> Result<Window,
             since.resolve_start_time(now)
         });
     if from >= to {
-        return Err(Failure::not_known(format!(
+        return Err(Failure::with_not_known_exit_code(format!(
             "The start ({}) is not before the end ({}). Correct --since or --until.",
             time::format_timestamp(from),
             time::format_timestamp(to)
         )));
     }
-    Ok(Window { from, to })
+    Ok(TimeWindow { from, to })
 }

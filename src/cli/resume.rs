@@ -16,7 +16,7 @@ use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
 use approve::ApprovalSelector;
 use config::settings::Settings;
-use engine::session::Session;
+use engine::session::OperatorSession;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
 use payments::time::Seconds;
@@ -86,7 +86,10 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     if let Some(id) = &args.apply {
-        Box::pin(apply::run(id, args, settings, variable, out)).await
+        Box::pin(apply::apply_saved_resume_plan(
+            id, args, settings, variable, out,
+        ))
+        .await
     } else if let Some(requests) = &args.approve {
         Box::pin(approve::run(requests, args, settings, variable, out)).await
     } else {
@@ -99,11 +102,11 @@ async fn open_session(
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> Result<Session, Failure> {
+) -> Result<OperatorSession, Failure> {
     let store = Arc::new(connect::build_store_for_command(settings)?);
     let (providers, unusable) = connect::open_provider_accounts(settings, &store, variable);
-    let session = Session::connect(store, providers, settings.safety_check_context()).await;
-    let session = session.map_err(Failure::result_undetermined)?;
+    let session = OperatorSession::connect(store, providers, settings.safety_check_context()).await;
+    let session = session.map_err(Failure::for_undetermined_result)?;
     for why in unusable {
         out.print_error(&why);
     }

@@ -10,17 +10,16 @@ use crate::cli::out::{ExitCode, Out};
 use config::settings::Settings;
 use engine::clock;
 
-/// Returns the timeout for slow databases once another one has a result: twice what that took, and
-/// at least 2 s, counted from the start.
+/// Returns the timeout for the remaining databases once the first one has returned a result after `took`. The timeout
+/// is twice that time but at least 2 seconds, counted from the start of the search.
 pub fn slow_database_timeout(took: Duration) -> Duration {
     took.saturating_mul(2).max(Duration::from_secs(2))
 }
 
-/// Until there is a result, the databases that are still being searched are reported after this
-/// long.
+/// The delay after which the user is told which databases are still being searched, as long as no match has been found.
 const SEARCH_PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
-/// The result of searching one database.
+/// The result of searching one database, which is a match, no match, or the reason why the result is not known.
 pub enum DatabaseSearchResult<T> {
     Here(T),
     Nothing,
@@ -28,10 +27,10 @@ pub enum DatabaseSearchResult<T> {
 }
 
 /// The result from the only database that found something.
-pub struct SingleDatabaseMatch<'s, T> {
+pub struct MatchInOneDatabase<'s, T> {
     pub found: T,
     pub settings: &'s Settings,
-    /// The best possible exit code. It is "not known" while another database may have more.
+    /// The best exit code that the command may return. It is "not known" if another database may hold further matches.
     pub at_best: ExitCode,
     /// A message for each database that did not respond.
     pub unreachable: Vec<String>,
@@ -43,7 +42,7 @@ pub async fn search_all_databases<'s, T>(
     all: &'s [Settings],
     out: &mut Out<'_>,
     ask: impl AsyncFn(&Settings) -> DatabaseSearchResult<T>,
-) -> DatabaseSearchResult<SingleDatabaseMatch<'s, T>> {
+) -> DatabaseSearchResult<MatchInOneDatabase<'s, T>> {
     let (mut places, mut unreachable) = (Vec::new(), Vec::new());
     for (settings, answer) in all.iter().zip(collect_search_results(all, out, ask).await) {
         match answer {
@@ -80,7 +79,7 @@ pub async fn search_all_databases<'s, T>(
             } else {
                 ExitCode::NotKnown
             };
-            DatabaseSearchResult::Here(SingleDatabaseMatch {
+            DatabaseSearchResult::Here(MatchInOneDatabase {
                 found,
                 settings,
                 at_best,
@@ -90,7 +89,8 @@ pub async fn search_all_databases<'s, T>(
     }
 }
 
-/// Returns each database's result. Once one has a match, slow ones are waited for only briefly.
+/// Searches all databases concurrently and returns the result of each. Once one database has a match, the slower ones
+/// are waited for only briefly.
 async fn collect_search_results<T>(
     all: &[Settings],
     out: &mut Out<'_>,

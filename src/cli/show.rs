@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::args::ShowArgs;
 use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
-use crate::cli::several::{self, DatabaseSearchResult, SingleDatabaseMatch};
+use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
 use ::guard::record_facts::RecordWithHistory;
 use ::guard::{action, plan};
 use config::settings::Settings;
@@ -25,7 +25,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         Ok(read) => read.map_or(DatabaseSearchResult::Nothing, DatabaseSearchResult::Here),
         Err(failure) => DatabaseSearchResult::NotKnown(failure.why),
     };
-    let SingleDatabaseMatch {
+    let MatchInOneDatabase {
         found:
             RecordWithVerdict {
                 record_facts,
@@ -37,7 +37,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         ..
     } = match several::search_all_databases(all, out, ask).await {
         DatabaseSearchResult::Here(place) => place,
-        DatabaseSearchResult::NotKnown(why) => return Err(Failure::result_undetermined(why)),
+        DatabaseSearchResult::NotKnown(why) => return Err(Failure::for_undetermined_result(why)),
         DatabaseSearchResult::Nothing => {
             let why = format!(
                 "There is no record {id}. Check both the scope and the key: unstuck show \
@@ -78,7 +78,7 @@ async fn read_record_and_verdict(
     );
     let Some(record_facts) = record_facts else {
         let not_known = |warning| {
-            Failure::result_undetermined(format!(
+            Failure::for_undetermined_result(format!(
                 "it is not certain whether record {id} exists. {warning}"
             ))
         };
@@ -124,7 +124,7 @@ fn record_json(
         "evidence": record_facts.evidence,
         "timeline": record_facts.timeline.value(),
         "timeline_not_known": record_facts.timeline.missing_value_reason(),
-        "waiting_for_service": record_facts.decision_awaiting_service().map(|waiting| json!({
+        "waiting_for_service": record_facts.resume_request_awaiting_service().map(|waiting| json!({
             "decision": waiting.number,
             "action": waiting.action,
             "provider_ref": waiting.provider_ref,

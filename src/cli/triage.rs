@@ -15,16 +15,18 @@ use triage::reply::ReplyLanguages;
 
 use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::several::{self, DatabaseSearchResult, SingleDatabaseMatch};
+use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
 use crate::shell::export;
 use ::triage::candidates::{PaymentSearchMatch, customer_payment_table_rows};
-use ::triage::case::Case;
+use ::triage::case::SupportCase;
 use ::triage::case::file::case_to_masked_json;
 use ::triage::lanes::CaseTimeline;
 use ::triage::page::{self, svg::render_timeline_svg};
 use ::triage::reply::{ReplyLanguage, customer_reply_text};
 use ::triage::search_term::unused_terms_message;
-use ::triage::verdict::{self, Cause, Confidence, OrderVerdict, SupportCaseVerdict, Verdict};
+use ::triage::verdict::{
+    self, Confidence, DoubleChargeCause, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict,
+};
 use config::settings::Settings;
 use find::TriageSearchError;
 use gather::TriageSearchExtent;
@@ -41,17 +43,17 @@ pub fn print_verdict_for_bundle(
     languages: &ReplyLanguages,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let read = open_bundle::read_evidence_bundle(file).map_err(Failure::result_undetermined)?;
+    let read = open_bundle::read_evidence_bundle(file).map_err(Failure::for_undetermined_result)?;
     read.passed_over
         .iter()
         .for_each(|message| out.print_error(message));
     let language = languages
         .find_by_code(&args.language)
-        .map_err(Failure::not_known)?;
+        .map_err(Failure::with_not_known_exit_code)?;
     print_verdict(
         args,
         &read.case,
-        &TriageSupplementaryInfo::default(),
+        &ExtraTriageOutput::default(),
         language,
         &format!("unstuck triage --from {}", file.display()),
         out,
@@ -71,7 +73,7 @@ pub async fn run(
         .unwrap_or_default();
     let language = languages
         .find_by_code(&args.language)
-        .map_err(Failure::not_known)?;
+        .map_err(Failure::with_not_known_exit_code)?;
     if let Some(file) = &args.refunds {
         refunds::check_output_file_name(file)?;
     }
@@ -113,7 +115,7 @@ pub async fn run(
         }
     }
     let found = match found {
-        DatabaseSearchResult::Here(SingleDatabaseMatch {
+        DatabaseSearchResult::Here(MatchInOneDatabase {
             found,
             settings,
             at_best,
@@ -151,7 +153,8 @@ pub async fn run(
         None if args.others => others::list_affected_orders(args, &gathered, out).await?,
         None => {
             let extras =
-                TriageSupplementaryInfo::load_for_case(args, &gathered, unreachable, out).await;
+                ExtraTriageOutput::load_with_customer_payments(args, &gathered, unreachable, out)
+                    .await;
             let link = gathered.masked_command() + &place;
             print_verdict(args, &gathered.case, &extras, language, &link, out)?
         }
@@ -161,7 +164,7 @@ pub async fn run(
 
 /// The additional information that is printed with a triage verdict, besides the case itself.
 #[derive(Default)]
-struct TriageSupplementaryInfo {
+struct ExtraTriageOutput {
     /// A message for each database that did not respond.
     unreachable: Vec<String>,
     /// The terms of the search text that were not used.
@@ -170,8 +173,8 @@ struct TriageSupplementaryInfo {
     customer: Vec<PaymentSearchMatch>,
 }
 
-impl TriageSupplementaryInfo {
-    async fn load_for_case(
+impl ExtraTriageOutput {
+    async fn load_with_customer_payments(
         args: &TriageArgs,
         gathered: &gather::TriagedSupportCase,
         unreachable: Vec<String>,
@@ -197,7 +200,7 @@ impl TriageSupplementaryInfo {
     fn add_customer_payments_section(
         &self,
         mut page: ExportDocument,
-        case: &Case,
+        case: &SupportCase,
     ) -> ExportDocument {
         if self.customer.len() > 1 {
             let zone = case.zone.as_ref();
@@ -218,8 +221,8 @@ impl TriageSupplementaryInfo {
 /// Prints the verdict in the requested format.
 fn print_verdict(
     args: &TriageArgs,
-    case: &Case,
-    extras: &TriageSupplementaryInfo,
+    case: &SupportCase,
+    extras: &ExtraTriageOutput,
     language: &ReplyLanguage,
     link: &str,
     out: &mut Out<'_>,
@@ -235,7 +238,7 @@ fn print_verdict(
     }
     let whole_page = || {
         extras.add_customer_payments_section(
-            page::build_support_answer_page(&masked, &is, language, link),
+            page::build_support_verdict_page(&masked, &is, language, link),
             &masked,
         )
     };
@@ -273,7 +276,7 @@ fn print_verdict(
 
 /// Returns the verdict as one JSON object. Every field is present, and unknown values are null.
 fn verdict_json(
-    case: &Case,
+    case: &SupportCase,
     is: &SupportCaseVerdict,
     language: &ReplyLanguage,
     candidates: &[PaymentSearchMatch],
@@ -312,14 +315,14 @@ fn verdict_json(
 /// Returns the verdict's JSON object for a search that had no match or several. The reply to the customer then only
 /// says that the case is being checked.
 fn failed_search_json(what: &str, refused: &TriageSearchError, language: &ReplyLanguage) -> Value {
-    let case = Case {
+    let case = SupportCase {
         asked: Some(what.to_owned()),
-        ..Case::default()
+        ..SupportCase::default()
     }
     .with_personal_data_masked();
     let is = SupportCaseVerdict {
         because: vec![refused.message_text()],
-        ..verdict::decide_support_case_verdict(&Case::default())
+        ..verdict::decide_support_case_verdict(&SupportCase::default())
     };
     verdict_json(
         &case,
@@ -331,19 +334,21 @@ fn failed_search_json(what: &str, refused: &TriageSearchError, language: &ReplyL
 }
 
 fn exit_code_for_verdict(is: &SupportCaseVerdict) -> ExitCode {
-    if is.cause == Some(Cause::GlobalKey) {
+    if is.cause == Some(DoubleChargeCause::GlobalKey) {
         return ExitCode::Finding;
     }
     match is.verdict {
-        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders => match is.confidence {
+        DoubleChargeVerdict::ChargedOnce
+        | DoubleChargeVerdict::NotCharged
+        | DoubleChargeVerdict::TwoOrders => match is.confidence {
             Confidence::High | Confidence::Medium => ExitCode::Ok,
             // A verdict with low confidence must not exit as "all is well".
             Confidence::Low => ExitCode::NotKnown,
         },
-        Verdict::ChargedTwice | Verdict::LatentDouble | Verdict::PaidNotRecorded => {
-            ExitCode::Finding
-        }
-        Verdict::InDoubt | Verdict::NotKnown => ExitCode::NotKnown,
+        DoubleChargeVerdict::ChargedTwice
+        | DoubleChargeVerdict::LatentDouble
+        | DoubleChargeVerdict::PaidNotRecorded => ExitCode::Finding,
+        DoubleChargeVerdict::InDoubt | DoubleChargeVerdict::NotKnown => ExitCode::NotKnown,
     }
 }
 
@@ -355,7 +360,8 @@ fn write_new_file(file: &Path, text: &str) -> Result<(), Failure> {
             file.display()
         )
     };
-    export::write_new_private_file(file, text).map_err(|why| Failure::not_known(failed(why)))
+    export::write_new_private_file(file, text)
+        .map_err(|why| Failure::with_not_known_exit_code(failed(why)))
 }
 
 #[cfg(test)]
@@ -363,9 +369,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_promise_is_no_all_is_well() {
+    fn uncertain_verdict_never_exits_with_success() {
         let of = |verdict, confidence| {
-            let is = verdict::decide_support_case_verdict(&Case::default());
+            let is = verdict::decide_support_case_verdict(&SupportCase::default());
             exit_code_for_verdict(&SupportCaseVerdict {
                 verdict,
                 confidence,
@@ -373,9 +379,9 @@ mod tests {
             })
             .number()
         };
-        assert_eq!(of(Verdict::ChargedOnce, Confidence::Medium), 0);
-        assert_eq!(of(Verdict::ChargedOnce, Confidence::Low), 3);
-        assert_eq!(of(Verdict::ChargedTwice, Confidence::Low), 1);
-        assert_eq!(of(Verdict::InDoubt, Confidence::High), 3);
+        assert_eq!(of(DoubleChargeVerdict::ChargedOnce, Confidence::Medium), 0);
+        assert_eq!(of(DoubleChargeVerdict::ChargedOnce, Confidence::Low), 3);
+        assert_eq!(of(DoubleChargeVerdict::ChargedTwice, Confidence::Low), 1);
+        assert_eq!(of(DoubleChargeVerdict::InDoubt, Confidence::High), 3);
     }
 }

@@ -16,7 +16,8 @@ use payments::money::Money;
 
 mod lessons;
 
-/// Returns the list of drills, and the lesson for `drilled` if the console is started as a drill.
+/// Returns the list of practice drills. If the console is started as a drill, the result includes the lesson for the
+/// incident `drilled`.
 pub fn build_drill_catalogue(drilled: Option<&Incident>) -> PracticeDrillCatalogue {
     let offer = |incident: &&Incident| DrillListEntry {
         name: incident.name.into(),
@@ -25,7 +26,7 @@ pub fn build_drill_catalogue(drilled: Option<&Incident>) -> PracticeDrillCatalog
     PracticeDrillCatalogue {
         drills: incident::ALL_INCIDENTS.iter().map(offer).collect(),
         program: current_program_command(),
-        lesson: drilled.map(lesson_for_incident),
+        lesson: drilled.map(drill_guide_for_incident),
     }
 }
 
@@ -34,7 +35,7 @@ pub fn available_drills() -> PracticeDrillCatalogue {
     build_drill_catalogue(None)
 }
 
-fn lesson_for_incident(incident: &Incident) -> PracticeDrillGuide {
+fn drill_guide_for_incident(incident: &Incident) -> PracticeDrillGuide {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
     let lessons::DrillDefinition { job, caught_by } = lessons::find_drill_definition(incident.name);
     PracticeDrillGuide {
@@ -179,7 +180,7 @@ mod tests {
     use console::world::lesson::DrillGoal;
 
     #[test]
-    fn every_incident_is_a_lesson_and_on_the_list() {
+    fn every_incident_has_a_guide_in_the_drill_catalogue() {
         let practice = build_drill_catalogue(incident::ALL_INCIDENTS.first().copied());
         assert_eq!(practice.drills.len(), incident::ALL_INCIDENTS.len());
         assert_eq!(
@@ -187,7 +188,7 @@ mod tests {
             incident::ALL_INCIDENTS[0].name
         );
         for incident in incident::ALL_INCIDENTS {
-            let lesson = lesson_for_incident(incident);
+            let lesson = drill_guide_for_incident(incident);
             assert!(
                 lesson.job == DrillGoal::Understand || !lesson.should_do.is_empty(),
                 "{}",
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn charges_are_counted_and_what_is_not_known_is_never_called_done() {
+    fn debrief_counts_charges_and_reports_unknown_state_as_not_known() {
         let record = IncidentAffectedPayment {
             scope: "shop".into(),
             key: "k1".into(),
@@ -220,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_debrief_overwrites_nothing() {
+    fn debrief_never_overwrites_an_existing_file() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("debrief.md");
         let (mut message, mut complained) = (Vec::new(), Vec::new());

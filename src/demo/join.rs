@@ -9,7 +9,7 @@ use crate::cli::args::CommonArgs;
 use crate::cli::console::{check_recording_possible, create_recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure};
 use config::settings;
-use console::world::DemoApproverConsole;
+use console::world::ApproverConsoleAvailability;
 use demo::world::ApproverConnectionDetails;
 use payments::ids::Operator;
 use pgconnect::{EnvVarReader, PgConnectionSettings};
@@ -44,7 +44,12 @@ pub async fn run(
         Some(&info.database),
         &|_| None,
     )?);
-    let console = seat.build_console(store, info.provider, info.keys, DemoApproverConsole::Here)?;
+    let console = seat.build_console(
+        store,
+        info.provider,
+        info.keys,
+        ApproverConsoleAvailability::Here,
+    )?;
     // Connect before taking over the terminal, so that a demo that has ended gives a plain error.
     let connected = console.observer.store().connect().await;
     connected.map_err(|why| {
@@ -54,7 +59,7 @@ pub async fn run(
         ))
     })?;
     if !std::io::stdout().is_terminal() {
-        return Err(Failure::not_known(
+        return Err(Failure::with_not_known_exit_code(
             "The approver's console needs a terminal.",
         ));
     }
@@ -65,12 +70,14 @@ pub async fn run(
         recording,
     ))
     .await;
-    opened.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
+    opened.map_err(|error| {
+        Failure::with_not_known_exit_code(format!("The terminal cannot be used: {error}"))
+    })?;
     Ok(ExitCode::Ok)
 }
 
-/// Returns a name that differs from the first operator's, because nobody may approve their own
-/// plan.
+/// Returns the operator name for the demo's approver. It differs from `first`, the name of the first console's
+/// operator, because nobody may approve their own plan.
 fn choose_approver_name(first: &str, variable: EnvVarReader<'_>) -> Operator {
     let same = |name: &String| name.trim().eq_ignore_ascii_case(first.trim());
     let asked = variable(settings::OPERATOR_VARIABLE).map(|name| name.trim().to_owned());
@@ -89,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_second_person_is_never_the_first() {
+    fn approver_name_differs_from_first_operator_name() {
         let of = |first: &str, asked: Option<&str>| {
             choose_approver_name(first, &|name| {
                 (name == settings::OPERATOR_VARIABLE)

@@ -8,7 +8,8 @@ use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use demo::LabError;
 use demo::cluster::{Cluster, ClusterOptions, SynchronousCommit};
 use demo::verify::{
-    ALL_SCENARIOS, ComparisonDatabases, ComparisonScenario, NaiveOrCorrectService, ScenarioResult,
+    ALL_SCENARIOS, ComparisonScenario, CorrectAndFlawedDatabases, NaiveOrCorrectService,
+    ScenarioResult,
 };
 
 mod table;
@@ -21,7 +22,8 @@ struct ScenarioOutcomeCounts {
     not_run: usize,
 }
 
-/// Measures both services. Reads no configuration and no database address.
+/// Runs `unstuck lab verify`, which tests every scenario against the demo's naive and correct payment services. It
+/// reads no configuration and no database address.
 pub async fn run(command: &LabCommand, out: &mut Out<'_>) -> CommandResult {
     let LabCommand::Verify { json } = *command;
     if !json {
@@ -30,7 +32,7 @@ pub async fn run(command: &LabCommand, out: &mut Out<'_>) -> CommandResult {
     }
     Ok(run_all_scenarios(json, out)
         .await
-        .map_err(Failure::result_undetermined)?
+        .map_err(Failure::for_undetermined_result)?
         .exit_code())
 }
 
@@ -43,7 +45,7 @@ async fn run_all_scenarios(
         ..ClusterOptions::from_env()
     };
     let cluster = Cluster::start(options).await?;
-    let bench = ComparisonDatabases::create_databases(&cluster).await?;
+    let bench = CorrectAndFlawedDatabases::create_databases(&cluster).await?;
     if !as_json {
         out.print_line(&format!("Running on {}.", cluster.server_source()));
         out.print_line(
@@ -59,8 +61,8 @@ async fn run_all_scenarios(
         let correct = bench
             .run_scenario(row, NaiveOrCorrectService::Correct)
             .await;
-        tally.add_run(&naive);
-        tally.add_run(&correct);
+        tally.count_scenario_result(&naive);
+        tally.count_scenario_result(&correct);
         if tally.not_run > 0 {
             // A scenario that could not run is only reported. If the server is gone, stop, or every
             // other scenario would wait for it.
@@ -69,7 +71,10 @@ async fn run_all_scenarios(
         if as_json {
             rows.push(scenario_json(row, &naive, &correct));
         } else {
-            print_each_line(&table::scenario_lines(row, &naive, &correct), out);
+            print_each_line(
+                &table::scenario_result_table_lines(row, &naive, &correct),
+                out,
+            );
         }
     }
     if as_json {
@@ -98,7 +103,7 @@ fn print_each_line(lines: &[String], out: &mut Out<'_>) {
 }
 
 impl ScenarioOutcomeCounts {
-    fn add_run(&mut self, ended: &ScenarioResult) {
+    fn count_scenario_result(&mut self, ended: &ScenarioResult) {
         match ended {
             ScenarioResult::NotInTable => {}
             ScenarioResult::AsExpected(_) => self.as_expected += 1,
@@ -107,8 +112,8 @@ impl ScenarioOutcomeCounts {
         }
     }
 
-    /// Returns the exit code of all runs. A result that differs from the expected one is certain, so it takes
-    /// precedence over a run that could not be made.
+    /// Returns the exit code for all scenario runs together. An unexpected result is a definite finding, so it takes
+    /// precedence over a scenario that could not be run.
     fn exit_code(self) -> ExitCode {
         match self {
             Self { differ: 1.., .. } => ExitCode::Finding,
@@ -176,11 +181,11 @@ mod tests {
     use demo::verify::ScenarioObservations;
 
     #[test]
-    fn the_exit_code_says_what_is_certain_first() {
+    fn exit_code_ranks_differing_scenario_above_one_not_run() {
         let code = |ended: &[ScenarioResult]| {
             let mut tally = ScenarioOutcomeCounts::default();
             for one in ended {
-                tally.add_run(one);
+                tally.count_scenario_result(one);
             }
             (tally.exit_code().number(), tally.summary_sentence())
         };

@@ -12,17 +12,17 @@ use super::fault::InjectedPanic;
 use super::group::{BulkPaymentTaskRunner, StopSignal};
 use super::{export, refund_sheet, report};
 use console::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
-use console::msg::{ActionResult, Msg, PlanDialogResponse, SupportScreenResponse};
-use engine::account::Account;
+use console::msg::{Msg, OperatorActionResult, PlanDialogResponse, TicketScreenResponse};
+use engine::account::ProviderAccountContext;
 use engine::clock;
-pub use engine::executor::EvidenceStorage;
+pub use engine::executor::LookUpResultStorage;
 use engine::poller::ConnectedStoreReceiver;
 use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
-use monitor::snapshot::{OperatorAttention, Snapshot};
-use payments::policy::Context;
-use payments::query::Window;
+use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
+use payments::policy::OperatorContext;
+use payments::query::TimeWindow;
 use triage::search_term::SearchTerm;
 
 pub(super) const TASK_CRASHED_MESSAGE: &str =
@@ -42,8 +42,8 @@ pub struct EffectRunner {
 impl EffectRunner {
     pub fn new(
         store: ConnectedStoreReceiver,
-        providers: Vec<Arc<Account>>,
-        context: Context,
+        providers: Vec<Arc<ProviderAccountContext>>,
+        context: OperatorContext,
         nudge: Arc<Notify>,
         msgs: mpsc::Sender<Msg>,
     ) -> Self {
@@ -58,7 +58,7 @@ impl EffectRunner {
 
     /// Starts a side effect that the console has requested. Quitting, redrawing and copying are left to the terminal
     /// loop.
-    pub fn start_effect(&mut self, effect: Effect, keeping: EvidenceStorage) {
+    pub fn start_effect(&mut self, effect: Effect, keeping: LookUpResultStorage) {
         while self.writes.try_join_next().is_some() {}
         let worker = self.worker.clone();
         match effect {
@@ -87,7 +87,7 @@ impl EffectRunner {
                 self.spawn_write(async move {
                     action_result_to_console_msg(
                         run,
-                        Box::pin(worker.execute_change(*armed, keeping)).await,
+                        Box::pin(worker.execute_change_and_reread_record(*armed, keeping)).await,
                     )
                 });
             }
@@ -105,7 +105,7 @@ impl EffectRunner {
                 Msg::Exported(Box::pin(write_incident_report(&worker, range, &snapshot)).await)
             }),
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
-                let entry = worker.read_logged_outcome(intent).await;
+                let entry = worker.read_outcome_from_audit_log(intent).await;
                 Msg::Guard(
                     run,
                     PlanDialogResponse::ReadBack(entry.map(|entry| entry.map(Box::new))),
@@ -146,7 +146,7 @@ impl EffectRunner {
         &mut self,
         run: DialogRunNumber,
         task: BulkPaymentTask,
-        storage: EvidenceStorage,
+        storage: LookUpResultStorage,
     ) {
         std::mem::take(&mut self.stop).request_stop();
         let changes = matches!(task, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_));
@@ -166,11 +166,11 @@ impl EffectRunner {
 
     /// Tells the store how closely the operator is watching this database, and polls at once when the operator returns
     /// to it.
-    pub fn set_operator_attention(&self, attention: OperatorAttention) {
-        let store = self.worker.store();
+    pub fn set_operator_attention(&self, attention: OperatorAttentionLevel) {
+        let store = self.worker.connected_store();
         let has_changed =
             store.is_ok_and(|store| store.set_user_attention_level(attention) != attention);
-        if has_changed && attention == OperatorAttention::Close {
+        if has_changed && attention == OperatorAttentionLevel::Close {
             self.nudge.notify_one();
         }
     }
@@ -215,7 +215,7 @@ async fn run_task_and_send_message(
 }
 
 fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> Msg {
-    let acted = ActionResult {
+    let acted = OperatorActionResult {
         outcome: report.outcome,
         evidence: report.evidence,
         after: report.after,
@@ -223,7 +223,7 @@ fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> M
     Msg::Guard(run, PlanDialogResponse::Acted(Box::new(acted)))
 }
 
-async fn write_incident_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> String {
+async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Snapshot) -> String {
     let gathered = async {
         gather_incident_report(
             &worker.session().await?,
@@ -245,24 +245,24 @@ async fn write_incident_report(worker: &Worker, range: Window, snapshot: &Snapsh
 async fn handle_support_screen_request(worker: Worker, request: SupportScreenRequest) -> Msg {
     match request {
         SupportScreenRequest::Find(search_number, term) => {
-            Msg::Ticket(SupportScreenResponse::Found(
+            Msg::Ticket(TicketScreenResponse::Found(
                 search_number,
                 worker.search_records_and_providers(&term).await,
             ))
         }
         SupportScreenRequest::Case(id) => {
             let case = worker.read_support_case(&id).await;
-            Msg::Ticket(SupportScreenResponse::Case(id, case))
+            Msg::Ticket(TicketScreenResponse::Case(id, case))
         }
         SupportScreenRequest::LookUp(id) => {
-            let result = Box::pin(worker.look_up_order_payments(&id)).await;
-            Msg::Ticket(SupportScreenResponse::LookedUp(id, result))
+            let result = Box::pin(worker.look_up_all_payments_of_order(&id)).await;
+            Msg::Ticket(TicketScreenResponse::LookedUp(id, result))
         }
         SupportScreenRequest::Customer(id) => {
             let payments = Box::pin(worker.payments_of_customer(&id)).await;
-            Msg::Ticket(SupportScreenResponse::Customer(id, payments))
+            Msg::Ticket(TicketScreenResponse::Customer(id, payments))
         }
-        SupportScreenRequest::Others(cause, since) => Msg::Ticket(SupportScreenResponse::Others(
+        SupportScreenRequest::Others(cause, since) => Msg::Ticket(TicketScreenResponse::Others(
             cause,
             since,
             worker.find_affected_customers(cause, since).await,

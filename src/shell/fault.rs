@@ -4,7 +4,7 @@
 /// background task if it is set to `task`.
 const PANIC_REQUEST_VARIABLE: &str = "UNSTUCK_PANIC";
 
-/// The place in which a test wants a panic.
+/// The part of the program in which a test has requested a deliberate panic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InjectedPanic {
     /// The panic happens in the thread that draws the screen.

@@ -8,12 +8,12 @@ use tokio::sync::mpsc;
 use console::effect::{BulkPaymentTask, DialogRunNumber};
 use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
 use engine::clock;
-use engine::executor::EvidenceStorage;
-use engine::group::{ApplyPlanJob, ApprovalJob, PlanningJob};
-use engine::session::{Session, is_provider_unreachable};
+use engine::executor::LookUpResultStorage;
+use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob};
+use engine::session::{OperatorSession, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
 use guard::saved_plan::{
-    ApprovalReview, ApprovalReviewDecision, ConfirmedPlan, PlanId, Progress, SavedPlan,
+    ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, PlanId, SavedPlan,
 };
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
@@ -25,7 +25,7 @@ const PLANNING_BATCH_SIZE: usize = 100;
 /// plan is made. The run stops when a whole batch gets no response.
 const LOOKUP_BATCH_SIZE: usize = 50;
 
-/// Asks a running task to end after its current batch.
+/// A shared flag that asks a running bulk task to stop after its current batch of payments.
 #[derive(Debug, Clone, Default)]
 pub struct StopSignal(Arc<AtomicBool>);
 
@@ -42,7 +42,7 @@ impl StopSignal {
 pub struct BulkPaymentTaskRunner {
     pub run: DialogRunNumber,
     pub stop: StopSignal,
-    pub storage: EvidenceStorage,
+    pub storage: LookUpResultStorage,
     pub msgs: mpsc::Sender<Msg>,
 }
 
@@ -82,16 +82,20 @@ impl BulkPaymentTaskRunner {
     }
 
     /// Looks up the payments at the provider as planning a resume does, and reports the results instead of a plan.
-    async fn look_up_payments(&self, session: &Session, ids: &[RecordId]) -> BulkTaskResponse {
+    async fn look_up_payments(
+        &self,
+        session: &OperatorSession,
+        ids: &[RecordId],
+    ) -> BulkTaskResponse {
         let mut planning =
             PlanningJob::new(session, ids, self.storage).with_batch_size(LOOKUP_BATCH_SIZE);
-        let mut progress = Progress::start(ids.len());
+        let mut progress = BulkTaskProgress::with_total(ids.len());
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
                 break;
             };
-            progress.advance(batch.len(), elapsed());
+            progress.record_completed_batch(batch.len(), elapsed());
             let is_provider_down = batch
                 .iter()
                 .all(|(_, answer)| is_provider_unreachable(answer));
@@ -112,11 +116,11 @@ impl BulkPaymentTaskRunner {
         BulkTaskResponse::Ended
     }
 
-    async fn plan_resumes(&self, session: &Session, ids: &[RecordId]) -> BulkTaskResponse {
+    async fn plan_resumes(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
         // The run reads each charge again, so the plan may rest on saved evidence.
-        let mut planning = PlanningJob::new(session, ids, EvidenceStorage::Memory)
+        let mut planning = PlanningJob::new(session, ids, LookUpResultStorage::Memory)
             .with_batch_size(PLANNING_BATCH_SIZE);
-        let mut progress = Progress::start(ids.len());
+        let mut progress = BulkTaskProgress::with_total(ids.len());
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
@@ -129,7 +133,7 @@ impl BulkPaymentTaskRunner {
                 );
                 return BulkTaskResponse::Planned(Box::new(plan), gaps);
             };
-            progress.advance(batch.len(), elapsed());
+            progress.record_completed_batch(batch.len(), elapsed());
             self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
                 .await;
         }
@@ -138,13 +142,13 @@ impl BulkPaymentTaskRunner {
 
     async fn apply_plan(
         &self,
-        session: &Session,
+        session: &OperatorSession,
         plan: &ConfirmedPlan,
     ) -> Result<BulkTaskResponse, StoreError> {
         let applying = ApplyPlanJob::start(session, plan).await?;
         let mut applying =
-            applying.with_progress_callback(|count| self.report_sent_step_count(count));
-        let mut progress = Progress::start(plan.steps().len());
+            applying.with_progress_callback(|count| self.report_count_of_sent_resume_steps(count));
+        let mut progress = BulkTaskProgress::with_total(plan.steps().len());
         loop {
             if self.stop.is_stop_requested() {
                 applying.halt("You stopped the run.");
@@ -153,7 +157,7 @@ impl BulkPaymentTaskRunner {
             let Some(results) = Box::pin(applying.next_batch()).await else {
                 return Ok(BulkTaskResponse::Ended);
             };
-            progress.advance(results.len(), elapsed());
+            progress.record_completed_batch(results.len(), elapsed());
             self.send_to_console(BulkTaskResponse::Batch(progress, results))
                 .await;
         }
@@ -161,18 +165,18 @@ impl BulkPaymentTaskRunner {
 
     async fn decide_approval_requests(
         &self,
-        session: &Session,
+        session: &OperatorSession,
         ruling: &ApprovalReviewDecision,
     ) -> BulkTaskResponse {
-        let mut approving = ApprovalJob::new(session, ruling)
-            .with_progress_callback(|count| self.report_sent_step_count(count));
-        let mut progress = Progress::start(ruling.requests().len());
+        let mut approving = BulkApprovalJob::new(session, ruling)
+            .with_progress_callback(|count| self.report_count_of_sent_resume_steps(count));
+        let mut progress = BulkTaskProgress::with_total(ruling.requests().len());
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(results) = Box::pin(approving.next_batch()).await else {
                 break;
             };
-            progress.advance(results.len(), elapsed());
+            progress.record_completed_batch(results.len(), elapsed());
             self.send_to_console(BulkTaskResponse::Batch(progress, results))
                 .await;
         }
@@ -181,7 +185,7 @@ impl BulkPaymentTaskRunner {
 
     /// Sends the console an interim count of the recovery steps that were sent. The batch's own message follows, so
     /// this one may be dropped if the channel is full.
-    fn report_sent_step_count(&self, count: usize) {
+    fn report_count_of_sent_resume_steps(&self, count: usize) {
         let msg = PlanDialogResponse::Group(BulkTaskResponse::Sent(count));
         drop(self.msgs.try_send(Msg::Guard(self.run, msg)));
     }
@@ -196,7 +200,7 @@ impl BulkPaymentTaskRunner {
 }
 
 async fn load_approval_requests(
-    session: &Session,
+    session: &OperatorSession,
     plan: &PlanId,
 ) -> Result<BulkTaskResponse, StoreError> {
     let requests = session.store.approval_requests_for_plan(plan).await?;

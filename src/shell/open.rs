@@ -14,7 +14,7 @@ use super::terminal::Screen;
 use console::fleet::MultiDatabaseConsole;
 use console::world::team::ConsoleUserRole;
 use console::{ConsoleSettings, Model, Msg};
-use engine::account::Account;
+use engine::account::ProviderAccountContext;
 use engine::observer::Observer;
 
 /// The number of messages of one database that may be queued. A full queue blocks the sending task,
@@ -22,10 +22,10 @@ use engine::observer::Observer;
 const MESSAGE_QUEUE_CAPACITY: usize = 256;
 
 /// The settings and connections of one database's console.
-pub struct Console {
+pub struct ConsoleSetupAndConnections {
     pub setup: ConsoleSettings,
     pub observer: Observer,
-    pub providers: Vec<Arc<Account>>,
+    pub providers: Vec<Arc<ProviderAccountContext>>,
 }
 
 /// Runs the consoles until the operator quits, and returns their final models. It fails only if the
@@ -33,7 +33,7 @@ pub struct Console {
 ///
 /// The first console shows `greeting` on its first frame, and is recorded to `file`.
 pub async fn run_consoles(
-    consoles: Vec<Console>,
+    consoles: Vec<ConsoleSetupAndConnections>,
     mut greeting: Option<String>,
     mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
@@ -47,7 +47,7 @@ pub async fn run_consoles(
     let (mut runners, mut received, mut recording) = (Vec::new(), Vec::new(), None);
     for (
         place,
-        Console {
+        ConsoleSetupAndConnections {
             setup,
             observer,
             providers,
@@ -63,7 +63,7 @@ pub async fn run_consoles(
                 .map(|model| model.world.attention)
                 .unwrap_or_default(),
         );
-        let observer = observer.with_order_names_and_abandoned();
+        let observer = observer.with_console_display_details();
         // Support asks about one customer, and in a drill the learner makes the look-ups.
         let observer =
             if setup.team.seat == ConsoleUserRole::OnCall && setup.practice.lesson.is_none() {

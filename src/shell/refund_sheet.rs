@@ -2,7 +2,7 @@
 
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, cell_text_or_empty};
-use engine::refunds::AffectedCustomerSearch;
+use engine::refunds::AffectedCustomerSearchResult;
 use payments::time::Now;
 use triage::others::MAX_AFFECTED_PURCHASES;
 use triage::refunds::{RefundExclusionReason, RefundSheet, RefundSheetRow};
@@ -54,13 +54,18 @@ pub fn refund_export_files(found: &RefundSheet, now: Now) -> Vec<ExportFile> {
         .collect()
 }
 
-pub fn refund_summary_sentence(found: &RefundSheet, covered: &AffectedCustomerSearch) -> String {
+pub fn refund_summary_sentence(
+    found: &RefundSheet,
+    covered: &AffectedCustomerSearchResult,
+) -> String {
     let more = match covered {
-        AffectedCustomerSearch::Searched(others) if others.len() >= MAX_AFFECTED_PURCHASES => {
+        AffectedCustomerSearchResult::Searched(others)
+            if others.len() >= MAX_AFFECTED_PURCHASES =>
+        {
             " The list of affected customers was cut off, so there may be more.".to_owned()
         }
-        AffectedCustomerSearch::Searched(_) => String::new(),
-        AffectedCustomerSearch::NotSearched(why) => format!(
+        AffectedCustomerSearchResult::Searched(_) => String::new(),
+        AffectedCustomerSearchResult::NotSearched(why) => format!(
             " Only this order was checked. Whether other orders are affected is NOT KNOWN: \
              {}.",
             why.trim_end_matches('.')

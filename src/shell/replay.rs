@@ -14,10 +14,10 @@ use super::recording::{ConsoleRecording, RecordingEvent};
 use super::signals::{self, TerminationSignals};
 use super::terminal::Screen;
 use console::keys::key::Chord;
-use console::keys::keymap::{self, AppCommand, Command, ReplayCommand, Scope};
+use console::keys::keymap::{self, AppCommand, Command, KeyBindingScope, ReplayCommand};
 use console::msg::Msg;
 use console::ui::widgets::footer;
-use console::ui::{Appearance, Canvas, Line, Role};
+use console::ui::{Appearance, Canvas, Line, StyleRole};
 
 /// The playback speeds.
 const PLAYBACK_SPEEDS: [u32; 5] = [1, 2, 5, 10, 30];
@@ -141,7 +141,7 @@ impl RecordingPlayer {
     }
 
     fn handle_key(&mut self, chord: Chord) -> PlaybackState {
-        match keymap::command_for_key(&[Scope::Replay], chord) {
+        match keymap::command_for_key(&[KeyBindingScope::Replay], chord) {
             Some(Command::App(AppCommand::Quit)) => self.playing = PlaybackState::Left,
             Some(Command::App(AppCommand::Pause)) => match self.playing {
                 PlaybackState::On => self.playing = PlaybackState::Paused,
@@ -189,7 +189,7 @@ impl RecordingPlayer {
     fn view(&self, frame: &mut Frame<'_>, look: &Appearance) {
         let area = frame.area();
         let mut canvas = Canvas::new(frame.buffer_mut(), look);
-        canvas.clear(area, Role::Normal);
+        canvas.clear(area, StyleRole::Normal);
         let screen = self.screen.screen();
         let (rows, columns) = (screen.size().0.get(), screen.size().1.get());
         let bottom = area.height.saturating_sub(1);
@@ -208,7 +208,7 @@ impl RecordingPlayer {
             height: 1,
             ..area
         };
-        canvas.clear(last, Role::Normal);
+        canvas.clear(last, StyleRole::Normal);
         let how = self.playback_status_line((columns, rows), area);
         let width = u16::try_from(how.width(canvas.charset())).unwrap_or(u16::MAX);
         canvas.draw_line(last, &how);
@@ -220,7 +220,7 @@ impl RecordingPlayer {
         footer::draw_key_hints(
             &mut canvas,
             rest,
-            &keymap::footer_hints(&[Scope::Replay], |_| true),
+            &keymap::footer_hints(&[KeyBindingScope::Replay], |_| true),
         );
     }
 
@@ -238,12 +238,12 @@ impl RecordingPlayer {
             PlaybackState::Ended => "END".to_owned(),
         };
         let line = Line::new(
-            Role::BandReplay,
+            StyleRole::BandReplay,
             format!(" REPLAY {} / {} {state} ", clock(self.at), clock(length)),
         );
         if recording.0 > window.width || recording.1 > window.height {
             return line.append_styled(
-                Role::Caution,
+                StyleRole::Caution,
                 format!(
                     " recorded at {}x{}: make the window larger ",
                     recording.0, recording.1

@@ -110,7 +110,8 @@ fn masked_order_or_record_id(
     masks.mask_personal_data_in_id(&name).into_owned()
 }
 
-/// Names what the report lists although it does not keep the incident open.
+/// Adds a sentence that counts the items which the incident report lists but which do not keep the incident open: open
+/// payments without a charge, and findings from before the incident.
 fn add_uncounted_sentence(page: &mut ExportDocument, report: &IncidentReport) {
     let uncharged = report
         .payments

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::act::{EffectRunner, EvidenceStorage};
+use super::act::{EffectRunner, LookUpResultStorage};
 use super::input::{self, TerminalInput};
 use super::recording::RecordingWriter;
 use super::signals::{self, TerminationSignals};
@@ -111,8 +111,8 @@ impl ConsoleEventLoop {
         drawn.map(|()| Msg::Drawn)
     }
 
-    /// Passes a message to the recording and then to its console, and starts the side effects that the console
-    /// requests.
+    /// Passes a message to the session recording and then to the console with the index `place`, and starts the side
+    /// effects that this console requests.
     fn handle_message(&mut self, place: usize, msg: Msg) -> QuitState {
         let (now, mut leave) = (clock::now(), QuitState::No);
         if let (Some(recording), Some(model), 0) =
@@ -169,14 +169,14 @@ fn terminate_on_error(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> 
 
 /// Returns where a console keeps the results of provider look-ups. They are stored in the database only with `--act`,
 /// and only if that database allows changes.
-fn choose_lookup_result_storage(Model { world, .. }: &Model) -> EvidenceStorage {
+fn choose_lookup_result_storage(Model { world, .. }: &Model) -> LookUpResultStorage {
     let is_writable = world
         .facts
         .as_ref()
         .is_some_and(|facts| facts.read_only.is_none());
     if is_writable && world.setup.acting == WriteMode::On {
-        EvidenceStorage::Database
+        LookUpResultStorage::Database
     } else {
-        EvidenceStorage::Memory
+        LookUpResultStorage::Memory
     }
 }

@@ -1,6 +1,6 @@
 //! `unstuck audit verify` against a log that was tampered with, one way after the other.
 
-use guard::chain::{HashChainFault, SavedHashMatch};
+use guard::chain::{HashChainFault, SavedAuditHashSearchResult};
 use payments::ids::LogId;
 
 use super::{filled, place, tamper, walked};
@@ -210,7 +210,7 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     assert_eq!(place.run(&["audit", "verify", "--head", &early]).code, 0);
     assert_eq!(
         walked(&ground.store(), Some(&early)).await.noted,
-        SavedHashMatch::At(Some(LogId(5)))
+        SavedAuditHashSearchResult::At(Some(LogId(5)))
     );
     // Somebody who writes every row anew makes a chain that is in order, and cannot make the head that was noted.
     let anew = "DO $$ DECLARE l unstuck.action_log; last bytea := sha256(''); BEGIN FOR l IN SELECT * FROM unstuck.action_log ORDER BY id LOOP \

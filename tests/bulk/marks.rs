@@ -4,7 +4,7 @@ use console::WriteMode;
 use console::dialog::Dialog;
 use console::dialog::steps::DialogPhase;
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::Version;
 use payments::record::RecoveryPoint;
 
@@ -36,7 +36,7 @@ pub fn thirty() -> Console {
         crate::support::scenario::facts(),
     )));
     console.poll(Snapshot {
-        stuck: Answer::known(stuck, noon()).into(),
+        stuck: DatabaseQueryOutcome::known(stuck, noon()).into(),
         ..incident()
     });
     console
@@ -71,12 +71,15 @@ fn marks_outlive_polls_sorting_filters_and_other_screens() {
 fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     let mut console = three_marked("dark");
     change(&mut console, |world| {
-        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck) else {
+        let DatabaseQueryOutcome::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck)
+        else {
             panic!("known")
         };
         value[0].version = Version::new("e".repeat(64));
         value.remove(1);
-        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.unknown) else {
+        let DatabaseQueryOutcome::Known { value, .. } =
+            std::sync::Arc::make_mut(&mut world.unknown)
+        else {
             panic!("known")
         };
         value.remove(1);
@@ -113,8 +116,8 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
         Some(Version::new("e".repeat(64)))
     );
     change(&mut console, |world| {
-        world.stuck = Answer::not_known("the role may not read it").into();
-        world.unknown = Answer::known(vec![], noon()).into();
+        world.stuck = DatabaseQueryOutcome::not_known("the role may not read it").into();
+        world.unknown = DatabaseQueryOutcome::known(vec![], noon()).into();
     });
     shows(&console, "NOT KNOWN: a list could not be read");
     assert_eq!(console.model.world.marks.len(), 3, "nothing is dropped");

@@ -8,7 +8,7 @@ use engine::responses::ResponseCountsReport;
 use monitor::snapshot::Snapshot;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::time::{Instant, Seconds};
 use responses::split::LineSplitter;
 use responses::tally::LogResponseCounter;
@@ -269,8 +269,8 @@ fn the_screens_show_a_log_as_they_show_a_table() {
 #[test]
 fn without_a_source_the_screen_names_the_key_that_turns_it_on() {
     let snapshot = Snapshot {
-        rates: Answer::off("no table is mapped"),
-        offenders: Answer::off("no table is mapped"),
+        rates: DatabaseQueryOutcome::disabled_for_schema("no table is mapped"),
+        offenders: DatabaseQueryOutcome::disabled_for_schema("no table is mapped"),
         ..calm()
     };
     Console::showing(snapshot)

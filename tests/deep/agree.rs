@@ -1,8 +1,8 @@
 //! One payment, asked about in five places: record page, screen 7, `triage`, `triage --lookup` and `show` give one
 //! verdict and one next step, over all cases.
 
-use console::place::{Place, ScreenId};
-use console::world::{ConsoleSettings, DemoApproverConsole, WriteMode};
+use console::place::{ConsolePage, ScreenId};
+use console::world::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
 use std::path::Path;
 
 use config::settings::Settings;
@@ -228,14 +228,14 @@ impl Row {
 }
 
 /// What the console shows at a place, read as the console reads it.
-async fn on_screen(desk: &mut Console, settings: &Settings, place: Place) -> Value {
+async fn on_screen(desk: &mut Console, settings: &Settings, place: ConsolePage) -> Value {
     let mut model = Model::new(ConsoleSettings {
         context: desk.context.clone(),
         acting: WriteMode::On,
         look: settings.look.clone(),
         poll_every: settings.poll,
         normals: settings.normals.clone(),
-        second: DemoApproverConsole::None,
+        second: ApproverConsoleAvailability::None,
         practice: unstuck::demo::build_drill_catalogue(None),
         team: console::world::team::TeamSettings::default(),
     });
@@ -306,7 +306,7 @@ async fn five_places_give_one_answer() {
                 on_screen(
                     &mut desk,
                     &settings,
-                    Place::Record(first.id.clone(), ScreenId::STUCK_PAYMENTS),
+                    ConsolePage::Record(first.id.clone(), ScreenId::STUCK_PAYMENTS),
                 )
                 .await,
             ),
@@ -315,7 +315,7 @@ async fn five_places_give_one_answer() {
                 on_screen(
                     &mut desk,
                     &settings,
-                    Place::Ticket(first.id.clone(), ScreenId::SUPPORT_TICKET),
+                    ConsolePage::Ticket(first.id.clone(), ScreenId::SUPPORT_TICKET),
                 )
                 .await,
             ),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use demo::cluster::Cluster;
 use demo::sql;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use mapping::Mapping;
 use mapping::library;
@@ -269,7 +269,7 @@ fn finish(key: &str) -> String {
 async fn decide(store: &PgStore, order: &str) {
     let id = record_of(store, order).await;
     found_paid(store, &id).await;
-    let outcome = act(store, &id, Request::Resume).await;
+    let outcome = act(store, &id, RequestedAction::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
 }
 
@@ -299,7 +299,7 @@ async fn a_decision_is_stored_taken_and_closed() {
 
     // The owner of the functions has no password yet.
     let first = record_of(&store, "order-a").await;
-    let refused = format!("{:?}", act(&store, &first, Request::Note).await);
+    let refused = format!("{:?}", act(&store, &first, RequestedAction::Note).await);
     assert!(
         refused.contains("pg_dist_authinfo") && refused.contains("unstuck_books"),
         "{refused}"
@@ -307,7 +307,7 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus.let_in("unstuck_books").await;
     citus.install().await;
     let store = citus.store();
-    let noted = act(&store, &first, Request::Note).await;
+    let noted = act(&store, &first, RequestedAction::Note).await;
     assert!(matches!(noted, Outcome::Done { .. }), "{noted:?}");
 
     // Though the mapping has [finish], the rows are left to the service.
@@ -346,13 +346,13 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus.run(&finish("c")).await;
     let open = "SELECT string_agg(key, ',') FROM unstuck.recoverer_open()";
     assert_eq!(value(&mut service, open).await, "b");
-    act(&store, &first, Request::Note).await;
+    act(&store, &first, RequestedAction::Note).await;
     let state = "SELECT state FROM unstuck.decision WHERE key = 'c'";
     assert_eq!(value(&mut citus.admin, state).await, "finished");
 
     // A lease that is taken between plan and apply stops the decision.
     let id = record_of(&store, "order-d").await;
-    let (armed, _) = arm(Request::Resume, &found_paid(&store, &id).await);
+    let (armed, _) = arm(RequestedAction::Resume, &found_paid(&store, &id).await);
     citus
         .run("UPDATE requests SET lease_end = now() + interval '1 hour' WHERE token = 'd'")
         .await;
@@ -368,7 +368,7 @@ async fn a_decision_is_stored_taken_and_closed() {
 
     // Another tenant's shard has a payment of this order.
     let id = record_of(&store, "order-e").await;
-    let (armed, _) = arm(Request::Resume, &found_paid(&store, &id).await);
+    let (armed, _) = arm(RequestedAction::Resume, &found_paid(&store, &id).await);
     citus
         .run("UPDATE charges SET order_no = 'order-e' WHERE id = 1000")
         .await;
@@ -416,7 +416,7 @@ async fn doctor_and_init_see_the_shards() {
     citus.run(by_order).await;
     assert!(!lacks_it(citus.store()).await);
 
-    let found = discover::Inspector::new(&citus.store())
+    let found = discover::DatabaseInspector::new(&citus.store())
         .discover()
         .await
         .unwrap();

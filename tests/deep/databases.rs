@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
+use console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 use demo::world::DemoEnvironment;
 
 use crate::support::closed_port::with_closed_port;
@@ -76,7 +76,7 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     step(&mut console, PHRASE_INCOMPLETE_HINT);
     let phrase = console.wait_for(r"\bus shop-\w+ \S+ [A-Z]{3} [\d.,]+");
     console.type_text(&phrase);
-    step(&mut console, PHRASE_MATCHES_HINT);
+    step(&mut console, CONFIRMATION_PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
     console.wait_for("ok DONE");
     let open = "SELECT count(*) FROM idempotency_keys WHERE status = 'processing'";

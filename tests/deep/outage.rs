@@ -6,7 +6,7 @@ use console::texts::NOTHING_SENT_NOTICE;
 use console::world::latest_poll::DataFreshness;
 use console::{Model, Msg, WriteMode, update};
 use engine::clock;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use monitor::snapshot::Signal;
 use payments::time::Seconds;
 use sqlx::{Connection, Executor};
@@ -37,7 +37,7 @@ impl Screen {
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
         let (output, answers) = mpsc::channel(64);
         let polling = poll::start_polling(
-            engine::observer::Observer::without_sources(store),
+            engine::observer::Observer::for_database_only(store),
             Seconds(1),
             output,
         );
@@ -107,7 +107,7 @@ impl Screen {
         self.until("ready to act", |model| {
             model
                 .world
-                .action_blocked_reason(Request::Resume, clock::now())
+                .action_blocked_reason(RequestedAction::Resume, clock::now())
                 .is_none()
         })
         .await;
@@ -152,7 +152,7 @@ impl Screen {
         let why = self
             .model
             .world
-            .action_blocked_reason(Request::Resume, clock::now())
+            .action_blocked_reason(RequestedAction::Resume, clock::now())
             .expect("actions are off");
         assert!(
             why.contains("Actions are off: the database does not respond"),
@@ -161,7 +161,7 @@ impl Screen {
         assert_eq!(
             self.model
                 .world
-                .action_blocked_reason(Request::LookUp, clock::now()),
+                .action_blocked_reason(RequestedAction::LookUp, clock::now()),
             Some(why)
         );
     }
@@ -223,7 +223,7 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
             screen
                 .model
                 .world
-                .action_blocked_reason(Request::Resume, clock::now())
+                .action_blocked_reason(RequestedAction::Resume, clock::now())
         ),
         (Some(2), None)
     );

@@ -125,7 +125,7 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
         assert!(
             indexes.split(' ').all(|index| plan.contains(index)),
             "{}: {plan}",
-            checked.file()
+            checked.source_file_name()
         );
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use demo::cluster::Cluster;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::log::RefusedActionEvent;
 use monitor::snapshot::Signal;
@@ -192,7 +192,12 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
         // The record is read in both modes. An action needs a connection of its own, and the session keeps the only one.
         match (
             mode,
-            act(&store, &RecordId::new("acme", "k-102"), Request::Note).await,
+            act(
+                &store,
+                &RecordId::new("acme", "k-102"),
+                RequestedAction::Note,
+            )
+            .await,
         ) {
             ("transaction", Outcome::Done { .. }) => {}
             ("session", Outcome::Refused { why })

@@ -10,7 +10,7 @@ mod two_hundred;
 use std::time::Duration;
 
 use demo::service::{RecoveryWorkerMode, ServiceOptions};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use serde_json::json;
 use sqlx::Connection;
@@ -234,7 +234,7 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
         // A lease that still lives, or that the recoverer has already: no plan, and that is an answer.
         let made = async {
             loop {
-                match kim.armed(Request::Resume, stuck).await {
+                match kim.armed(RequestedAction::Resume, stuck).await {
                     Ok(armed) => break Some(armed),
                     Err(_) if scene.payments(&stuck.order).await.starts_with("succeeded") => {
                         break None;

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use console::texts::{
-    NEEDS_APPROVAL_NOTICE, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT,
+    CONFIRMATION_PHRASE_MATCHES_HINT, NEEDS_APPROVAL_NOTICE, NOTHING_SENT_NOTICE,
+    PHRASE_INCOMPLETE_HINT,
 };
 use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use demo::service::{RecoveryWorkerMode, ServiceOptions};
@@ -141,7 +142,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, PHRASE_MATCHES_HINT);
+    step(pty, CONFIRMATION_PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 }
 

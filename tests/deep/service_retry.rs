@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use console::texts::{
-    DATABASE_LOST_BANNER, NEEDS_APPROVAL_NOTICE, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT,
-    PHRASE_MATCHES_HINT,
+    CONFIRMATION_PHRASE_MATCHES_HINT, DATABASE_LOST_BANNER, NEEDS_APPROVAL_NOTICE,
+    NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT,
 };
 use demo::service::{RecoveryWorkerMode, ServiceOptions};
 use nix::sys::signal::Signal;
@@ -108,7 +108,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, PHRASE_MATCHES_HINT);
+    step(pty, CONFIRMATION_PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 }
 

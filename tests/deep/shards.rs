@@ -5,7 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use demo::cluster::Cluster;
 use demo::sql;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan_line::PlanLine;
 use guard::server::QueryDisabledReason;
@@ -115,7 +115,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
         .prepare(AssertSqlSafe(text).into_sql_str())
         .await
         .unwrap();
-    let is = |part: &str| checked.file().contains(part);
+    let is = |part: &str| checked.source_file_name().contains(part);
     let mut times = [-30, 1].map(|days| now + TimeDelta::days(days)).into_iter();
     let mut query = statement.query_scalar();
     for (nth, kind) in statement
@@ -145,7 +145,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
     query
         .fetch_all(&mut ground.admin)
         .await
-        .unwrap_or_else(|why| panic!("{}: {why}", checked.file()))
+        .unwrap_or_else(|why| panic!("{}: {why}", checked.source_file_name()))
 }
 
 #[tokio::test]
@@ -182,10 +182,10 @@ async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
             rows(&mut ground, "public", checked).await,
             whole,
             "{}",
-            checked.file()
+            checked.source_file_name()
         );
         if whole.is_empty() && !checked.sql().contains("unstuck.") {
-            empty.push(checked.file());
+            empty.push(checked.source_file_name());
         }
     }
     ground.run("COMMIT").await;
@@ -253,7 +253,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
         facts.evidence.len() == 1 && !facts.timeline.value().unwrap().is_empty(),
         "{facts:?}"
     );
-    for request in [Request::Note, Request::Escalate] {
+    for request in [RequestedAction::Note, RequestedAction::Escalate] {
         let outcome = act(&store, &id, request).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
@@ -376,7 +376,7 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     let mut options = ground.options();
     options.mapping = Some(Arc::new(mapping));
     let id = Box::pin(work_on(&options)).await;
-    let outcome = act(&PgStore::new(options), &id, Request::Resume).await;
+    let outcome = act(&PgStore::new(options), &id, RequestedAction::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     assert_eq!(
         ground
@@ -447,7 +447,7 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
     let id = Box::pin(work_on(&options)).await;
     let store = PgStore::new(options);
     let facts = store.load_record_with_history(&id).await.unwrap().unwrap();
-    let (armed, lines) = arm(Request::Resume, &facts);
+    let (armed, lines) = arm(RequestedAction::Resume, &facts);
     let is_decision = |line: &PlanLine| matches!(line, PlanLine::Decided { .. });
     assert!(lines.iter().any(is_decision), "{lines:?}");
     assert_eq!(facts.detail.terms.direct_writes.how_to_enable(), None);

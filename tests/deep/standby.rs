@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use demo::cluster::{Cluster, PostgresServerSource};
 use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use monitor::alarm::{self, AlarmThresholds, Level};
 use monitor::snapshot::{Signal, Snapshot};
@@ -20,7 +20,7 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
 use crate::support::acting::act;
 use crate::support::cluster;
@@ -228,7 +228,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
     }
     let others = store
-        .find_orders_with_same_cause(Cause::GlobalKey, late.db_now)
+        .find_orders_with_same_cause(DoubleChargeCause::GlobalKey, late.db_now)
         .await
         .unwrap_err()
         .to_string();
@@ -275,7 +275,12 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     }
     console.wait_for(r"data \d s old");
     until(&store, |_| store.cached_server_info().is_none()).await;
-    let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
+    let outcome = act(
+        &store,
+        &RecordId::new("acme", "k-102"),
+        RequestedAction::Note,
+    )
+    .await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     server.close().await.unwrap();
 }
@@ -316,7 +321,12 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
     .await;
     let back = until(&store, counted).await;
     assert_eq!((back.behind, back.warnings), (Seconds(0), Vec::new()));
-    let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
+    let outcome = act(
+        &store,
+        &RecordId::new("acme", "k-102"),
+        RequestedAction::Note,
+    )
+    .await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
 }
 

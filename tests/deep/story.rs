@@ -7,7 +7,8 @@ use std::thread;
 use std::time::Duration;
 
 use console::texts::{
-    NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT, WILL_NOT_HAPPEN_HEADING,
+    CONFIRMATION_PHRASE_MATCHES_HINT, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT,
+    WILL_NOT_HAPPEN_HEADING,
 };
 use regex::Regex;
 
@@ -126,7 +127,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
         pty.screen()
     );
     pty.press(Key::Char(last));
-    step(pty, PHRASE_MATCHES_HINT);
+    step(pty, CONFIRMATION_PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 
     step(pty, "ok DONE");

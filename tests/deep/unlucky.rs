@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use demo::cluster::{Cluster, ClusterOptions};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
@@ -121,7 +121,7 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
             .contains("No connection is free")
     );
     while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
-    let outcome = act(&store, &id, Request::Note).await;
+    let outcome = act(&store, &id, RequestedAction::Note).await;
     let says =
         |why: &str| why.contains("No connection is free") && why.contains("Nothing was sent");
     assert!(
@@ -147,7 +147,7 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
     )
     .await;
     assert!(matches!(
-        act(&store, &id, Request::Note).await,
+        act(&store, &id, RequestedAction::Note).await,
         Outcome::Done { .. }
     ));
 }
@@ -162,7 +162,7 @@ async fn a_full_disk_of_the_server_refuses_the_action_and_leaves_no_intent_open(
     let aside = format!("{notes}.aside");
     std::fs::rename(&notes, &aside).unwrap();
     std::os::unix::fs::symlink("/dev/full", &notes).unwrap();
-    let outcome = act(&store, &id, Request::Note).await;
+    let outcome = act(&store, &id, RequestedAction::Note).await;
     let says = |why: &str| {
         why.contains("the server's disk is full") && why.contains("Nothing was changed")
     };
@@ -175,7 +175,7 @@ async fn a_full_disk_of_the_server_refuses_the_action_and_leaves_no_intent_open(
     assert_eq!(ground.text(log).await, "intent outcome");
     std::fs::rename(&aside, &notes).unwrap();
     assert!(matches!(
-        act(&store, &id, Request::Note).await,
+        act(&store, &id, RequestedAction::Note).await,
         Outcome::Done { .. }
     ));
     assert_eq!(

@@ -1,7 +1,7 @@
 //! Schema `unstuck` over the years: upgraded from 0.1, and taken out again. Roles belong to a server, so each test has its own.
 
 use demo::sql;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use payments::ids::RecordId;
 use serde_json::json;
@@ -66,7 +66,7 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
         2,
         "the old look-up is still there"
     );
-    let outcome = act(&store, &id, Request::Resume).await;
+    let outcome = act(&store, &id, RequestedAction::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     assert!(ground.text(chain).await.starts_with(&format!("{before} ")));
     let verified = place.run(&["audit", "verify"]);

@@ -101,7 +101,7 @@ fn check_sections(check: impl Fn(TomlFileKind, &Section<'_>) -> Vec<String>) {
         ),
         (TomlFileKind::Adapter, "crates/config/src/schema/adapter.rs"),
     ] {
-        for section in sections(&document.keys()) {
+        for section in sections(&document.top_level_key_specs()) {
             for problem in check(document, &section) {
                 wrong.push(format!("{source}, keys of {}: {problem}", section.header()));
             }

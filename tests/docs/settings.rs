@@ -189,7 +189,7 @@ fn the_json_schemas_are_current_and_are_what_the_command_prints() {
 
 #[test]
 fn the_page_of_the_configuration_is_current() {
-    let keys = TomlFileKind::Configuration.keys();
+    let keys = TomlFileKind::Configuration.top_level_key_specs();
     let mut all = sections(&keys);
     all.retain(|section| !section.path().starts_with("schemas"));
     generated("docs/configuration.md", "keys", &reference(&all));
@@ -197,14 +197,14 @@ fn the_page_of_the_configuration_is_current() {
 
 #[test]
 fn the_page_of_adapters_is_current() {
-    let keys = TomlFileKind::Adapter.keys();
+    let keys = TomlFileKind::Adapter.top_level_key_specs();
     generated("docs/adapter.md", "keys", &reference(&sections(&keys)));
 }
 
 #[test]
 fn the_page_of_mappings_is_current() {
     let name = "docs/mapping.md";
-    let keys = TomlFileKind::Configuration.keys();
+    let keys = TomlFileKind::Configuration.top_level_key_specs();
     let all = sections(&keys);
     let keys_of = |path: &str| {
         all.iter()

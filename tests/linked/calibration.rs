@@ -1,8 +1,8 @@
 //! An empty response counts only after the provider has found payments that are known to be paid.
 
 use engine::calibration::calibrate_provider;
-use payments::calibration::Calibration;
-use payments::evidence::Absence;
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::AbsenceCertainty;
 use serde_json::json;
 
 use super::{Shop, absence};
@@ -15,22 +15,32 @@ async fn absence_is_no_proof_until_every_sampled_payment_is_found() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "", 600).await;
     let evidence = shop.look_up(1).await;
-    assert_eq!(evidence.calibration(), Some(Calibration::NoPaidRows));
+    assert_eq!(
+        evidence.provider_calibration_result(),
+        Some(LookUpCalibrationResult::NoPaidRows)
+    );
 
     shop.add_row(2, "paid", "pi_2", 2_000).await;
     shop.add_row(3, "paid", "pi_3", 3_000).await;
     shop.pay("2", 2_000, &json!({}));
     let evidence = shop.look_up(1).await;
-    assert_eq!(absence(&evidence), Absence::MayHaveMissed);
-    let why = evidence.calibration().unwrap().describe().to_owned();
+    assert_eq!(absence(&evidence), AbsenceCertainty::MayHaveMissed);
+    let why = evidence
+        .provider_calibration_result()
+        .unwrap()
+        .describe()
+        .to_owned();
     for part in ["1 of 2", "pi_3", "UNSTUCK_STRIPE_KEY", "provider_account"] {
         assert!(why.contains(part), "{why}");
     }
 
     shop.pay("3", 3_000, &json!({}));
     let evidence = shop.look_up(1).await;
-    assert_eq!(evidence.calibration(), Some(Calibration::Confirmed));
-    assert_eq!(absence(&evidence), Absence::Consistent);
+    assert_eq!(
+        evidence.provider_calibration_result(),
+        Some(LookUpCalibrationResult::Confirmed)
+    );
+    assert_eq!(absence(&evidence), AbsenceCertainty::Consistent);
 }
 
 #[tokio::test]

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use engine::account::{Account, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
-use payments::evidence::{Class, Evidence};
+use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::ids::{Operator, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use serde_json::{Value, json};
 
 use super::{Shop, charges};
@@ -21,7 +21,7 @@ fn fields_for(payment: i32) -> Value {
 }
 
 /// Returns a shop with three paid payments, and thirty that were charged and not recorded.
-async fn after_a_crash() -> (Shop, Arc<Account>) {
+async fn after_a_crash() -> (Shop, Arc<ProviderAccountContext>) {
     let mut shop = Shop::open().await;
     for number in (1..4).chain(STUCK) {
         let (state, stored) = if STUCK.contains(&number) {
@@ -33,7 +33,7 @@ async fn after_a_crash() -> (Shop, Arc<Account>) {
         shop.pay(&number.to_string(), 20, &fields_for(number));
     }
     let provider = Arc::new(shop.provider());
-    let account = Account::new(ProviderAccountSetup::in_memory(
+    let account = ProviderAccountContext::new(ProviderAccountSetup::in_memory(
         provider,
         "shop",
         Arc::clone(&shop.store),
@@ -41,7 +41,11 @@ async fn after_a_crash() -> (Shop, Arc<Account>) {
     (shop, account)
 }
 
-async fn look_up_all(shop: &Shop, account: &Account, basis: EvidenceFreshness) -> Vec<Evidence> {
+async fn look_up_all(
+    shop: &Shop,
+    account: &ProviderAccountContext,
+    basis: EvidenceFreshness,
+) -> Vec<Evidence> {
     let mut queries = Vec::new();
     for number in STUCK {
         let id = RecordId::new("payment", number.to_string());
@@ -51,7 +55,10 @@ async fn look_up_all(shop: &Shop, account: &Account, basis: EvidenceFreshness) -
             .await
             .unwrap()
             .unwrap();
-        queries.push(Query::for_record(&facts.detail, Operator::new("kim")));
+        queries.push(ProviderLookUpQuery::for_idempotency_record(
+            &facts.detail,
+            Operator::new("kim"),
+        ));
     }
     ask_provider_about_payments(&shop.store, account, &queries, basis).await
 }
@@ -82,7 +89,7 @@ async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     shop.pay("again", 0, &fields_for(11));
 
     let read = look_up_all(&shop, &account, EvidenceFreshness::FreshInBulk).await;
-    assert_eq!(read[0].charges()[0].class, Class::Reversed);
+    assert_eq!(read[0].charges()[0].class, ChargeStatusClass::Reversed);
     assert_eq!(read[1].charges().len(), 2, "{:?}", read[1]);
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
 }

@@ -2,19 +2,19 @@
 
 use engine::calibration::calibrate_provider;
 use engine::clock;
-use payments::evidence::{Absence, Class, DisputeState, RefundState};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, DisputeState, RefundState};
 use payments::ids::ProviderRef;
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::Seconds;
 use serde_json::json;
 
 use super::{Shop, absence, charges};
 use crate::support::stripe::Fault;
 
-fn last_hours() -> Window {
+fn last_hours() -> TimeWindow {
     let to = clock::now().0;
     let from = Seconds(5 * 3_600).before(to);
-    Window { from, to }
+    TimeWindow { from, to }
 }
 
 #[tokio::test]
@@ -65,7 +65,10 @@ async fn an_old_intent_that_is_paid_now_and_a_charge_without_an_intent_are_liste
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "", 600).await;
     shop.stripe.set_fault(Some(Fault::Forbidden("search")));
-    assert_eq!(absence(&shop.look_up(1).await), Absence::Consistent);
+    assert_eq!(
+        absence(&shop.look_up(1).await),
+        AbsenceCertainty::Consistent
+    );
     let ours = json!({"metadata": {"payment_id": "1"}});
     shop.pay_late("old", 3_000, 599, &ours);
     shop.add_object("ch_direct", 598, &ours);
@@ -89,7 +92,10 @@ async fn a_connected_account_is_asked_where_the_row_names_one() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "pi_a", 600).await;
     shop.pay("a", 600, &json!({"account": "acct_1"}));
-    assert_eq!(absence(&shop.look_up(1).await), Absence::MayHaveMissed);
+    assert_eq!(
+        absence(&shop.look_up(1).await),
+        AbsenceCertainty::MayHaveMissed
+    );
     let seller = "UPDATE shop.payments SET seller = 'acct_1'";
     shop.ground.run(seller).await;
     assert_eq!(charges(&shop.look_up(1).await), ["pi_a Succeeded"]);
@@ -99,9 +105,13 @@ async fn a_connected_account_is_asked_where_the_row_names_one() {
 async fn disputes_refunds_and_holds_are_read() {
     let mut shop = Shop::open().await;
     let ends = [
-        ("won", Class::Succeeded, DisputeState::Won),
-        ("lost", Class::ChargedBack, DisputeState::Lost),
-        ("under_review", Class::Disputed, DisputeState::Open),
+        ("won", ChargeStatusClass::Succeeded, DisputeState::Won),
+        ("lost", ChargeStatusClass::ChargedBack, DisputeState::Lost),
+        (
+            "under_review",
+            ChargeStatusClass::Disputed,
+            DisputeState::Open,
+        ),
     ];
     for (number, (status, class, state)) in (1..).zip(ends) {
         let intent = format!("pi_{status}");

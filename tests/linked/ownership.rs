@@ -1,6 +1,6 @@
 //! A charge belongs to a payment only through an id, and the database is asked about every candidate.
 
-use payments::evidence::Absence;
+use payments::evidence::AbsenceCertainty;
 use serde_json::{Value, json};
 use store::install;
 use store::options::StoreOptions;
@@ -20,7 +20,10 @@ async fn a_neighbours_charge_is_left_out_and_a_strangers_is_listed() {
     shop.add_row(1, "new", "", 600).await;
     shop.add_row(2, "paid", "ch_next", 599).await;
     shop.pay("next", 599, &json!({}));
-    assert_eq!(absence(&shop.look_up(1).await), Absence::Consistent);
+    assert_eq!(
+        absence(&shop.look_up(1).await),
+        AbsenceCertainty::Consistent
+    );
 
     shop.pay("stray", 598, &json!({}));
     assert_eq!(charges(&shop.look_up(1).await), ["pi_stray Succeeded?"]);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use engine::account::Account;
+use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
@@ -12,9 +12,12 @@ use super::{HOUR, Shop, findings, setup};
 /// Updates once, with rounds that are out of time after their first list.
 async fn update_once(shop: &Shop, cadence: ReconciliationRunMode) -> LiveReconciliationSummary {
     let databases = vec![("shop".to_owned(), shop.store())];
-    let account = Account::new(setup(&shop.stripe, databases));
+    let account = ProviderAccountContext::new(setup(&shop.stripe, databases));
     let mut reconciler = Reconciler::new(account, cadence).with_round_time_limit(Duration::ZERO);
-    reconciler.update_results(clock::now().0).await.remove(0)
+    reconciler
+        .reconcile_if_due_and_summarise(clock::now().0)
+        .await
+        .remove(0)
 }
 
 #[tokio::test(flavor = "multi_thread")]

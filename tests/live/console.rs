@@ -2,22 +2,22 @@
 
 use console::WriteMode;
 use monitor::snapshot::Snapshot;
-use payments::calibration::Calibration;
+use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{
-    Finding, FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, NoRiskPaymentCounts,
-    PartialReconciliationPolicy, reconciliation_rule_reports,
+    FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
 use payments::money::Money;
-use payments::query::Window;
+use payments::query::TimeWindow;
 
 use crate::support::console::Console;
 use crate::support::scenario::{ago, calm, noon};
 
 fn compared() -> LiveReconciliationSummary {
     LiveReconciliationSummary {
-        calibration: Some(Calibration::Confirmed),
-        compared: Some(Window {
+        calibration: Some(LookUpCalibrationResult::Confirmed),
+        compared: Some(TimeWindow {
             from: ago(72 * 3_600 + 120),
             to: ago(120),
         }),
@@ -34,9 +34,9 @@ fn showing(summary: LiveReconciliationSummary, acting: WriteMode) -> Console {
     let snapshot = Snapshot {
         rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
         live,
-        set_aside: Some(NoRiskPaymentCounts {
+        set_aside: Some(OpenPaymentCountsWithoutRisk {
             abandoned: 12,
-            ..NoRiskPaymentCounts::default()
+            ..OpenPaymentCountsWithoutRisk::default()
         }),
         ..calm()
     };
@@ -70,7 +70,7 @@ fn a_comparison_that_has_not_ended_or_is_overdue_is_not_known() {
 
 #[test]
 fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
-    let finding = Finding {
+    let finding = ReconciliationFinding {
         kind: FindingKind::NotRecorded,
         provider: ProviderName::new("acme-psp"),
         charge: ProviderRef::new("ch_7"),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use engine::account::{Account, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use payments::live::{LiveReconciliationStatus, ReconciliationBlindSpot};
@@ -52,7 +52,7 @@ impl Shop {
         options.mapping = Some(Arc::new(described(MAPPING)));
         let store = Arc::new(PgStore::new(options));
         let reconciler = Reconciler::new(
-            Account::new(ProviderAccountSetup {
+            ProviderAccountContext::new(ProviderAccountSetup {
                 provider: Arc::new(provider.unwrap()),
                 other_providers: Vec::new(),
                 policy: Policy::default(),
@@ -140,7 +140,11 @@ async fn paypal_is_compared_up_to_the_end_of_its_list() {
     ];
     let mut shop = Shop::open("paypal", &rows, paypal).await;
     let now = clock::now().0;
-    let summary = shop.reconciler.update_results(now).await.remove(0);
+    let summary = shop
+        .reconciler
+        .reconcile_if_due_and_summarise(now)
+        .await
+        .remove(0);
     let lag = Seconds(3 * 3_600);
     let since = lag.before(now);
     assert_eq!(summary.status, LiveReconciliationStatus::Compared);

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::account::Account;
+use engine::account::ProviderAccountContext;
 use engine::live::{Reconciler, ReconciliationFeed, ReconciliationRunMode};
-use engine::observer::{Observer, SnapshotDepth};
+use engine::observer::{Observer, SnapshotDetailLevel};
 use engine::sources::ExternalDataSources;
 
 use super::{HOUR, Shop, findings, setup};
@@ -13,7 +13,10 @@ use super::{HOUR, Shop, findings, setup};
 async fn poll_until_findings_are(observer: &Observer, expected: &[&str]) {
     let mut found = Vec::new();
     for _ in 0..300 {
-        let snapshot = observer.take_snapshot(SnapshotDepth::Latest).await.unwrap();
+        let snapshot = observer
+            .take_snapshot(SnapshotDetailLevel::Latest)
+            .await
+            .unwrap();
         found = findings(&snapshot.live[0]);
         if found == expected {
             return;
@@ -32,7 +35,7 @@ async fn a_payment_that_leaves_the_lists_is_rechecked_and_keeps_only_a_true_find
     }
     let store = shop.store();
     let databases = vec![("shop".to_owned(), Arc::clone(&store))];
-    let account = Account::new(setup(&shop.stripe, databases));
+    let account = ProviderAccountContext::new(setup(&shop.stripe, databases));
     let sources = ExternalDataSources {
         live: ReconciliationFeed {
             subscriptions: Reconciler::new(account, ReconciliationRunMode::Continuous).start(),
@@ -41,9 +44,12 @@ async fn a_payment_that_leaves_the_lists_is_rechecked_and_keeps_only_a_true_find
         ..ExternalDataSources::default()
     };
     let observer = Observer::new(Arc::clone(&store), sources);
-    let writes = store.watch_writes();
+    let writes = store.subscribe_to_write_notifications();
     poll_until_findings_are(&observer, &["pi_7 not_recorded", "pi_8 not_recorded"]).await;
-    observer.take_snapshot(SnapshotDepth::Latest).await.unwrap();
+    observer
+        .take_snapshot(SnapshotDetailLevel::Latest)
+        .await
+        .unwrap();
     assert!(!writes.has_changed().unwrap());
 
     shop.set(7, "state = 'paid'").await;

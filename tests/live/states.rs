@@ -6,16 +6,16 @@ use console::WriteMode;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
 use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
-use payments::answer::Answer;
-use payments::calibration::Calibration;
+use payments::answer::DatabaseQueryOutcome;
+use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{OrderId, ProviderName, ProviderRef};
 use payments::live::{
-    Finding, FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, NoRiskPaymentCounts,
-    PartialReconciliationPolicy, reconciliation_rule_reports,
+    FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
-use payments::money::{Count, MoneyAtRisk};
+use payments::money::{ExactOrCappedCount, MoneyAtRisk};
 use payments::names::PaymentDisplayInfo;
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
 
 use crate::support::console::Console;
@@ -39,8 +39,8 @@ fn payment(number: u64) -> Record {
     }
 }
 
-fn finding(kind: FindingKind, of: &Record) -> Finding {
-    Finding {
+fn finding(kind: FindingKind, of: &Record) -> ReconciliationFinding {
+    ReconciliationFinding {
         kind,
         provider: ProviderName::new("acme-psp"),
         charge: ProviderRef::new(format!("ch_{}", of.id.key)),
@@ -89,8 +89,8 @@ fn bad_night() -> Snapshot {
         .map(|one| finding(FindingKind::NotRecorded, one));
     let twice = [4, 9].map(|number| finding(FindingKind::ChargedTwice, &payment(number)));
     let live = vec![LiveReconciliationSummary {
-        calibration: Some(Calibration::Confirmed),
-        compared: Some(Window {
+        calibration: Some(LookUpCalibrationResult::Confirmed),
+        compared: Some(TimeWindow {
             from: ago(72 * 3_600),
             to: ago(20),
         }),
@@ -103,7 +103,7 @@ fn bad_night() -> Snapshot {
     }];
     let unknown = SignalCount {
         signal: Signal::Unknown,
-        count: Count::Exactly(4),
+        count: ExactOrCappedCount::Exactly(4),
         money: stuck.iter().filter_map(|one| one.money.clone()).collect(),
         oldest: Some(stuck[0].created_at),
     };
@@ -116,16 +116,16 @@ fn bad_night() -> Snapshot {
             money: unknown.money.clone(),
             ..MoneyAtRisk::default()
         }),
-        signals: Answer::known(vec![unknown], noon()),
+        signals: DatabaseQueryOutcome::known(vec![unknown], noon()),
         signals_off: off.map(|one| (one, "not mapped".to_owned())).collect(),
-        stuck: Answer::off("not mapped").into(),
-        unknown: Answer::known(stuck, noon()).into(),
-        rates: Answer::off("not mapped"),
+        stuck: DatabaseQueryOutcome::disabled_for_schema("not mapped").into(),
+        unknown: DatabaseQueryOutcome::known(stuck, noon()).into(),
+        rates: DatabaseQueryOutcome::disabled_for_schema("not mapped"),
         rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
         live,
-        set_aside: Some(NoRiskPaymentCounts {
+        set_aside: Some(OpenPaymentCountsWithoutRisk {
             abandoned: 2,
-            ..NoRiskPaymentCounts::default()
+            ..OpenPaymentCountsWithoutRisk::default()
         }),
         survey: Some(Arc::new(BackgroundProviderLookups::new(vec![
             looked_up(5, PaymentState::Declined, "fail"),

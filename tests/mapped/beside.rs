@@ -84,7 +84,7 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
 
     // The refund counts; the forged event does not, though the service applied it.
     let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000002");
-    let reported = ReportedChargeChange::from_timeline(
+    let reported = ReportedChargeChange::from_payment_timeline(
         store
             .load_record_with_history(&id)
             .await

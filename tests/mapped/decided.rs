@@ -3,15 +3,15 @@
 
 use std::sync::Arc;
 
-use guard::action::Request;
-use guard::approval::ApprovalNeed;
+use guard::action::RequestedAction;
+use guard::approval::ApprovalRequirement;
 use guard::log::Outcome;
-use guard::plan::make_plan;
-use guard::plan_line::EffectCheckResult;
+use guard::plan::plan_requested_action;
+use guard::plan_line::PlanEffectVerification;
 use guard::record_facts::RecordWithHistory;
 use mapping::Mapping;
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
@@ -149,7 +149,7 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
     assert_eq!(store.connect().await.unwrap().read_only, None);
-    let (armed, lines) = arm(Request::Resume, &looked_up(&store).await);
+    let (armed, lines) = arm(RequestedAction::Resume, &looked_up(&store).await);
     let outcome = store.execute_guarded_change(armed).await;
     assert!(
         matches!(&outcome, Outcome::Done { detail: Some(why), .. } if why.contains("decision 1")),
@@ -163,7 +163,7 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     let decided = lines.last().unwrap();
     let stored = decided.verify_effect(&facts(&store).await);
     assert!(
-        matches!(&stored, EffectCheckResult::Yes(output) if output.contains("waiting for your service")),
+        matches!(&stored, PlanEffectVerification::Yes(output) if output.contains("waiting for your service")),
         "{stored:?}"
     );
 
@@ -185,7 +185,7 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     assert_eq!(ground.text(STATE).await, "SETTLED b2");
     assert!(matches!(
         decided.verify_effect(&facts(&store).await),
-        EffectCheckResult::Yes(_)
+        PlanEffectVerification::Yes(_)
     ));
     let whole = "SELECT bool_and(intact AND follows)::text FROM unstuck.log_check";
     assert_eq!(ground.text(whole).await, "true");
@@ -196,7 +196,10 @@ async fn whoever_comes_second_changes_nothing() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
     let seen = looked_up(&store).await;
-    let (first, second) = (arm(Request::Resume, &seen).0, arm(Request::Resume, &seen).0);
+    let (first, second) = (
+        arm(RequestedAction::Resume, &seen).0,
+        arm(RequestedAction::Resume, &seen).0,
+    );
     let (first, second) = tokio::join!(
         store.execute_guarded_change(first),
         store.execute_guarded_change(second)
@@ -223,7 +226,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     let store = PgStore::new(options);
     assert!(matches!(
         store
-            .execute_guarded_change(arm(Request::Resume, &looked_up(&store).await).0)
+            .execute_guarded_change(arm(RequestedAction::Resume, &looked_up(&store).await).0)
             .await,
         Outcome::Done { .. }
     ));
@@ -250,7 +253,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     );
     // What nobody took in time stands in nobody's way.
     let again = store
-        .execute_guarded_change(arm(Request::Resume, &looked_up(&store).await).0)
+        .execute_guarded_change(arm(RequestedAction::Resume, &looked_up(&store).await).0)
         .await;
     assert!(matches!(again, Outcome::Done { .. }), "{again:?}");
 }
@@ -338,7 +341,7 @@ async fn two_people_let_the_service_charge_once() {
 async fn notes_are_kept_and_another_description_only_reads() {
     let (mut ground, mut options, mapping) = installed().await;
     let store = PgStore::new(options.clone());
-    for request in [Request::Note, Request::Escalate] {
+    for request in [RequestedAction::Note, RequestedAction::Escalate] {
         let outcome = store
             .execute_guarded_change(arm(request, &facts(&store).await).0)
             .await;
@@ -409,7 +412,8 @@ async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_secon
     ] {
         ground.run(change).await;
         let mut facts = facts(&store).await;
-        let query = Query::for_record(&facts.detail, Operator::new("kim"));
+        let query =
+            ProviderLookUpQuery::for_idempotency_record(&facts.detail, Operator::new("kim"));
         if let Some(mut evidence) = store
             .look_up_in_settlement_reports(&query, &ProviderName::new("lab"))
             .await
@@ -418,11 +422,12 @@ async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_secon
             evidence.id = Some(EvidenceId(1));
             facts.evidence.push(evidence);
         }
-        let plan = make_plan(Request::Resume, &facts, &context(), Now(facts.at));
+        let plan =
+            plan_requested_action(RequestedAction::Resume, &facts, &context(), Now(facts.at));
         assert_eq!(plan.is_ok(), is_planned, "{change}: {plan:?}");
         assert!(
             plan.iter()
-                .all(|plan| matches!(plan.approval_need(), ApprovalNeed::Yes(_))),
+                .all(|plan| matches!(plan.approval_requirement(), ApprovalRequirement::Yes(_))),
             "{plan:?}"
         );
     }

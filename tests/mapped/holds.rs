@@ -1,8 +1,8 @@
 //! Holds on a team's own tables: advisory, unless `[finish.hold]` writes them into the service's lease.
 
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
-use guard::plan_line::EffectCheckResult;
+use guard::plan_line::PlanEffectVerification;
 use payments::ids::RecordId;
 
 use super::service::{MAPPING, Service};
@@ -11,7 +11,7 @@ use crate::support::acting::arm;
 const LEASE_IS_LIVE: &str = "SELECT count(*) FROM shop.requests WHERE busy_until > now()";
 
 /// Carries a request out, checks that every promise is read back, and returns the promises.
-async fn carry_out(service: &Service, request: Request) -> String {
+async fn carry_out(service: &Service, request: RequestedAction) -> String {
     let id = RecordId::new("acme", "k-1");
     let before = service
         .store
@@ -32,7 +32,7 @@ async fn carry_out(service: &Service, request: Request) -> String {
     for promise in promises {
         let read_back = promise.verify_effect(&after);
         assert!(
-            matches!(read_back, EffectCheckResult::Yes(_)),
+            matches!(read_back, PlanEffectVerification::Yes(_)),
             "{read_back:?}"
         );
         asked.push(promise.description());
@@ -47,7 +47,7 @@ async fn an_advisory_hold_keeps_operators_away_and_writes_no_row() {
     service.provider.charge("ch_1", "k-1", 2500);
     let step = |service: &Service| service.json(&["resume", "acme", "k-1"])["steps"][0].clone();
 
-    let promised = carry_out(&service, Request::Hold).await;
+    let promised = carry_out(&service, RequestedAction::Hold).await;
     assert!(
         promised.contains("NOT your service's workers"),
         "{promised}"
@@ -55,7 +55,7 @@ async fn an_advisory_hold_keeps_operators_away_and_writes_no_row() {
     assert_eq!(service.ground.number(LEASE_IS_LIVE).await, 0);
     assert_eq!(step(&service)["step"], "refuse");
 
-    let promised = carry_out(&service, Request::Release).await;
+    let promised = carry_out(&service, RequestedAction::Release).await;
     assert!(promised.contains("advisory hold ends"), "{promised}");
     assert_eq!(step(&service)["step"], "adopt");
 }
@@ -74,10 +74,10 @@ async fn a_declared_hold_is_written_into_the_lease() {
     let mut service = Service::mapped_as(&mapping).await;
     service.crash("k-1", "b-1").await;
 
-    let promised = carry_out(&service, Request::Hold).await;
+    let promised = carry_out(&service, RequestedAction::Hold).await;
     assert!(!promised.contains("advisory"), "{promised}");
     assert_eq!(service.ground.number(LEASE_IS_LIVE).await, 1);
 
-    carry_out(&service, Request::Release).await;
+    carry_out(&service, RequestedAction::Release).await;
     assert_eq!(service.ground.number(LEASE_IS_LIVE).await, 0);
 }

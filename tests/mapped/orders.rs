@@ -5,7 +5,7 @@ use payments::ids::RecordId;
 use payments::rule::RuleState;
 use serde_json::json;
 use store::postgres::PgStore;
-use triage::case::OrderStateDespitePayment;
+use triage::case::OrderStateAfterSuccessfulPayment;
 
 use super::service::{self, Service};
 use super::{assess, audited, opened};
@@ -72,7 +72,7 @@ fn violating_orders(snapshot: &Snapshot, rule: &str) -> Vec<u32> {
     orders
 }
 
-async fn order_state(store: &PgStore, payment: &str) -> Option<OrderStateDespitePayment> {
+async fn order_state(store: &PgStore, payment: &str) -> Option<OrderStateAfterSuccessfulPayment> {
     let case = store
         .load_support_case(&RecordId::new("payment", payment))
         .await;
@@ -87,18 +87,18 @@ async fn a_poll_finds_recent_unserved_orders_and_the_audit_finds_old_ones() {
     let all = audited(&store).await;
     assert_eq!(violating_orders(&all, "I17"), [2, 3, 4, 8, 11, 14]);
     assert_eq!(violating_orders(&all, "I18"), [12]);
-    let later = store.unmapped_post_payment_statuses().await.unwrap();
+    let later = store.unmapped_paid_order_statuses().await.unwrap();
     assert_eq!(later, ["shipped", "versandt"]);
     for (payment, state) in [
         ("1", None),
-        ("2", Some(OrderStateDespitePayment::Cancelled)),
-        ("4", Some(OrderStateDespitePayment::Missing)),
-        ("5", Some(OrderStateDespitePayment::LaterStatus)),
-        ("7", Some(OrderStateDespitePayment::Refunded)),
-        ("10", Some(OrderStateDespitePayment::PartlyPaid)),
-        ("11", Some(OrderStateDespitePayment::Unpaid)),
-        ("12", Some(OrderStateDespitePayment::UnknownStatus)),
-        ("16", Some(OrderStateDespitePayment::LaterStatus)),
+        ("2", Some(OrderStateAfterSuccessfulPayment::Cancelled)),
+        ("4", Some(OrderStateAfterSuccessfulPayment::Missing)),
+        ("5", Some(OrderStateAfterSuccessfulPayment::LaterStatus)),
+        ("7", Some(OrderStateAfterSuccessfulPayment::Refunded)),
+        ("10", Some(OrderStateAfterSuccessfulPayment::PartlyPaid)),
+        ("11", Some(OrderStateAfterSuccessfulPayment::Unpaid)),
+        ("12", Some(OrderStateAfterSuccessfulPayment::UnknownStatus)),
+        ("16", Some(OrderStateAfterSuccessfulPayment::LaterStatus)),
     ] {
         assert_eq!(order_state(&store, payment).await, state, "{payment}");
     }
@@ -110,7 +110,7 @@ async fn deposits_and_ended_subscriptions_raise_no_alarm() {
     assert_eq!(violating_orders(&audited(&store).await, "I17"), [3, 4]);
     assert_eq!(
         order_state(&store, "2").await,
-        Some(OrderStateDespitePayment::Undecided)
+        Some(OrderStateAfterSuccessfulPayment::Undecided)
     );
 }
 

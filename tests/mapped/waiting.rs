@@ -1,6 +1,6 @@
 //! Without `[finish]` a decision waits for the team's service, and every command and screen says so.
 
-use ::console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
+use ::console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 use regex::Regex;
 use serde_json::Value;
 
@@ -125,7 +125,7 @@ fn resume_in(console: &mut Pty) {
     let screen = console.screen();
     let phrase = Regex::new(r"demo acme \S+ EUR [\d.]+").unwrap();
     console.type_text(phrase.find(&screen).expect("a phrase").as_str());
-    step(console, PHRASE_MATCHES_HINT);
+    step(console, CONFIRMATION_PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 }
 

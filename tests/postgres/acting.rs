@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::DateTime;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::{Outcome, RefusedActionEvent};
-use guard::plan::{Armed, OperatorInput, make_plan};
+use guard::plan::{Armed, OperatorInput, plan_requested_action};
 use guard::record_facts::RecordWithHistory;
 use payments::evidence::{
-    Absence, ChargeAmounts, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
+    LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::{Operator, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::Now;
 use sqlx::Executor;
 use store::postgres::PgStore;
@@ -28,8 +29,8 @@ fn stuck() -> RecordId {
     RecordId::new("acme", "k-102")
 }
 
-fn context(operator: &str) -> Context {
-    Context {
+fn context(operator: &str) -> OperatorContext {
+    OperatorContext {
         environment: demo(),
         operator: Operator::new(operator),
         role: "console".to_owned(),
@@ -39,9 +40,13 @@ fn context(operator: &str) -> Context {
 }
 
 /// The guard, walked by a person who types everything right.
-fn arm(request: Request, record_facts: &RecordWithHistory, context: &Context) -> Armed {
+fn arm(
+    request: RequestedAction,
+    record_facts: &RecordWithHistory,
+    context: &OperatorContext,
+) -> Armed {
     let now = Now(record_facts.at);
-    let plan = make_plan(request, record_facts, context, now)
+    let plan = plan_requested_action(request, record_facts, context, now)
         .unwrap_or_else(|refused| panic!("{refused}"));
     let input = OperatorInput {
         reason: "the worker died after the provider charged".to_owned(),
@@ -63,7 +68,7 @@ async fn record_facts(store: &PgStore) -> RecordWithHistory {
 }
 
 /// What the provider says about P-102: charged, once.
-fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
+fn charged(context: &OperatorContext, started_at: DateTime<chrono::Utc>) -> Evidence {
     Evidence {
         id: None,
         operator: context.operator.clone(),
@@ -71,14 +76,14 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
         started_at,
         outcome: LookupOutcome::Found {
             unanswered: None,
-            others: Absence::Consistent,
-            observed: vec![Observed {
+            others: AbsenceCertainty::Consistent,
+            observed: vec![ObservedCharge {
                 provider_ref: ProviderRef::new("ch_102"),
                 aliases: Vec::new(),
                 reference: Some(PaymentId::new("P-102")),
                 order: None,
                 provider_key: Some(ProviderKey::new("pay:acme:k-102")),
-                class: Class::Succeeded,
+                class: ChargeStatusClass::Succeeded,
                 raw: "paid".to_owned(),
                 money: ChargeAmounts {
                     amount: 4200,
@@ -87,12 +92,12 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
                     currency: "EUR".to_owned(),
                 },
                 created_at: None,
-                mode: Some(Mode::Test),
+                mode: Some(LiveOrTestMode::Test),
                 details: payments::evidence::ChargeDetails::default(),
             }],
         },
         disputed: None,
-        steps: vec![LookupStep {
+        steps: vec![LookupTraceEntry {
             asked: "GET /charges".to_owned(),
             answered: "200".to_owned(),
             body_sha256: None,
@@ -105,9 +110,9 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
 }
 
 /// Looks up and stores what was said; returns the record as it then is.
-async fn looked_up(store: &PgStore, context: &Context) -> RecordWithHistory {
+async fn looked_up(store: &PgStore, context: &OperatorContext) -> RecordWithHistory {
     let before = record_facts(store).await;
-    let armed = arm(Request::LookUp, &before, context);
+    let armed = arm(RequestedAction::LookUp, &before, context);
     let intent = store.log_provider_lookup_intent(&armed).await.unwrap();
     let kept = store
         .store_lookup_result(armed, intent, &charged(context, before.at))
@@ -124,7 +129,7 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     let (store, context) = (ground.store(), context("kim"));
     let record_facts = looked_up(&store, &context).await;
     let outcome = store
-        .execute_guarded_change(arm(Request::Resume, &record_facts, &context))
+        .execute_guarded_change(arm(RequestedAction::Resume, &record_facts, &context))
         .await;
     assert!(
         matches!(&outcome, Outcome::Done { log: Some(_), .. }),
@@ -137,7 +142,7 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     );
     // The same plan again, from facts of before: refused or in conflict, and nothing happens twice.
     let again = store
-        .execute_guarded_change(arm(Request::Resume, &record_facts, &context))
+        .execute_guarded_change(arm(RequestedAction::Resume, &record_facts, &context))
         .await;
     assert!(
         matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. }),
@@ -156,10 +161,10 @@ async fn a_record_is_held_noted_escalated_and_released() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (ground.store(), context("kim"));
     for request in [
-        Request::Hold,
-        Request::Note,
-        Request::Release,
-        Request::Escalate,
+        RequestedAction::Hold,
+        RequestedAction::Note,
+        RequestedAction::Release,
+        RequestedAction::Escalate,
     ] {
         let outcome = store
             .execute_guarded_change(arm(request, &record_facts(&store).await, &context))
@@ -184,7 +189,7 @@ async fn two_consoles_resume_one_record_and_one_wins() {
     for _ in 0..6 {
         let store = PgStore::new(ground.options());
         store.connect().await.unwrap();
-        let armed = arm(Request::Resume, &record_facts, &context);
+        let armed = arm(RequestedAction::Resume, &record_facts, &context);
         racing.spawn(async move { store.execute_guarded_change(armed).await });
     }
     let outcomes = racing.join_all().await;
@@ -221,7 +226,7 @@ async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated
     let acting = {
         let (store, armed) = (
             Arc::clone(&store),
-            arm(Request::Resume, &record_facts, &context),
+            arm(RequestedAction::Resume, &record_facts, &context),
         );
         tokio::spawn(async move { store.execute_guarded_change(armed).await })
     };
@@ -275,7 +280,7 @@ async fn a_record_somebody_holds_a_lock_on_is_a_conflict_and_the_intent_is_close
         .await
         .unwrap();
     let outcome = store
-        .execute_guarded_change(arm(Request::Resume, &record_facts, &context))
+        .execute_guarded_change(arm(RequestedAction::Resume, &record_facts, &context))
         .await;
     locker.execute("ROLLBACK").await.unwrap();
     assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
@@ -293,7 +298,7 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
     let ground = Ground::new(Tables::Installed).await;
     let context = context("kim");
     let first = ground.store();
-    let armed = arm(Request::Hold, &record_facts(&first).await, &context);
+    let armed = arm(RequestedAction::Hold, &record_facts(&first).await, &context);
     let mut options = ground.options();
     options.environment = options.environment.map(|mut environment| {
         environment.name = "prod".to_owned();

@@ -1,15 +1,15 @@
 //! The second person, hand back and the two endings, as the database enforces them: every call here is one
 //! that a changed client could make, with real logins.
 
-use guard::action::{Change, Request};
-use guard::approval::{self, ApprovalState, ResumeState};
+use guard::action::{GuardedChange, RequestedAction};
+use guard::approval::{self, ApprovalState, ResumeRequestState};
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, Plan, make_plan};
-use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::plan::{Armed, OperatorInput, Plan, plan_requested_action};
+use guard::plan_line::{PlanEffectVerification, PlanLine};
 use guard::record_facts::RecordWithHistory;
-use payments::evidence::{Absence, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, ProviderName, RecordId};
-use payments::policy::{Context, Policy, ProviderGuarantees};
+use payments::policy::{OperatorContext, Policy, ProviderGuarantees};
 use payments::time::{Now, Seconds};
 use serde_json::{Value, json};
 use sqlx::Row;
@@ -845,7 +845,7 @@ async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
 /// A console of its own: its login, and who sits at it.
 struct Desk {
     store: PgStore,
-    context: Context,
+    context: OperatorContext,
 }
 
 impl Desk {
@@ -858,7 +858,7 @@ impl Desk {
             settle: Seconds(0),
             escalate_after: None,
         };
-        let context = Context {
+        let context = OperatorContext {
             environment: demo(),
             operator: Operator::new(name),
             role: login.name.clone(),
@@ -886,7 +886,7 @@ impl Desk {
     /// Looks up, finds nothing, stores that.
     async fn look_up(&self) -> RecordWithHistory {
         let before = self.read().await;
-        let armed = self.arm(self.plan(Request::LookUp, &before), &before);
+        let armed = self.arm(self.plan(RequestedAction::LookUp, &before), &before);
         let intent = self.store.log_provider_lookup_intent(&armed).await.unwrap();
         let evidence = Evidence {
             id: None,
@@ -894,7 +894,7 @@ impl Desk {
             provider: ProviderName::new("lab"),
             started_at: before.at,
             outcome: LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 why: "no such charge".to_owned(),
             },
             steps: vec![],
@@ -908,8 +908,8 @@ impl Desk {
         self.read().await
     }
 
-    fn plan(&self, request: Request, facts: &RecordWithHistory) -> Plan {
-        make_plan(request, facts, &self.context, Now(facts.at))
+    fn plan(&self, request: RequestedAction, facts: &RecordWithHistory) -> Plan {
+        plan_requested_action(request, facts, &self.context, Now(facts.at))
             .unwrap_or_else(|refused| panic!("{refused}"))
     }
 
@@ -937,11 +937,11 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     let kim = Desk::new(&mut ground, "kim", OPERATOR).await;
     let lee = Desk::new(&mut ground, "lee", APPROVER).await;
     let facts = kim.look_up().await;
-    let plan = kim.plan(Request::Resume, &facts);
+    let plan = kim.plan(RequestedAction::Resume, &facts);
     assert!(
-        matches!(plan.change(), Change::LetRetry { .. }),
+        matches!(plan.planned_change(), GuardedChange::LetRetry { .. }),
         "{:?}",
-        plan.change()
+        plan.planned_change()
     );
     let words = Desk::words(&plan);
     let asked = plan
@@ -956,7 +956,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     assert_eq!(request.state, ApprovalState::Waiting);
     assert_eq!(
         request.plan,
-        Some(kim.plan(Request::Resume, &facts).to_stored_plan())
+        Some(kim.plan(RequestedAction::Resume, &facts).to_stored_plan())
     );
     let refused = approval::approval_phrase(&request, &lee.read().await, &lee.context).unwrap_err();
     assert!(refused.why.contains("made by kim"), "{refused}");
@@ -974,7 +974,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
 
     // kim looks up again: the same plan, approved now.
     let facts = kim.look_up().await;
-    let plan = kim.plan(Request::Resume, &facts);
+    let plan = kim.plan(RequestedAction::Resume, &facts);
     assert_eq!(plan.hash(), &request.plan_hash);
     let promise = plan
         .planned_effects()
@@ -990,11 +990,14 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     let after = kim.read().await;
     assert_eq!(
         (after.resumes.len(), after.resumes[0].state),
-        (1, ResumeState::Waiting)
+        (1, ResumeRequestState::Waiting)
     );
     assert_eq!(after.approvals[0].state, ApprovalState::Used);
     assert!(
-        matches!(promise.verify_effect(&after), EffectCheckResult::Yes(_)),
+        matches!(
+            promise.verify_effect(&after),
+            PlanEffectVerification::Yes(_)
+        ),
         "{:?}",
         promise.verify_effect(&after)
     );
@@ -1003,11 +1006,14 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     ground.limit("resume_answer_s", 1).await;
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
     let resume = kim.read().await.resumes[0].clone();
-    assert_eq!(resume.state, ResumeState::Unanswered);
+    assert_eq!(resume.state, ResumeRequestState::Unanswered);
     let back = approval::withdraw_retry_request(&resume, "", &kim.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
     let outcome = kim.store.submit_approval_action(back).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
-    assert_eq!(kim.read().await.resumes[0].state, ResumeState::Withdrawn);
+    assert_eq!(
+        kim.read().await.resumes[0].state,
+        ResumeRequestState::Withdrawn
+    );
     assert_eq!(ground.text(RECORD).await, "processing 1 -");
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use monitor::snapshot::{OperatorAttention, Signal, Snapshot};
+use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use payments::rule::{RuleCheckCoverage, RuleState};
 use pgconnect::ConnectionPoolingMode;
@@ -451,7 +451,7 @@ async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
         .await
         .and(store.run_next_background_task().await)
         .unwrap();
-    store.set_user_attention_level(OperatorAttention::Distant);
+    store.set_user_attention_level(OperatorAttentionLevel::Distant);
     while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     assert_eq!(store.poll().await.unwrap().rules[0].violations().len(), 1);
     let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
@@ -468,7 +468,7 @@ async fn an_idle_console_sees_each_change_of_the_counts_in_its_next_poll() {
     let mut options = ground.options();
     options.poll_within = Duration::from_mins(1);
     let idle = PgStore::new(options.clone());
-    idle.set_user_attention_level(OperatorAttention::Unattended);
+    idle.set_user_attention_level(OperatorAttentionLevel::Unattended);
     let watched = PgStore::new(options);
     let counts = async |store: &PgStore| {
         let snapshot = store.poll().await.unwrap();

@@ -1,12 +1,12 @@
 //! A provider that cannot be asked: what its loaded reports say takes the place of a look-up, with a second person.
 
-use guard::approval::ApprovalNeed;
-use guard::plan::make_plan;
-use guard::{action::Request, plan::current_recovery_decision};
+use guard::approval::ApprovalRequirement;
+use guard::plan::plan_requested_action;
+use guard::{action::RequestedAction, plan::current_recovery_decision};
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
-use payments::policy::Context;
-use payments::query::Query;
-use payments::recovery::Step;
+use payments::policy::OperatorContext;
+use payments::query::ProviderLookUpQuery;
+use payments::recovery::RecoveryStep;
 use payments::time::Now;
 use serde_json::json;
 use store::postgres::PgStore;
@@ -16,8 +16,8 @@ use super::approving::{again, approve, world};
 use crate::support::people::{KEY, SCOPE, charge, with};
 use crate::support::store::{demo, policy};
 
-fn context() -> Context {
-    Context {
+fn context() -> OperatorContext {
+    OperatorContext {
         environment: demo(),
         operator: Operator::new("kim"),
         role: "kim".to_owned(),
@@ -58,7 +58,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
         .unwrap()
         .unwrap();
     let (query, lab) = (
-        Query::for_record(&facts.detail, Operator::new("kim")),
+        ProviderLookUpQuery::for_idempotency_record(&facts.detail, Operator::new("kim")),
         ProviderName::new("lab"),
     );
     assert_eq!(
@@ -90,19 +90,20 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     facts.evidence = vec![evidence];
     let context = context();
     assert!(
-        matches!(current_recovery_decision(&facts, &context).step, Step::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
+        matches!(current_recovery_decision(&facts, &context).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
     );
-    let plan = make_plan(Request::Resume, &facts, &context, Now(facts.at)).unwrap();
+    let plan =
+        plan_requested_action(RequestedAction::Resume, &facts, &context, Now(facts.at)).unwrap();
     assert!(
-        matches!(plan.approval_need(), ApprovalNeed::Yes(why) if why.contains("reports")),
+        matches!(plan.approval_requirement(), ApprovalRequirement::Yes(why) if why.contains("reports")),
         "{:?}",
-        plan.approval_need()
+        plan.approval_requirement()
     );
     facts.evidence = vec![other];
     assert!(
         matches!(
             current_recovery_decision(&facts, &context).step,
-            Step::Refuse(_)
+            RecoveryStep::Refuse(_)
         ),
         "another provider's charge is not ours"
     );
@@ -138,7 +139,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     assert!(
         matches!(
             current_recovery_decision(&facts, &context).step,
-            Step::Refuse(_)
+            RecoveryStep::Refuse(_)
         ),
         "it was given back since"
     );
@@ -190,7 +191,8 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
             .await
             .unwrap()
             .unwrap();
-        let query = Query::for_record(&facts.detail, Operator::new("kim"));
+        let query =
+            ProviderLookUpQuery::for_idempotency_record(&facts.detail, Operator::new("kim"));
         facts.evidence = Vec::from_iter(
             store
                 .look_up_in_settlement_reports(&query, &ProviderName::new("lab"))
@@ -199,7 +201,7 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
         );
         let step = current_recovery_decision(&facts, &context()).step;
         assert_eq!(
-            matches!(step, Step::Adopt { .. }),
+            matches!(step, RecoveryStep::Adopt { .. }),
             is_adopted,
             "{change}: {step:?}"
         );

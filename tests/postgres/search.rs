@@ -8,35 +8,55 @@ use store::postgres::PgStore;
 use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
 use triage::others::AffectedPurchase;
 use triage::search_term::{SearchTerm, SearchTermQueue};
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
 use crate::support::store::{Ground, Tables};
 
 const PLANTED: &str = include_str!("../fixtures/others.sql");
 
 /// Cause, the keys it has to find (of charges nobody knows: their refs), and the money of them that may be too much.
-const EXPECTED: &[(Cause, &[&str], Option<i64>)] = &[
-    (Cause::KeyExpired, &["acme/x-expired"], Some(1_100)),
+const EXPECTED: &[(DoubleChargeCause, &[&str], Option<i64>)] = &[
     (
-        Cause::RecordDeleted,
+        DoubleChargeCause::KeyExpired,
+        &["acme/x-expired"],
+        Some(1_100),
+    ),
+    (
+        DoubleChargeCause::RecordDeleted,
         &["acme/x-gone", "acme/x-removed"],
         Some(1_200),
     ),
     (
-        Cause::TimeoutMarkedFailed,
+        DoubleChargeCause::TimeoutMarkedFailed,
         &["acme/x-timeout-1"],
         Some(1_300),
     ),
-    (Cause::LeaseTooShort, &["acme/x-lease"], Some(1_500)),
     (
-        Cause::UnstableProviderKey,
+        DoubleChargeCause::LeaseTooShort,
+        &["acme/x-lease"],
+        Some(1_500),
+    ),
+    (
+        DoubleChargeCause::UnstableProviderKey,
         &["acme/x-unstable"],
         Some(1_600),
     ),
-    (Cause::NoProviderKey, &["acme/x-nokey"], Some(1_700)),
-    (Cause::NewKeyPerAttempt, &["acme/x-newkey-2"], Some(1_400)),
-    (Cause::ChargeWithoutPayment, &["ch-nobody"], Some(1_900)),
-    (Cause::GlobalKey, &["globex/x-shared"], None),
+    (
+        DoubleChargeCause::NoProviderKey,
+        &["acme/x-nokey"],
+        Some(1_700),
+    ),
+    (
+        DoubleChargeCause::NewKeyPerAttempt,
+        &["acme/x-newkey-2"],
+        Some(1_400),
+    ),
+    (
+        DoubleChargeCause::ChargeWithoutPayment,
+        &["ch-nobody"],
+        Some(1_900),
+    ),
+    (DoubleChargeCause::GlobalKey, &["globex/x-shared"], None),
 ];
 
 async fn planted(tables: Tables) -> (Ground, PgStore, payments::time::Instant) {
@@ -76,14 +96,16 @@ async fn each_cause_finds_what_was_planted_for_it_and_no_honest_neighbour() {
                 .unwrap();
             let recent: Vec<String> = later.iter().map(named).collect();
             // A line of a report counts from the moment it was imported.
-            let wanted: &[&str] = if *cause == Cause::ChargeWithoutPayment {
+            let wanted: &[&str] = if *cause == DoubleChargeCause::ChargeWithoutPayment {
                 wanted
             } else {
                 &[]
             };
             assert_eq!(recent, wanted, "{cause:?}");
         }
-        let none = store.find_orders_with_same_cause(Cause::Unknown, now).await;
+        let none = store
+            .find_orders_with_same_cause(DoubleChargeCause::Unknown, now)
+            .await;
         assert!(
             matches!(none, Err(StoreError::CannotAnswer { .. })),
             "{none:?}"
@@ -97,7 +119,10 @@ async fn without_the_time_keys_are_kept_it_is_not_known_who_else() {
     let mut options = ground.options();
     options.policy.rules.retention_s = None;
     let store = PgStore::new(options);
-    for cause in [Cause::KeyExpired, Cause::RecordDeleted] {
+    for cause in [
+        DoubleChargeCause::KeyExpired,
+        DoubleChargeCause::RecordDeleted,
+    ] {
         let output = store
             .find_orders_with_same_cause(cause, store.poll().await.unwrap().db_now)
             .await;

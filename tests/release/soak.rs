@@ -7,7 +7,7 @@ use std::time::Duration;
 use demo::provider::{Charge, ChargeStatus, DefaultProviderBehaviour, EndpointAvailability};
 use demo::traffic::TrafficRate;
 use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use regex::Regex;
 use tokio::io::copy_bidirectional;
@@ -158,7 +158,7 @@ async fn second_operator(world: &DemoEnvironment, console: &mut Console, until: 
     while Instant::now() < until {
         for found in ask(world, EXPIRED).await {
             let (scope, key) = found.split_once(' ').unwrap();
-            for request in [Request::LookUp, Request::Resume] {
+            for request in [RequestedAction::LookUp, RequestedAction::Resume] {
                 if let Some(armed) = console
                     .armed_if_read(request, &RecordId::new(scope, key))
                     .await

@@ -7,7 +7,7 @@ use console::texts::{
 };
 use console::{Model, Msg, WriteMode};
 use guard::approval::ApprovalState;
-use payments::evidence::{Absence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{Operator, Version};
 
 use super::{only_enter_sends, sent, shows, shows_not};
@@ -163,7 +163,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         (
             |console| {
                 console.provider = LookupOutcome::NotFound {
-                    absence: Absence::Consistent,
+                    absence: AbsenceCertainty::Consistent,
                     why: "none".into(),
                 };
                 console.keys("al");
@@ -282,7 +282,7 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         console
             .keys(":approve<Enter>")
             .model
-            .plan_dialog()
+            .plan_dialog_if_open()
             .is_some(),
         "one waits"
     );

@@ -2,12 +2,12 @@
 
 use console::Msg;
 use console::effect::DialogRunNumber;
-use console::msg::{ActionResult, PlanDialogResponse};
+use console::msg::{OperatorActionResult, PlanDialogResponse};
 use console::texts::{NEEDS_APPROVAL_NOTICE, PASTE_DISABLED_NOTICE};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
 use guard::plan::PLAN_EXPIRED_MESSAGE;
-use payments::evidence::{Absence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{LogId, Version};
 
 use super::{only_enter_sends, sent, shows, shows_not};
@@ -117,7 +117,7 @@ fn the_page_that_says_what_is_sent_ends_with_the_plan() {
 fn an_answer_of_another_run_changes_nothing() {
     let mut console = about_to_ask("dark");
     let old = DialogRunNumber(console.model.last_run.0 - 1);
-    let acted = ActionResult {
+    let acted = OperatorActionResult {
         outcome: Outcome::Done {
             log: Some(LogId(1)),
             detail: None,
@@ -299,7 +299,7 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
 fn a_retry_request_is_asked_for_and_nobody_goes_on_alone() {
     let mut console = Console::showing(incident());
     console.provider = LookupOutcome::NotFound {
-        absence: Absence::Consistent,
+        absence: AbsenceCertainty::Consistent,
         why: "no charge with this key".into(),
     };
     console.keys("2<Enter>al");

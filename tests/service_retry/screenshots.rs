@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use ::console::msg::Msg;
-use guard::approval::ResumeState;
-use payments::evidence::{Absence, LookupOutcome};
+use guard::approval::ResumeRequestState;
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 
 use super::{console, finish, id, requested_retry, shows, turns, with};
 use crate::support::console::Console;
@@ -12,14 +12,14 @@ use crate::support::rendered::rendered;
 use crate::support::scenario::incident;
 use crate::support::second::sits_down;
 
-const STATES: [ResumeState; 7] = [
-    ResumeState::Waiting,
-    ResumeState::Unanswered,
-    ResumeState::Taken,
-    ResumeState::Finished,
-    ResumeState::Refused,
-    ResumeState::Withdrawn,
-    ResumeState::Expired,
+const STATES: [ResumeRequestState; 7] = [
+    ResumeRequestState::Waiting,
+    ResumeRequestState::Unanswered,
+    ResumeRequestState::Taken,
+    ResumeRequestState::Finished,
+    ResumeRequestState::Refused,
+    ResumeRequestState::Withdrawn,
+    ResumeRequestState::Expired,
 ];
 
 fn check(name: &str, scenes: impl IntoIterator<Item = (String, Console)>) {
@@ -42,7 +42,7 @@ fn made() -> Console {
     const LOOK: &str = "al";
     let mut console = Console::showing(incident());
     console.provider = LookupOutcome::NotFound {
-        absence: Absence::Consistent,
+        absence: AbsenceCertainty::Consistent,
         why: "no charge with this key".into(),
     };
     console.keys("2<Enter>").keys(LOOK);
@@ -91,7 +91,7 @@ fn the_record_in_every_state() {
         "service_retry_record",
         STATES.map(|state| {
             let mut console = console(state);
-            if state == ResumeState::Finished {
+            if state == ResumeRequestState::Finished {
                 finish(&mut console);
             }
             console.keys("2");
@@ -105,9 +105,9 @@ fn the_record_in_every_state() {
 #[test]
 fn the_list_the_overview_and_the_audit_screen() {
     let scenes = [
-        ResumeState::Waiting,
-        ResumeState::Unanswered,
-        ResumeState::Taken,
+        ResumeRequestState::Waiting,
+        ResumeRequestState::Unanswered,
+        ResumeRequestState::Taken,
     ]
     .into_iter()
     .flat_map(|state| {
@@ -128,10 +128,10 @@ fn the_list_the_overview_and_the_audit_screen() {
 
 #[test]
 fn the_result_page_follows_to_the_end() {
-    let page = |state: Option<ResumeState>| {
+    let page = |state: Option<ResumeRequestState>| {
         let mut console = made();
         console.wait(12);
-        if state == Some(ResumeState::Finished) {
+        if state == Some(ResumeRequestState::Finished) {
             finish(&mut console);
         }
         if let Some(state) = state {
@@ -147,11 +147,11 @@ fn the_result_page_follows_to_the_end() {
     }
     let scenes = vec![
         page(None),
-        page(Some(ResumeState::Unanswered)),
-        page(Some(ResumeState::Taken)),
-        page(Some(ResumeState::Finished)),
-        page(Some(ResumeState::Refused)),
-        page(Some(ResumeState::Expired)),
+        page(Some(ResumeRequestState::Unanswered)),
+        page(Some(ResumeRequestState::Taken)),
+        page(Some(ResumeRequestState::Finished)),
+        page(Some(ResumeRequestState::Refused)),
+        page(Some(ResumeRequestState::Expired)),
         ("result, database lost".to_owned(), lost),
     ];
     check("service_retry_result", scenes);
@@ -160,7 +160,7 @@ fn the_result_page_follows_to_the_end() {
 #[test]
 fn withdrawing_page_by_page() {
     let page = |name: &str, keys: &str, words: &str, more: &str| {
-        let mut console = console(ResumeState::Unanswered);
+        let mut console = console(ResumeRequestState::Unanswered);
         console.keys(keys).write(words).keys(more);
         (name.to_owned(), console)
     };
@@ -180,7 +180,10 @@ fn the_page_reads_the_record_again_while_it_is_open() {
     shows(&console, "Released for retry");
     let (before, acts) = (console.effects.len(), console.acts);
     console.wait(7);
-    console.poll(with(&[requested_retry(ResumeState::Taken)], console.now.0));
+    console.poll(with(
+        &[requested_retry(ResumeRequestState::Taken)],
+        console.now.0,
+    ));
     assert!(
         console
             .effects

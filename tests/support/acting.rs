@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, make_plan};
+use guard::plan::{Armed, OperatorInput, plan_requested_action};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use mapping::Mapping;
-use payments::evidence::{Absence, ChargeAmounts, Class, Evidence, LookupOutcome, Mode, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
+    ObservedCharge,
+};
 use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::Now;
 use store::postgres::PgStore;
 
@@ -24,9 +27,9 @@ pub fn described(text: &str) -> Mapping {
     config.schemas.into_iter().next().expect("a schema")
 }
 
-pub fn context() -> Context {
+pub fn context() -> OperatorContext {
     let (environment, policy) = (demo(), policy());
-    Context {
+    OperatorContext {
         environment,
         operator: Operator::new("kim"),
         role: "console".to_owned(),
@@ -35,10 +38,10 @@ pub fn context() -> Context {
     }
 }
 
-pub fn arm(request: Request, facts: &RecordWithHistory) -> (Armed, Vec<PlanLine>) {
+pub fn arm(request: RequestedAction, facts: &RecordWithHistory) -> (Armed, Vec<PlanLine>) {
     let (now, context) = (Now(facts.at), context());
-    let plan =
-        make_plan(request, facts, &context, now).unwrap_or_else(|refused| panic!("{refused}"));
+    let plan = plan_requested_action(request, facts, &context, now)
+        .unwrap_or_else(|refused| panic!("{refused}"));
     let lines = plan.planned_effects().to_vec();
     let input = OperatorInput {
         reason: "the bank says it is paid".to_owned(),
@@ -60,7 +63,7 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
         .await
         .unwrap()
         .expect("the payment");
-    let (armed, _) = arm(Request::LookUp, &before);
+    let (armed, _) = arm(RequestedAction::LookUp, &before);
     let record = &before.detail.record;
     let amount = record.money.as_ref().expect("an amount").minor;
     let money = ChargeAmounts {
@@ -69,7 +72,7 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
         refunded: Some(0),
         currency: "EUR".to_owned(),
     };
-    let charge = Observed {
+    let charge = ObservedCharge {
         provider_ref: record
             .provider_ref
             .clone()
@@ -78,16 +81,16 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
         reference: record.payment.clone(),
         order: None,
         provider_key: None,
-        class: Class::Succeeded,
+        class: ChargeStatusClass::Succeeded,
         raw: "paid".to_owned(),
         money,
         created_at: None,
-        mode: Some(Mode::Test),
+        mode: Some(LiveOrTestMode::Test),
         details: payments::evidence::ChargeDetails::default(),
     };
     let outcome = LookupOutcome::Found {
         unanswered: None,
-        others: Absence::Consistent,
+        others: AbsenceCertainty::Consistent,
         observed: vec![charge],
     };
     let evidence = Evidence {
@@ -110,7 +113,7 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
 }
 
 /// Reads the record, and does what is asked.
-pub async fn act(store: &PgStore, id: &RecordId, request: Request) -> Outcome {
+pub async fn act(store: &PgStore, id: &RecordId, request: RequestedAction) -> Outcome {
     store
         .execute_guarded_change(
             arm(

@@ -8,7 +8,8 @@ use chrono::TimeDelta;
 use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use console::keys::key::{Chord, Key};
 use console::msg::{
-    ActionResult, BulkTaskResponse, PaymentLookUpResult, PlanDialogResponse, SnapshotPollResult,
+    BulkTaskResponse, OperatorActionResult, PaymentLookUpResult, PlanDialogResponse,
+    SnapshotPollResult,
 };
 use console::place::ScreenId;
 use console::tab::Screen;
@@ -17,13 +18,15 @@ use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{
-    PlanOrigin, Progress, ProposedRecoveryStep, SavedPlan, exclude_unbatchable_steps,
+    BulkTaskProgress, PlanOrigin, ProposedRecoveryStep, SavedPlan, exclude_unbatchable_steps,
 };
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::trend::SignalCountHistory;
-use payments::answer::Answer;
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep};
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupTraceEntry,
+};
 use payments::ids::{
     Attempt, EvidenceId, Holder, LogId, ProviderName, ProviderRef, RecordId, Version,
 };
@@ -41,7 +44,7 @@ use super::second::{aged, consented, requested_retry};
 pub struct Console {
     /// The model.
     pub model: Model,
-    /// The time, moved by [`Console::wait`] and by typing.
+    /// The time, moved by [`ConsoleSetupAndConnections::wait`] and by typing.
     pub now: Now,
     /// What the provider will say.
     pub provider: LookupOutcome,
@@ -126,9 +129,9 @@ impl Console {
             model: Model::new(setup(look(look_name), acting)),
             now: Now(noon()),
             provider: LookupOutcome::Found {
-                observed: vec![charge(&first, Class::Succeeded)],
+                observed: vec![charge(&first, ChargeStatusClass::Succeeded)],
                 unanswered: None,
-                others: Absence::Consistent,
+                others: AbsenceCertainty::Consistent,
             },
             each: None,
             verdict: None,
@@ -146,7 +149,7 @@ impl Console {
         }
     }
 
-    /// Sends a message; effects wait for [`Console::settle`].
+    /// Sends a message; effects wait for [`ConsoleSetupAndConnections::settle`].
     pub fn send(&mut self, msg: Msg) {
         let effects = self.take(msg);
         for effect in &effects {
@@ -209,8 +212,8 @@ impl Console {
     pub fn poll_now(&mut self) {
         if let Some(world) = self.world.clone() {
             let records = &self.records;
-            let open = |answer: &Answer<Vec<Record>>| match answer {
-                Answer::Known { value, .. } => Answer::known(
+            let open = |answer: &DatabaseQueryOutcome<Vec<Record>>| match answer {
+                DatabaseQueryOutcome::Known { value, .. } => DatabaseQueryOutcome::known(
                     value
                         .iter()
                         .map(|r| {
@@ -222,9 +225,11 @@ impl Console {
                         .collect(),
                     self.now.0,
                 ),
-                Answer::NotKnown { .. } | Answer::Off { .. } => answer.clone(),
+                DatabaseQueryOutcome::NotKnown { .. } | DatabaseQueryOutcome::Off { .. } => {
+                    answer.clone()
+                }
             };
-            let approvals = Answer::known(self.approvals(), self.now.0);
+            let approvals = DatabaseQueryOutcome::known(self.approvals(), self.now.0);
             self.poll(Snapshot {
                 db_now: self.now.0,
                 approvals,
@@ -365,7 +370,7 @@ impl Console {
                 let after = Ok(self.read(&id));
                 self.send(Msg::Guard(
                     run,
-                    PlanDialogResponse::Acted(Box::new(ActionResult {
+                    PlanDialogResponse::Acted(Box::new(OperatorActionResult {
                         outcome,
                         evidence: None,
                         after,
@@ -388,7 +393,7 @@ impl Console {
                 let after = Ok(self.read(&id));
                 self.send(Msg::Guard(
                     run,
-                    PlanDialogResponse::Acted(Box::new(ActionResult {
+                    PlanDialogResponse::Acted(Box::new(OperatorActionResult {
                         outcome,
                         evidence: None,
                         after,
@@ -449,7 +454,7 @@ impl Console {
                 None => self.provider.clone(),
             },
             disputed: None,
-            steps: vec![LookupStep {
+            steps: vec![LookupTraceEntry {
                 asked: "GET /charges?key=…".into(),
                 answered: "200".into(),
                 body_sha256: None,
@@ -470,9 +475,9 @@ impl Console {
     }
 
     fn look_up_group(&mut self, run: DialogRunNumber, ids: Vec<RecordId>) {
-        let progress = Progress {
+        let progress = BulkTaskProgress {
             done: ids.len(),
-            ..Progress::start(ids.len())
+            ..BulkTaskProgress::with_total(ids.len())
         };
         let mut reports = Vec::new();
         for id in ids {

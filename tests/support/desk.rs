@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use console::effect::{ExportFile, SupportScreenRequest};
-use console::msg::SupportScreenResponse;
+use console::msg::TicketScreenResponse;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
 use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::search_term::SearchTerm;
@@ -26,7 +26,7 @@ pub struct Desk {
     /// The only text that finds it.
     pub exactly: Option<&'static str>,
     /// What is known about the orders of records.
-    pub cases: BTreeMap<RecordId, Case>,
+    pub cases: BTreeMap<RecordId, SupportCase>,
     /// What the provider says when a ticket opens.
     pub look_up: TicketProviderLookups,
     /// The payments of whatever customer is asked about.
@@ -51,13 +51,13 @@ impl Desk {
         }
     }
 
-    pub fn answer(&mut self, wish: SupportScreenRequest) -> SupportScreenResponse {
+    pub fn answer(&mut self, wish: SupportScreenRequest) -> TicketScreenResponse {
         match wish {
             SupportScreenRequest::Find(search_number, clue) => {
                 let (text, paid) = match clue {
                     SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
                     SearchTerm::Respelled(_) => {
-                        return SupportScreenResponse::Found(search_number, Ok(vec![]));
+                        return TicketScreenResponse::Found(search_number, Ok(vec![]));
                     }
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),
                 };
@@ -67,17 +67,17 @@ impl Desk {
                     Some(_) | None => self.found.clone(),
                 };
                 self.asked.push(text);
-                SupportScreenResponse::Found(search_number, Ok(found))
+                TicketScreenResponse::Found(search_number, Ok(found))
             }
             SupportScreenRequest::Case(id) => {
                 let case = self.cases.get(&id).cloned().map(Box::new);
-                SupportScreenResponse::Case(id, Ok(case))
+                TicketScreenResponse::Case(id, Ok(case))
             }
             SupportScreenRequest::LookUp(id) => {
-                SupportScreenResponse::LookedUp(id, Ok(self.look_up.clone()))
+                TicketScreenResponse::LookedUp(id, Ok(self.look_up.clone()))
             }
             SupportScreenRequest::Customer(id) => {
-                SupportScreenResponse::Customer(id, Ok(self.customer.clone()))
+                TicketScreenResponse::Customer(id, Ok(self.customer.clone()))
             }
             SupportScreenRequest::Others(cause, since)
             | SupportScreenRequest::Refunds(cause, since, _) => {
@@ -87,7 +87,7 @@ impl Desk {
                     .filter(|other| other.at >= since)
                     .cloned()
                     .collect();
-                SupportScreenResponse::Others(cause, since, Ok(since_then))
+                TicketScreenResponse::Others(cause, since, Ok(since_then))
             }
         }
     }
@@ -99,9 +99,9 @@ pub fn oldest() -> RecordId {
 }
 
 /// A case of the fixtures, by the beginning of its name, told of the incident's first two records and its evening.
-pub fn case(name: &str) -> Case {
+pub fn case(name: &str) -> SupportCase {
     // The tests of key pairs open a console with this case for every pair.
-    static TWICE: LazyLock<Case> = LazyLock::new(|| parse_case("twice"));
+    static TWICE: LazyLock<SupportCase> = LazyLock::new(|| parse_case("twice"));
     if name == "twice" {
         TWICE.clone()
     } else {
@@ -109,7 +109,7 @@ pub fn case(name: &str) -> Case {
     }
 }
 
-fn parse_case(name: &str) -> Case {
+fn parse_case(name: &str) -> SupportCase {
     let text = match name {
         "twice" => include_str!("../fixtures/triage/shared/01-new-key-per-attempt.toml"),
         "hold" => include_str!("../fixtures/triage/shared/04-hold-only.toml"),
@@ -128,8 +128,8 @@ fn parse_case(name: &str) -> Case {
 }
 
 /// The same without the provider's word: nobody has asked yet.
-pub fn unasked(name: &str) -> Case {
-    Case {
+pub fn unasked(name: &str) -> SupportCase {
+    SupportCase {
         charges: None,
         webhooks: None,
         settlements: None,

@@ -28,7 +28,7 @@ impl RecordedConsole {
     }
 
     pub fn observe(&mut self, model: &Model, msg: &Msg, now: Now) {
-        self.masked.mirror_message(model, msg, now);
+        self.masked.apply_masked_copy_of_message(model, msg, now);
     }
 
     pub fn frame(&mut self, model: &Model, now: Now) {

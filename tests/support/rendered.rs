@@ -7,7 +7,7 @@
 
 use std::fmt::Write as _;
 
-use console::ui::{Role, Theme};
+use console::ui::{StyleRole, Theme};
 use console::{Model, draw_frame};
 use payments::time::Now;
 use ratatui::Terminal;
@@ -96,21 +96,21 @@ fn resolved(style: Style) -> Resolved {
 }
 
 fn names(theme: &Theme) -> Vec<(Resolved, String)> {
-    let mut names: Vec<(Resolved, String)> = Role::ALL
+    let mut names: Vec<(Resolved, String)> = StyleRole::ALL
         .iter()
         .map(|role| (resolved(theme.style(*role)), role.name().to_owned()))
         .collect();
-    for over in [Role::Selected, Role::Old] {
-        for role in Role::ALL {
+    for over in [StyleRole::Selected, StyleRole::Old] {
+        for role in StyleRole::ALL {
             let style = theme.style(*role).patch(theme.style(over));
             names.push((resolved(style), format!("{}+{}", role.name(), over.name())));
         }
     }
-    for role in Role::ALL {
+    for role in StyleRole::ALL {
         let style = theme
             .style(*role)
-            .patch(theme.style(Role::Old))
-            .patch(theme.style(Role::Selected));
+            .patch(theme.style(StyleRole::Old))
+            .patch(theme.style(StyleRole::Selected));
         names.push((resolved(style), format!("{}+old+selected", role.name())));
     }
     names

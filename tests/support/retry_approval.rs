@@ -7,7 +7,7 @@ use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use demo::service::{DEMO_PROVIDER_NAME, ServiceOptions};
 use demo::world::DemoEnvironment;
 use engine::clock;
-use guard::action::{Change, Request};
+use guard::action::{GuardedChange, RequestedAction};
 use guard::approval::{self, ApprovalState};
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput};
@@ -145,7 +145,7 @@ impl Two {
             self.kim.look_up(stuck).await;
             armed.push(
                 self.kim
-                    .armed(Request::Resume, stuck)
+                    .armed(RequestedAction::Resume, stuck)
                     .await
                     .unwrap_or_else(|no| panic!("{stuck:?}: {no}")),
             );
@@ -157,13 +157,13 @@ impl Two {
         let facts = self.kim.read(stuck).await;
         let plan = self
             .kim
-            .plan(Request::Resume, stuck)
+            .plan(RequestedAction::Resume, stuck)
             .await
             .unwrap_or_else(|no| panic!("{stuck:?}: {no}"));
         assert!(
-            matches!(plan.change(), Change::LetRetry { .. }),
+            matches!(plan.planned_change(), GuardedChange::LetRetry { .. }),
             "{:?}",
-            plan.change()
+            plan.planned_change()
         );
         let input = OperatorInput {
             reason: "two look-ups found nothing".to_owned(),

@@ -2,7 +2,7 @@
 //!
 //! Nothing here has a clock: every snapshot is the same on every run.
 
-use console::world::DemoApproverConsole;
+use console::world::ApproverConsoleAvailability;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -14,22 +14,24 @@ use guard::log::LogEntry;
 use guard::record_facts::RecordWithHistory;
 use guard::server::DatabaseServerInfo;
 use monitor::snapshot::{
-    ChangeEvent, Escalation, PollCost, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
+    ChangeEvent, EscalatedRecord, PollCost, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
     Signal, SignalCount, Snapshot,
 };
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{ChargeAmounts, Class, Mode, Observed};
+use payments::evidence::{ChargeAmounts, ChargeStatusClass, LiveOrTestMode, ObservedCharge};
 use payments::ids::{
     Attempt, Holder, Key as IdempotencyKey, LogId, Operator, OrderId, PaymentId, ProviderKey,
     ProviderName, ProviderRef, RecordId, Scope, Version,
 };
-use payments::money::{Count, Money, MoneyAtRisk, Totals};
+use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk, Totals};
 use payments::payment::PaymentStatus;
-use payments::policy::{Context, Policy, ProviderGuarantees};
+use payments::policy::{OperatorContext, Policy, ProviderGuarantees};
 use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint};
-use payments::rule::{Rule, RuleCheckCoverage, RuleReport, RuleState, RuleViolation, Severity};
+use payments::rule::{
+    RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, RuleViolation, Severity,
+};
 use payments::text::glyphs::Charset;
 use payments::time::{Instant, Seconds};
 use payments::timeline::TimelineEntry;
@@ -95,7 +97,7 @@ pub fn setup(look: Appearance, acting: WriteMode) -> ConsoleSettings {
         escalate_after: None,
     };
     ConsoleSettings {
-        context: Context {
+        context: OperatorContext {
             environment: Environment {
                 name: "prod".into(),
                 kind: EnvironmentKind::Production,
@@ -108,7 +110,7 @@ pub fn setup(look: Appearance, acting: WriteMode) -> ConsoleSettings {
         acting,
         look,
         poll_every: Seconds(2),
-        second: DemoApproverConsole::None,
+        second: ApproverConsoleAvailability::None,
         practice: PracticeDrillCatalogue::default(),
         team: console::world::team::TeamSettings::default(),
         normals: BTreeMap::from([
@@ -264,7 +266,7 @@ fn rates(bad_minutes: u64) -> ResponseCountsPerMinute {
 
 fn rule(number: u8, sentence: &str, severity: Severity, state: RuleState) -> RuleReport {
     RuleReport {
-        rule: Rule {
+        rule: RuleMetadata {
             id: format!("I{number}"),
             sentence: sentence.into(),
             severity,
@@ -402,7 +404,7 @@ fn pulse(signal: Signal, count: u64, minor: i64, oldest: u64) -> SignalCount {
         .collect();
     SignalCount {
         signal,
-        count: Count::Exactly(count),
+        count: ExactOrCappedCount::Exactly(count),
         money,
         oldest: (count > 0).then(|| ago(oldest)),
     }
@@ -436,9 +438,9 @@ fn build_incident() -> Snapshot {
         at_risk: Some(MoneyAtRisk {
             money: [Money::new(108_670, "EUR")].into_iter().collect(),
             unpriced: 0,
-            count: Some(Count::Exactly(9)),
+            count: Some(ExactOrCappedCount::Exactly(9)),
         }),
-        signals: Answer::known(
+        signals: DatabaseQueryOutcome::known(
             vec![
                 pulse(Signal::Stuck, 9, 108_670, 1330),
                 pulse(Signal::Unknown, 6, 91_180, 1330),
@@ -450,10 +452,10 @@ fn build_incident() -> Snapshot {
             ],
             at,
         ),
-        stuck: Answer::known(stuck, at).into(),
-        unknown: Answer::known(unknown, at).into(),
-        rates: Answer::known(rates(22), at),
-        providers: Answer::known(
+        stuck: DatabaseQueryOutcome::known(stuck, at).into(),
+        unknown: DatabaseQueryOutcome::known(unknown, at).into(),
+        rates: DatabaseQueryOutcome::known(rates(22), at),
+        providers: DatabaseQueryOutcome::known(
             vec![
                 ProviderHealth {
                     provider: ProviderName::new("acme-psp"),
@@ -474,7 +476,7 @@ fn build_incident() -> Snapshot {
             ],
             at,
         ),
-        recoverer: Answer::known(
+        recoverer: DatabaseQueryOutcome::known(
             RecoveryWorkerStatus {
                 last_at: Some(ago(660)),
                 last_what: Some("attempt 3 timed out, 6 records".into()),
@@ -482,7 +484,7 @@ fn build_incident() -> Snapshot {
             },
             at,
         ),
-        offenders: Answer::known(
+        offenders: DatabaseQueryOutcome::known(
             vec![
                 RejectedClient {
                     scope: Scope::new("shop-eu"),
@@ -511,7 +513,7 @@ fn build_incident() -> Snapshot {
             ],
             at,
         ),
-        changes: Answer::known(
+        changes: DatabaseQueryOutcome::known(
             vec![
                 ChangeEvent {
                     at: ago(1500),
@@ -529,12 +531,12 @@ fn build_incident() -> Snapshot {
             at,
         ),
         rules: rules(),
-        log: Answer::known(log(), at),
-        approvals: Answer::known(vec![], at),
-        resumes: Answer::known(vec![], at),
-        reconciliation: Answer::known(breaks(), at),
-        escalated: Answer::known(
-            vec![Escalation {
+        log: DatabaseQueryOutcome::known(log(), at),
+        approvals: DatabaseQueryOutcome::known(vec![], at),
+        resumes: DatabaseQueryOutcome::known(vec![], at),
+        reconciliation: DatabaseQueryOutcome::known(breaks(), at),
+        escalated: DatabaseQueryOutcome::known(
+            vec![EscalatedRecord {
                 id: RecordId::new("shop-eu", "ord-88101-CC0007"),
                 owner: Some(Operator::new("lee")),
                 by: Operator::new("kim"),
@@ -554,17 +556,17 @@ fn build_incident() -> Snapshot {
 pub fn calm() -> Snapshot {
     let at = noon();
     let mut snapshot = incident();
-    snapshot.signals = Answer::known(
+    snapshot.signals = DatabaseQueryOutcome::known(
         Signal::ALL.into_iter().map(|s| pulse(s, 0, 0, 0)).collect(),
         at,
     );
     snapshot.at_risk = Some(MoneyAtRisk::default());
-    snapshot.stuck = Answer::known(vec![], at).into();
-    snapshot.unknown = Answer::known(vec![], at).into();
-    snapshot.escalated = Answer::known(vec![], at);
-    snapshot.reconciliation = Answer::known(matching(), at);
-    snapshot.offenders = Answer::known(vec![], at);
-    snapshot.providers = Answer::known(
+    snapshot.stuck = DatabaseQueryOutcome::known(vec![], at).into();
+    snapshot.unknown = DatabaseQueryOutcome::known(vec![], at).into();
+    snapshot.escalated = DatabaseQueryOutcome::known(vec![], at);
+    snapshot.reconciliation = DatabaseQueryOutcome::known(matching(), at);
+    snapshot.offenders = DatabaseQueryOutcome::known(vec![], at);
+    snapshot.providers = DatabaseQueryOutcome::known(
         vec![ProviderHealth {
             provider: ProviderName::new("acme-psp"),
             calls: 430,
@@ -575,7 +577,7 @@ pub fn calm() -> Snapshot {
         }],
         at,
     );
-    snapshot.rates = Answer::known(rates(0), at);
+    snapshot.rates = DatabaseQueryOutcome::known(rates(0), at);
     for report in &mut snapshot.rules {
         report.state = RuleState::Holds {
             checked_at: ago(7),
@@ -589,20 +591,20 @@ pub fn calm() -> Snapshot {
 pub fn nothing_known() -> Snapshot {
     let mut snapshot = incident();
     let why = "get_pulse.sql: column amount is float8, the contract says int8";
-    snapshot.signals = Answer::not_known(why);
+    snapshot.signals = DatabaseQueryOutcome::not_known(why);
     snapshot.at_risk = None;
-    snapshot.stuck = Answer::not_known("this profile has no lease").into();
-    snapshot.unknown = Answer::not_known("the role may not read payments").into();
-    snapshot.rates = Answer::not_known("this schema keeps no requests");
-    snapshot.providers = Answer::not_known("this schema keeps no provider calls");
-    snapshot.recoverer = Answer::not_known("this schema has no recoverer");
-    snapshot.offenders = Answer::not_known("this schema keeps no requests");
-    snapshot.changes = Answer::not_known("this schema keeps no deploys");
-    snapshot.log = Answer::not_known("there is no schema unstuck");
-    snapshot.escalated = Answer::not_known("there is no schema unstuck");
-    snapshot.approvals = Answer::not_known("there is no schema unstuck");
-    snapshot.resumes = Answer::not_known("there is no schema unstuck");
-    snapshot.reconciliation = Answer::not_known("there is no schema unstuck");
+    snapshot.stuck = DatabaseQueryOutcome::not_known("this profile has no lease").into();
+    snapshot.unknown = DatabaseQueryOutcome::not_known("the role may not read payments").into();
+    snapshot.rates = DatabaseQueryOutcome::not_known("this schema keeps no requests");
+    snapshot.providers = DatabaseQueryOutcome::not_known("this schema keeps no provider calls");
+    snapshot.recoverer = DatabaseQueryOutcome::not_known("this schema has no recoverer");
+    snapshot.offenders = DatabaseQueryOutcome::not_known("this schema keeps no requests");
+    snapshot.changes = DatabaseQueryOutcome::not_known("this schema keeps no deploys");
+    snapshot.log = DatabaseQueryOutcome::not_known("there is no schema unstuck");
+    snapshot.escalated = DatabaseQueryOutcome::not_known("there is no schema unstuck");
+    snapshot.approvals = DatabaseQueryOutcome::not_known("there is no schema unstuck");
+    snapshot.resumes = DatabaseQueryOutcome::not_known("there is no schema unstuck");
+    snapshot.reconciliation = DatabaseQueryOutcome::not_known("there is no schema unstuck");
     for report in &mut snapshot.rules {
         report.state = RuleState::NotKnown {
             why: "the audit did not finish within 5s".into(),
@@ -627,8 +629,8 @@ pub fn hostile() -> Snapshot {
     evil.recovery_point = Some(RecoveryPoint::Unrecognised("charged\u{2028}done".into()));
     let mut all = vec![evil];
     all.extend(stuck_records());
-    snapshot.stuck = Answer::known(all, noon()).into();
-    snapshot.reconciliation = Answer::known(hostile_breaks(), noon());
+    snapshot.stuck = DatabaseQueryOutcome::known(all, noon()).into();
+    snapshot.reconciliation = DatabaseQueryOutcome::known(hostile_breaks(), noon());
     snapshot
 }
 
@@ -645,7 +647,7 @@ pub fn facts() -> DatabaseServerInfo {
             name: "prod".into(),
             kind: EnvironmentKind::Production,
         }),
-        excess_rights: Answer::known(vec![], noon()),
+        excess_rights: DatabaseQueryOutcome::known(vec![], noon()),
         off: vec![],
         sql: BTreeMap::from([(
             "get_stuck".into(),
@@ -659,9 +661,9 @@ pub fn facts() -> DatabaseServerInfo {
 }
 
 /// What the provider reports for a record.
-pub fn charge(record: &Record, class: Class) -> Observed {
+pub fn charge(record: &Record, class: ChargeStatusClass) -> ObservedCharge {
     let minor = record.money.as_ref().map_or(0, |m| m.minor);
-    Observed {
+    ObservedCharge {
         provider_ref: ProviderRef::new("ch_77ab"),
         aliases: Vec::new(),
         reference: record.payment.clone(),
@@ -679,7 +681,7 @@ pub fn charge(record: &Record, class: Class) -> Observed {
             currency: "EUR".into(),
         },
         created_at: Some(record.created_at),
-        mode: Some(Mode::Live),
+        mode: Some(LiveOrTestMode::Live),
         details: payments::evidence::ChargeDetails::default(),
     }
 }
@@ -711,7 +713,7 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordWithHistory {
             ref_owner: None,
         },
         evidence: vec![],
-        timeline: Answer::known(
+        timeline: DatabaseQueryOutcome::known(
             vec![
                 line(
                     1332,

@@ -17,16 +17,16 @@ use ::demo::service::{
 use ::demo::sql;
 use ::provider::{HttpProvider, ProviderRequestLimits};
 use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
-use console::msg::{ActionResult, BulkTaskResponse, Msg, PlanDialogResponse};
-use engine::account::{self, Account};
+use console::msg::{BulkTaskResponse, Msg, OperatorActionResult, PlanDialogResponse};
+use engine::account::{self, ProviderAccountContext};
 use engine::clock;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, Plan, StepRefusal, make_plan};
+use guard::plan::{Armed, OperatorInput, Plan, StepRefusal, plan_requested_action};
 use guard::record_facts::RecordWithHistory;
 use payments::ids::{Operator, ProviderName, RecordId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use serde_json::{Value, json};
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection, PgPool};
@@ -34,7 +34,7 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 use tokio::sync::{Notify, OnceCell, mpsc, watch};
 use unstuck::demo::demo_policy;
-use unstuck::shell::act::{EffectRunner, EvidenceStorage};
+use unstuck::shell::act::{EffectRunner, LookUpResultStorage};
 
 use super::PATIENCE;
 use super::cluster::{prepared, shared};
@@ -510,7 +510,7 @@ impl Drop for Scene {
 /// A person at a console: store, provider and the hands that carry effects out.
 pub struct Console {
     pub store: Arc<PgStore>,
-    pub context: Context,
+    pub context: OperatorContext,
     hands: EffectRunner,
     answers: mpsc::Receiver<Msg>,
     _keep: watch::Sender<Option<Arc<PgStore>>>,
@@ -522,7 +522,7 @@ impl Console {
         let facts = store.connect().await.expect("a connection");
         assert_eq!(facts.read_only, None);
         let name = adapter.name().clone();
-        let context = Context {
+        let context = OperatorContext {
             environment: demo(),
             operator: Operator::new(operator),
             role: facts.role,
@@ -534,7 +534,7 @@ impl Console {
         let (send, answers) = mpsc::channel(16);
         let port: Arc<PgStore> = store.clone();
         let (keep, slot) = watch::channel(Some(port));
-        let provider = Account::new(account::ProviderAccountSetup::in_memory(
+        let provider = ProviderAccountContext::new(account::ProviderAccountSetup::in_memory(
             Arc::new(adapter),
             "demo",
             store.clone(),
@@ -565,8 +565,8 @@ impl Console {
     }
 
     /// A plan on a fresh reading.
-    pub async fn plan(&self, request: Request, stuck: &Stuck) -> Result<Plan, StepRefusal> {
-        make_plan(
+    pub async fn plan(&self, request: RequestedAction, stuck: &Stuck) -> Result<Plan, StepRefusal> {
+        plan_requested_action(
             request,
             &self.read(stuck).await,
             &self.context,
@@ -575,14 +575,18 @@ impl Console {
     }
 
     /// A plan on one reading, armed on another, by a person who types everything right.
-    pub async fn armed(&self, request: Request, stuck: &Stuck) -> Result<Armed, StepRefusal> {
+    pub async fn armed(
+        &self,
+        request: RequestedAction,
+        stuck: &Stuck,
+    ) -> Result<Armed, StepRefusal> {
         let plan = self.plan(request, stuck).await?;
         self.arm(plan, stuck).await
     }
 
     /// The same where the database may not answer: the person tries again later.
-    pub async fn armed_if_read(&self, request: Request, id: &RecordId) -> Option<Armed> {
-        let plan = make_plan(
+    pub async fn armed_if_read(&self, request: RequestedAction, id: &RecordId) -> Option<Armed> {
+        let plan = plan_requested_action(
             request,
             &self.store.load_record_with_history(id).await.ok()??,
             &self.context,
@@ -607,19 +611,19 @@ impl Console {
 
     /// A resume, asked for instead of sent.
     pub async fn ask(&self, stuck: &Stuck) -> Result<ApprovalAction, StepRefusal> {
-        let plan = self.plan(Request::Resume, stuck).await?;
+        let plan = self.plan(RequestedAction::Resume, stuck).await?;
         let words = words(&plan);
         plan.request_approval(&self.read(stuck).await, &words, &self.context, clock::now())
     }
 
     /// Carries an armed change out, and reads the record back.
-    pub async fn act(&mut self, armed: Armed) -> Box<ActionResult> {
+    pub async fn act(&mut self, armed: Armed) -> Box<OperatorActionResult> {
         self.send(Effect::Act(DialogRunNumber(1), Box::new(armed)))
             .await
     }
 
     /// Sends a step of an approval, and reads the record back.
-    pub async fn consent(&mut self, consent: ApprovalAction) -> Box<ActionResult> {
+    pub async fn consent(&mut self, consent: ApprovalAction) -> Box<OperatorActionResult> {
         self.send(Effect::ApprovalAction(
             DialogRunNumber(1),
             Box::new(consent),
@@ -629,7 +633,8 @@ impl Console {
 
     /// Reads what a screen wants to read.
     pub async fn answer(&mut self, effect: Effect) -> Msg {
-        self.hands.start_effect(effect, EvidenceStorage::Database);
+        self.hands
+            .start_effect(effect, LookUpResultStorage::Database);
         self.answers.recv().await.expect("the hands live")
     }
 
@@ -637,7 +642,7 @@ impl Console {
     pub async fn run_group(&mut self, task: BulkPaymentTask) -> Vec<BulkTaskResponse> {
         self.hands.start_effect(
             Effect::Group(DialogRunNumber(1), task),
-            EvidenceStorage::Database,
+            LookUpResultStorage::Database,
         );
         let mut all = Vec::new();
         while matches!(
@@ -657,8 +662,9 @@ impl Console {
         all
     }
 
-    async fn send(&mut self, effect: Effect) -> Box<ActionResult> {
-        self.hands.start_effect(effect, EvidenceStorage::Database);
+    async fn send(&mut self, effect: Effect) -> Box<OperatorActionResult> {
+        self.hands
+            .start_effect(effect, LookUpResultStorage::Database);
         loop {
             if let Msg::Guard(_, PlanDialogResponse::Acted(acted)) =
                 self.answers.recv().await.expect("the hands live")
@@ -671,10 +677,10 @@ impl Console {
     /// Asks the provider, and keeps what it said.
     pub async fn look_up(&mut self, stuck: &Stuck) {
         // A recoverer may take and finish the record while it is read. A person would then ask again.
-        let mut armed = self.armed(Request::LookUp, stuck).await;
+        let mut armed = self.armed(RequestedAction::LookUp, stuck).await;
         for _ in 0..2 {
             if armed.is_err() {
-                armed = self.armed(Request::LookUp, stuck).await;
+                armed = self.armed(RequestedAction::LookUp, stuck).await;
             }
         }
         let acted = self.act(armed.expect("a look-up")).await;
@@ -701,7 +707,7 @@ impl Console {
     /// Looks up and makes a resume ready to be sent.
     pub async fn ready(&mut self, stuck: &Stuck) -> Armed {
         self.look_up(stuck).await;
-        self.armed(Request::Resume, stuck)
+        self.armed(RequestedAction::Resume, stuck)
             .await
             .unwrap_or_else(|refused| panic!("{stuck:?}: {refused}"))
     }

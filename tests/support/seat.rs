@@ -4,7 +4,8 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use console::texts::{
-    LOOK_UP_DONE_NOTICE_PREFIX, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT,
+    CONFIRMATION_PHRASE_MATCHES_HINT, LOOK_UP_DONE_NOTICE_PREFIX, NOTHING_SENT_NOTICE,
+    PHRASE_INCOMPLETE_HINT,
 };
 use demo::cluster::{Cluster, DatabaseLogin};
 use regex::Regex;
@@ -164,6 +165,6 @@ pub fn send_the_resume(pty: &mut Pty) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, PHRASE_MATCHES_HINT);
+    step(pty, CONFIRMATION_PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 }

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use console::{Model, Msg, WriteMode};
-use guard::approval::{ApprovalNeed, ApprovalRequest, ApprovalState, ResumeRequest, ResumeState};
-use guard::plan::Command;
+use guard::approval::{
+    ApprovalRequest, ApprovalRequirement, ApprovalState, ResumeRequest, ResumeRequestState,
+};
+use guard::plan::GuardedCallArguments;
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use guard::server::DatabaseServerInfo;
@@ -123,7 +125,7 @@ pub fn hostile_request(look: &str) -> Console {
             plan.hash = PlanHash::new(evil);
             plan.wording.will_not = evil.to_owned();
             plan.wording.relies_on = vec![evil.to_owned(); 3];
-            plan.need = ApprovalNeed::Yes(evil.to_owned());
+            plan.need = ApprovalRequirement::Yes(evil.to_owned());
             plan.promises.push(PlanLine::AskProvider {
                 provider: evil.to_owned(),
             });
@@ -185,7 +187,12 @@ pub const REASON: &str = "look-up shows it captured once";
 pub const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
 /// Takes a consent that is done into the record it is about.
-pub fn consented(record_facts: &mut RecordWithHistory, order: &Command, login: &str, at: Instant) {
+pub fn consented(
+    record_facts: &mut RecordWithHistory,
+    order: &GuardedCallArguments,
+    login: &str,
+    at: Instant,
+) {
     match (order.action, order.request) {
         ("ask", _) => {
             let number = record_facts
@@ -203,7 +210,7 @@ pub fn consented(record_facts: &mut RecordWithHistory, order: &Command, login: &
                 .iter_mut()
                 .filter(|resume| Some(resume.number) == order.resume)
             {
-                resume.state = ResumeState::Withdrawn;
+                resume.state = ResumeRequestState::Withdrawn;
                 resume.state_at = at;
             }
         }
@@ -268,7 +275,7 @@ pub fn requested_retry(record_facts: &RecordWithHistory, at: Instant) -> ResumeR
         reason: asked.reason.clone(),
         ticket: asked.ticket.clone(),
         not_after: Seconds(900).after(at),
-        state: ResumeState::Waiting,
+        state: ResumeRequestState::Waiting,
         state_at: at,
         worker: None,
         detail: None,
@@ -277,7 +284,7 @@ pub fn requested_retry(record_facts: &RecordWithHistory, at: Instant) -> ResumeR
 
 fn request_of(
     record_facts: &RecordWithHistory,
-    order: &Command,
+    order: &GuardedCallArguments,
     login: &str,
     number: ApprovalId,
     at: Instant,

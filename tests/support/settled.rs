@@ -2,7 +2,7 @@
 
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::money::Money;
-use payments::settlement::{Break, BreakKind, LoadedSettlementReport, Reconciliation};
+use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
 
 use super::scenario::{ago, stuck_records};
 
@@ -43,7 +43,7 @@ pub fn matching() -> Reconciliation {
 /// The same with four breaks of four kinds, two of them older than a day.
 pub fn breaks() -> Reconciliation {
     let stuck = stuck_records();
-    let one = |number, kind, ours: Option<i64>, theirs: Option<i64>, age| Break {
+    let one = |number, kind, ours: Option<i64>, theirs: Option<i64>, age| SettlementBreak {
         number,
         kind,
         provider: ProviderName::new("acme-psp"),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
-use declared::Section;
+use declared::TomlSection;
 use mapping::built_in;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::PasswordCommand;
@@ -11,7 +11,7 @@ use pgconnect::PasswordCommand;
 /// Reads every `[environments.NAME]` section. `providers` and `schemas` are the names that an environment may refer to.
 pub fn read_environments(
     file: &Path,
-    section: Section<'_>,
+    section: TomlSection<'_>,
     providers: &[&str],
     schemas: &[&str],
 ) -> Vec<EnvironmentConfig> {
@@ -43,7 +43,7 @@ pub fn is_valid_environment_name(name: &str) -> bool {
 fn read_environment(
     file: &Path,
     name: String,
-    mut section: Section<'_>,
+    mut section: TomlSection<'_>,
     providers: &[&str],
     schemas: &[&str],
 ) -> Option<EnvironmentConfig> {

@@ -19,13 +19,13 @@ use std::path::{Path, PathBuf};
 
 use console::ui::theme::Theme;
 use console::world::team::TeamSettings;
-use declared::{KeyAlias, Section, TomlFileError, TomlReader};
+use declared::{KeyAlias, TomlFileError, TomlReader, TomlSection};
 use mapping::Mapping;
 use mapping::own_rules::RuleSettings;
 use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use payments::policy::Policy;
 use payments::time::Seconds;
 use pgconnect::PasswordCommand;
@@ -68,7 +68,7 @@ pub struct Config {
     pub responses: Option<ResponseCountsConfig>,
 }
 
-/// One environment as configured.
+/// The configured settings of one environment, such as production or staging.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EnvironmentConfig {
     /// The environment's name and kind.
@@ -83,8 +83,8 @@ pub struct EnvironmentConfig {
     /// The connection pooling mode, for a pooler that is not detected automatically.
     pub pooling: Pooling,
     /// The mode, live or test, that charges must have in this environment. The default is the policy's mode.
-    pub mode: Option<Mode>,
-    /// The providers of this environment. The default is all of them.
+    pub mode: Option<LiveOrTestMode>,
+    /// The names of the payment providers that this environment uses. The default is all configured providers.
     pub providers: Option<Vec<String>>,
     /// The environment's own source of HTTP response counts, which replaces the top-level `[responses]` as a whole.
     pub responses: Option<ResponseCountsConfig>,
@@ -93,7 +93,7 @@ pub struct EnvironmentConfig {
 /// The connection pooling between the console and the server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Pooling {
-    /// There is no pooler, or it is detected automatically.
+    /// No connection pooler is used, or the pooler is detected automatically.
     #[default]
     Session,
     /// A pooler that hands out a connection per transaction.
@@ -217,7 +217,7 @@ fn read_sibling_toml_files(
 
 fn read_top_level_keys(
     file: &Path,
-    mut top: Section<'_>,
+    mut top: TomlSection<'_>,
     themes: Vec<(String, String)>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     others: &mut Vec<ConfigMistakeInFile>,
@@ -313,21 +313,21 @@ fn read_top_level_keys(
 }
 
 /// Reads `[normal]`, which has an alarm threshold for each monitored signal, such as the number of stuck payments.
-fn read_alarm_thresholds(mut section: Section<'_>) -> AlarmThresholds {
-    const THRESHOLD_KEY_ALIASES: [KeyAlias; 2] = [
+fn read_alarm_thresholds(mut section: TomlSection<'_>) -> AlarmThresholds {
+    const ALARM_THRESHOLD_KEY_ALIASES: [KeyAlias; 2] = [
         aliases::ESCALATED_KEY_ALIAS,
         aliases::RESPONSE_RATE_KEY_ALIAS,
     ];
     let mut normals = AlarmThresholds::new();
     let mut words = Signal::ALL.map(Signal::as_str).to_vec();
     words.extend(["409", "422", "503", "answers"]);
-    for alias in THRESHOLD_KEY_ALIASES {
+    for alias in ALARM_THRESHOLD_KEY_ALIASES {
         section.resolve_key_alias(alias);
         words.push(alias.alias);
     }
     for (key, number) in section.read_remaining_numbers() {
         if words.contains(&key.get_ref().as_str()) {
-            let signal = aliases::original_key_name(key.get_ref(), &THRESHOLD_KEY_ALIASES);
+            let signal = aliases::original_key_name(key.get_ref(), &ALARM_THRESHOLD_KEY_ALIASES);
             normals.insert(signal.to_owned(), number);
         } else {
             let what = format!(

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use declared::Section;
-use payments::evidence::Mode;
+use declared::TomlSection;
+use payments::evidence::LiveOrTestMode;
 use payments::live::ChargeFilter;
 use payments::money::Money;
 use payments::policy::{ApprovalLimits, Policy, RuleParameters, TicketPattern};
@@ -14,7 +14,7 @@ use toml::de::DeValue;
 use super::aliases;
 
 /// Reads `[policy]`. A key that is not set keeps its default.
-pub fn read_policy(mut section: Section<'_>) -> Policy {
+pub fn read_policy(mut section: TomlSection<'_>) -> Policy {
     let default = Policy::default();
     let plan_life_key = section.resolve_key_alias(aliases::PLAN_EXPIRY_KEY_ALIAS);
     let freshness_key = section.resolve_key_alias(aliases::LOOKUP_MAX_AGE_KEY_ALIAS);
@@ -141,7 +141,7 @@ pub fn read_policy(mut section: Section<'_>) -> Policy {
 
 /// Reads `compare_only` or `compare_except`, which have a string or a list of strings for each
 /// field of a charge.
-fn read_charge_filter_patterns(mut section: Section<'_>) -> BTreeMap<String, Vec<String>> {
+fn read_charge_filter_patterns(mut section: TomlSection<'_>) -> BTreeMap<String, Vec<String>> {
     let text = |value: &DeValue<'_>| value.as_str().map(str::to_owned);
     let texts = |value: &DeValue<'_>| match value.as_array() {
         Some(list) if !list.is_empty() => list.iter().map(|one| text(one.get_ref())).collect(),
@@ -156,23 +156,23 @@ fn read_charge_filter_patterns(mut section: Section<'_>) -> BTreeMap<String, Vec
 }
 
 /// Parses `live` or `test`.
-pub fn parse_live_or_test_mode(word: &str) -> Result<Mode, String> {
+pub fn parse_live_or_test_mode(word: &str) -> Result<LiveOrTestMode, String> {
     match word {
-        "live" => Ok(Mode::Live),
-        "test" => Ok(Mode::Test),
+        "live" => Ok(LiveOrTestMode::Live),
+        "test" => Ok(LiveOrTestMode::Test),
         _ => Err("must be one of: live, test".to_owned()),
     }
 }
 
 /// Reads `[policy.approval]`: for each currency, the amount in minor units from which an approver
 /// is needed.
-fn read_approval_limits(mut section: Section<'_>) -> ApprovalLimits {
+fn read_approval_limits(mut section: TomlSection<'_>) -> ApprovalLimits {
     let mut limits = ApprovalLimits::default();
     for (key, number) in section.read_remaining_numbers() {
         let code = key.get_ref().as_str();
         let is_code = code.len() == 3 && code.bytes().all(|letter| letter.is_ascii_uppercase());
         match i64::try_from(number) {
-            Ok(minor) if is_code => limits.set(Money::new(minor, code)),
+            Ok(minor) if is_code => limits.set_limit_for_currency(Money::new(minor, code)),
             Ok(_) => section.report_error(
                 &key.span(),
                 format!(
@@ -190,7 +190,7 @@ fn read_approval_limits(mut section: Section<'_>) -> ApprovalLimits {
 }
 
 /// Reads `[policy.rules]`: the payment service's timeouts and other time limits, which the rules depend on.
-fn read_rule_time_limits(mut section: Section<'_>) -> RuleParameters {
+fn read_rule_time_limits(mut section: TomlSection<'_>) -> RuleParameters {
     let mut length = |key: &'static str| section.read_duration(key).map(|found| found.get_ref().0);
     let rules = RuleParameters {
         retention_s: length("retention"),

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use super::{ConfigError, ConfigMistakeInFile, aliases, secrets};
-use declared::{Section, WithSourceSpan};
+use declared::{TomlSection, WithSourceSpan};
 use payments::ids::ProviderName;
-use provider::{Adapter, FilterGuarantee, OptionalLookUpFilter};
+use provider::{Adapter, LookUpFilterConsistency, OptionalChargeSearchFilter};
 
 /// Well-known providers for which there can be no adapter.
 const PROVIDERS_WITHOUT_STATUS_API: &[&str] = &["adyen", "braintree"];
@@ -17,11 +17,11 @@ pub struct ProviderSection {
     pub adapter: Option<Adapter>,
 }
 
-/// Reads every provider. Mistakes in adapter files are added to `others`, with their own file and
-/// line.
+/// Reads every `[providers.NAME]` section. Errors in adapter files are added to `others`, each with the adapter file's
+/// name and line.
 pub fn read_providers(
     config: &Path,
-    section: Section<'_>,
+    section: TomlSection<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     others: &mut Vec<ConfigMistakeInFile>,
 ) -> Vec<ProviderSection> {
@@ -38,7 +38,7 @@ pub fn read_providers(
 fn read_provider(
     config: &Path,
     name: &WithSourceSpan<String>,
-    mut section: Section<'_>,
+    mut section: TomlSection<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     others: &mut Vec<ConfigMistakeInFile>,
 ) -> Option<Adapter> {
@@ -64,7 +64,7 @@ fn read_provider(
     };
     apply_lookup_consistency_settings(&mut section, adapter.as_mut());
     if let (Some(variable), Some(adapter)) = (user_variable, adapter.as_mut())
-        && let Err(error) = adapter.set_user_variable(variable.get_ref())
+        && let Err(error) = adapter.set_second_credential_variable(variable.get_ref())
     {
         section.report_error(&variable.span(), format!("`user_env`: {error}"));
     }
@@ -94,24 +94,30 @@ fn read_provider(
 }
 
 /// Reads `lookup_by_key` and `lookup_by_order`, and applies them to the adapter if there is one.
-fn apply_lookup_consistency_settings(section: &mut Section<'_>, mut adapter: Option<&mut Adapter>) {
+fn apply_lookup_consistency_settings(
+    section: &mut TomlSection<'_>,
+    mut adapter: Option<&mut Adapter>,
+) {
     for (key, filter) in [
-        ("lookup_by_key", OptionalLookUpFilter::Key),
-        ("lookup_by_order", OptionalLookUpFilter::Order),
+        ("lookup_by_key", OptionalChargeSearchFilter::Key),
+        ("lookup_by_order", OptionalChargeSearchFilter::Order),
     ] {
         let guarantee = section.parse_string(key, |word| {
-            word.parse::<FilterGuarantee>()
+            word.parse::<LookUpFilterConsistency>()
                 .map_err(|_| "must be one of: strong, search, off".to_owned())
         });
         if let (Some(guarantee), Some(adapter)) = (guarantee, adapter.as_deref_mut())
-            && let Err(error) = adapter.apply_filter_guarantee(filter, *guarantee.get_ref())
+            && let Err(error) = adapter.configure_optional_look_ups(filter, *guarantee.get_ref())
         {
             section.report_error(&guarantee.span(), format!("`{key}`: {error}"));
         }
     }
 }
 
-fn find_built_in_adapter(word: &WithSourceSpan<String>, section: &Section<'_>) -> Option<Adapter> {
+fn find_built_in_adapter(
+    word: &WithSourceSpan<String>,
+    section: &TomlSection<'_>,
+) -> Option<Adapter> {
     let adapter = provider::built_in_adapter(word.get_ref());
     if PROVIDERS_WITHOUT_STATUS_API.contains(&word.get_ref().to_lowercase().as_str()) {
         section.report_error(
@@ -141,7 +147,7 @@ fn find_built_in_adapter(word: &WithSourceSpan<String>, section: &Section<'_>) -
 fn read_adapter_file(
     config: &Path,
     file: &WithSourceSpan<String>,
-    section: &Section<'_>,
+    section: &TomlSection<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     others: &mut Vec<ConfigMistakeInFile>,
 ) -> Option<Adapter> {

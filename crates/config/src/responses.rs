@@ -2,22 +2,25 @@
 
 use std::path::Path;
 
-use declared::{self, Section, WithSourceSpan};
+use declared::{self, TomlSection, WithSourceSpan};
 use payments::time::Seconds;
 use responses::KeyInUseStatuses;
 use responses::filter::LoggedRequestFilter;
 use responses::line::{AccessLogField, AccessLogFormat, AccessLogParser, ConfiguredLogFieldNames};
-use responses::prometheus::{self, Address, MetricValueKind, PlainHttpPolicy, Query};
+use responses::prometheus::{
+    self, MetricValueKind, PlainHttpPolicy, PrometheusQuery, PrometheusServerUrl,
+};
 use responses::tally::LogOptions;
 use toml::de::DeValue;
 
 use super::secrets;
 use engine::responses::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
 
-/// Reads the section `responses` below `parent`. A relative `file` is found beside `config`.
+/// Reads the `responses` subsection of `parent`, which says where HTTP response counts come from. A relative `file`
+/// path is resolved against the directory of the configuration file `config`.
 pub fn read_responses_config(
     config: &Path,
-    parent: &mut Section<'_>,
+    parent: &mut TomlSection<'_>,
 ) -> Option<ResponseCountsConfig> {
     let mut section = parent.read_subtable("responses")?;
     let source = read_response_count_source(config, &mut section);
@@ -34,7 +37,7 @@ pub fn read_responses_config(
 
 fn read_response_count_source(
     config: &Path,
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
 ) -> Option<ResponseCountSource> {
     let given: Vec<&str> = ["file", "command", "prometheus"]
         .into_iter()
@@ -98,7 +101,7 @@ fn read_response_count_source(
     })
 }
 
-fn read_key_in_use_http_statuses(section: &mut Section<'_>) -> KeyInUseStatuses {
+fn read_key_in_use_http_statuses(section: &mut TomlSection<'_>) -> KeyInUseStatuses {
     let expected = "a list of HTTP statuses from 400 to 599, such as [409, 423]";
     let statuses = section.read_typed_value("key_in_use", expected, |value| {
         let items = value.as_array()?.iter();
@@ -108,7 +111,7 @@ fn read_key_in_use_http_statuses(section: &mut Section<'_>) -> KeyInUseStatuses 
     statuses.map(WithSourceSpan::into_inner).unwrap_or_default()
 }
 
-fn reject_access_log_options(section: &mut Section<'_>) {
+fn reject_access_log_options(section: &mut TomlSection<'_>) {
     for key in [
         "format",
         "fields",
@@ -127,7 +130,10 @@ fn reject_access_log_options(section: &mut Section<'_>) {
     }
 }
 
-fn read_access_log_options(section: &mut Section<'_>, key_in_use: KeyInUseStatuses) -> LogOptions {
+fn read_access_log_options(
+    section: &mut TomlSection<'_>,
+    key_in_use: KeyInUseStatuses,
+) -> LogOptions {
     let format = section.parse_string("format", |word| {
         word.parse::<AccessLogFormat>()
             .map_err(|_| "must be one of: auto, combined, logfmt, json".to_owned())
@@ -178,7 +184,7 @@ fn parse_request_path_pattern(path: &str) -> Result<String, String> {
     }
 }
 
-fn read_log_field_names(mut section: Section<'_>) -> ConfiguredLogFieldNames {
+fn read_log_field_names(mut section: TomlSection<'_>) -> ConfiguredLogFieldNames {
     let mut names = ConfiguredLogFieldNames::new();
     for field in AccessLogField::ALL {
         let name = section.parse_string(field.as_str(), |name| match name {
@@ -192,7 +198,7 @@ fn read_log_field_names(mut section: Section<'_>) -> ConfiguredLogFieldNames {
 }
 
 fn read_prometheus_source(
-    mut section: Section<'_>,
+    mut section: TomlSection<'_>,
     key_in_use: KeyInUseStatuses,
 ) -> Option<ResponseCountSource> {
     let allow_http = section.read_typed_value("allow_http", "true or false", DeValue::as_bool);
@@ -210,7 +216,7 @@ fn read_prometheus_source(
         }
     }
     let address = section.parse_string("url", |text| {
-        Address::parse(text, plain_http).map_err(|error| error.to_string())
+        PrometheusServerUrl::parse(text, plain_http).map_err(|error| error.to_string())
     });
     let has_values = section.has_unread_key("values");
     let expression = section.parse_string("query", |text| match text.trim() {
@@ -242,7 +248,7 @@ fn read_prometheus_source(
     let token_variable = section.parse_string("token_env", secrets::parse_env_var_name);
     section.report_unknown_keys();
     Some(ResponseCountSource::Prometheus {
-        query: Query {
+        query: PrometheusQuery {
             address: address?.into_inner(),
             expression: expression?.into_inner(),
             values: values.map_or(MetricValueKind::Counter, WithSourceSpan::into_inner),

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use declared::{Section, TomlFileError};
+use declared::{TomlFileError, TomlSection};
 use mapping::own_rules::{
     CustomRule, DisabledRule, RuleFileError, RuleSettings, built_in_rule_ids,
 };
@@ -11,10 +11,11 @@ use toml::Spanned;
 
 use super::{ConfigError, ConfigMistakeInFile};
 
-/// Reads `[rules]` and every rule file. Mistakes in the rule files are added to `in_files`.
+/// Reads the `[rules]` configuration section and every custom rule file. Errors in the rule files are added to
+/// `in_files`.
 pub fn read_rule_settings(
     config_file: &Path,
-    mut section: Section<'_>,
+    mut section: TomlSection<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     in_files: &mut Vec<ConfigMistakeInFile>,
 ) -> RuleSettings {
@@ -40,7 +41,7 @@ pub fn read_rule_settings(
                     in_files.extend(
                         mistakes
                             .into_iter()
-                            .map(|mistake| attach_file_to_mistake(&file, mistake)),
+                            .map(|mistake| rule_file_error_to_config_mistake(&file, mistake)),
                     );
                 }
                 Err(error) => section.report_error(&folder.span(), error.to_string()),
@@ -95,7 +96,7 @@ fn parse_custom_rule_file(
     }
 }
 
-fn attach_file_to_mistake(file: &Path, mistake: RuleFileError) -> ConfigMistakeInFile {
+fn rule_file_error_to_config_mistake(file: &Path, mistake: RuleFileError) -> ConfigMistakeInFile {
     ConfigMistakeInFile {
         file: file.to_owned(),
         mistake: TomlFileError {
@@ -107,7 +108,7 @@ fn attach_file_to_mistake(file: &Path, mistake: RuleFileError) -> ConfigMistakeI
 
 fn read_switched_off_rules(
     config_file: &Path,
-    section: &Section<'_>,
+    section: &TomlSection<'_>,
     ids: &Spanned<Vec<String>>,
     own: &[CustomRule],
 ) -> Vec<DisabledRule> {

@@ -24,8 +24,8 @@ pub enum TomlFileKind {
 }
 
 impl TomlFileKind {
-    /// Returns the keys at the top of the file.
-    pub fn keys(self) -> Vec<TomlKeySpec> {
+    /// Returns the descriptions of the top-level keys of this kind of TOML file.
+    pub fn top_level_key_specs(self) -> Vec<TomlKeySpec> {
         match self {
             Self::Configuration => configuration::top_level_keys(),
             Self::Adapter => adapter::adapter_file_keys(),
@@ -38,7 +38,10 @@ impl TomlFileKind {
             Self::Configuration => "unstuck.toml",
             Self::Adapter => "An adapter file of unstuck",
         };
-        format!("{:#}\n", json::root_schema(title, &self.keys()))
+        format!(
+            "{:#}\n",
+            json::root_schema(title, &self.top_level_key_specs())
+        )
     }
 }
 
@@ -56,9 +59,9 @@ pub struct TomlKeySpec {
 /// The behaviour when a key is left out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum KeyDefault {
-    /// Without the key, the setting or feature is absent.
+    /// The key has no default. If it is left out, its setting or feature is absent.
     None,
-    /// Leaving the key out is a mistake.
+    /// The TOML key is required, so leaving it out is an error.
     Required,
     Value(Value),
     /// The default is not a fixed value, and this text describes it in a few words.
@@ -82,22 +85,24 @@ pub enum ValueType {
     Pointers,
     /// A string, a number, a boolean, or a list of them.
     Scalars,
-    /// The column or SQL expression that supplies a role, such as the amount, in a table mapping.
+    /// The value names the column or SQL expression that supplies one field of a table mapping (a column role), such as
+    /// the amount.
     Role(ColumnRoleKind),
-    /// Column names with the values to write.
+    /// The value is a TOML table that maps column names to the values to write to them.
     Row,
-    /// One set of column values to write, or a list of such sets.
+    /// The key's value is the column values of one row to write, or a list of several such rows.
     Rows,
     /// A table with exactly these keys.
     Table(Vec<TomlKeySpec>),
     /// A list of tables, written as `[[name]]`.
     Tables(Vec<TomlKeySpec>),
-    /// One table, or a list of them.
+    /// The value is one TOML table with these keys, or a list of such tables.
     OneOrMore(Vec<TomlKeySpec>),
-    /// A TOML table that maps the roles of one relation to columns. With `from = "@payments"`, no role is required.
+    /// The value is a TOML table that maps each column role of one database table, such as the amount, to a column.
+    /// With `from = "@payments"`, no column role is required.
     Relation(Vec<TomlKeySpec>),
-    /// The writes of one step in `[finish]`, such as `adopt` or `fail`. Besides these keys, it takes the name of a
-    /// mapped table.
+    /// The value is a TOML table with the writes of one recovery step in `[finish]`, such as `adopt` or `fail`. Besides
+    /// the listed keys, it accepts the name of a mapped table as a key.
     Step(Vec<TomlKeySpec>),
     /// A table whose keys the user chooses. The string is the placeholder for such a key in the manual.
     Map(&'static str, Box<ValueType>),
@@ -113,7 +118,7 @@ impl ValueType {
     }
 }
 
-/// Describes an optional key without a default.
+/// Builds the description of a configuration key that is optional and has no default.
 fn describe_key(name: &'static str, shape: ValueType, description: &'static str) -> TomlKeySpec {
     TomlKeySpec {
         name,
@@ -124,7 +129,7 @@ fn describe_key(name: &'static str, shape: ValueType, description: &'static str)
     }
 }
 
-/// Describes an optional key that has an alias.
+/// Builds the description of an optional TOML key that can also be written under an alias.
 fn describe_aliased_key(
     names: KeyAlias,
     shape: ValueType,

@@ -69,7 +69,7 @@ fn looks_like_secret_key(word: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn found(text: &str) -> Vec<usize> {
+    fn lines_with_secrets(text: &str) -> Vec<usize> {
         let reading = TomlReader::new(text);
         report_secrets_in_text(text, &reading);
         reading
@@ -80,15 +80,19 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_found_wherever_they_stand() {
+    fn secrets_are_found_in_values_and_comments() {
         let text = "a = 1\nurl = \"postgres://me:hunter2@db/x\"\n# postgres://me:old@db/x\nk = 'sk_live_abcd1234'\n";
-        assert_eq!(found(text), [2, 3, 4]);
+        assert_eq!(lines_with_secrets(text), [2, 3, 4]);
         let fine = "url = \"https://api.example.com:8080/x@y:z\"\nb = \"postgres://me@db/x\"\nrefuse = [\"sk_live_\"]\n";
-        assert!(found(fine).is_empty(), "{:?}", found(fine));
+        assert!(
+            lines_with_secrets(fine).is_empty(),
+            "{:?}",
+            lines_with_secrets(fine)
+        );
     }
 
     #[test]
-    fn a_variable_is_a_name() {
+    fn invalid_env_var_name_is_rejected_without_echoing_secrets() {
         assert!(parse_env_var_name("UNSTUCK_PROD_URL").is_ok());
         for bad in [
             "postgres://me:hunter2@db/x",

@@ -21,7 +21,7 @@ use monitor::alarm::AlarmThresholds;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
 use payments::ids::ProviderName;
-use payments::policy::{Context, Policy};
+use payments::policy::{OperatorContext, Policy};
 use payments::text::glyphs::Charset;
 use payments::time::Seconds;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
@@ -82,11 +82,13 @@ pub struct Settings {
     pub changes: Option<String>,
     /// The access log or Prometheus query that supplies the counts of HTTP 409 and 422 responses.
     pub responses: Option<ResponseCountsConfig>,
-    /// The environments of the same kind, such as production, including this one.
+    /// All configured environments that have the same kind as this one, such as production. The list includes this
+    /// environment.
     siblings: Vec<EnvironmentConfig>,
 }
 
-/// An error in the combination of command line, configuration and variables.
+/// An error that arises when the command line, the configuration file and the environment variables are combined into
+/// settings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SettingsError {
     /// The environment is not configured.
@@ -197,7 +199,7 @@ impl Settings {
 
     /// Returns the operator, environment and policy that the guard checks actions against. An unnamed environment is
     /// treated as production.
-    pub fn safety_check_context(&self) -> Context {
+    pub fn safety_check_context(&self) -> OperatorContext {
         let is_alone = self
             .providers
             .iter()
@@ -206,7 +208,7 @@ impl Settings {
             name: self.environment_name().to_owned(),
             kind: EnvironmentKind::Production,
         };
-        Context {
+        OperatorContext {
             environment: self.environment.clone().unwrap_or_else(unnamed),
             operator: self.operator.clone(),
             role: String::new(),
@@ -289,8 +291,8 @@ impl Settings {
     }
 }
 
-/// Returns the name of the address variable and the database address. PG… variables work as they do
-/// for `psql`, but never replace a variable that the configuration names, because they may lead to
+/// Returns the name of the environment variable with the database address, and the parsed address. The PG… variables
+/// work as they do for `psql`, but never replace a variable that the configuration names, because they may lead to
 /// another database.
 fn resolve_database_address(
     place: Option<&EnvironmentConfig>,

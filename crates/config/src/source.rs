@@ -24,7 +24,8 @@ pub struct ConfigSearchLocations<'a> {
 }
 
 impl<'a> ConfigSearchLocations<'a> {
-    /// Returns the folders that the program uses outside tests.
+    /// Returns the real search locations for the configuration file, with the current directory and `/etc`. Tests use
+    /// other folders.
     pub fn with_default_folders(variable: EnvVarReader<'a>) -> Self {
         Self {
             variable,

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use console::keys::own::CustomKeyBinding;
 use console::world::team::{LinkTemplate, TeamSettings};
-use declared::{KeyAlias, Section};
+use declared::{KeyAlias, TomlSection};
 use monitor::snapshot::Signal;
 
 use super::aliases;
 
-pub fn read_team_customisations(top: &mut Section<'_>) -> TeamSettings {
+pub fn read_team_customisations(top: &mut TomlSection<'_>) -> TeamSettings {
     let mut keys = Vec::new();
     read_string_table(top, "keys", &[], |name, key| {
         CustomKeyBinding::parse(name, key, &keys).map(|key| keys.push(key))
@@ -39,7 +39,7 @@ pub fn read_team_customisations(top: &mut Section<'_>) -> TeamSettings {
 
 /// Reads a section of strings whose keys the user chooses.
 fn read_string_table<T>(
-    top: &mut Section<'_>,
+    top: &mut TomlSection<'_>,
     title: &'static str,
     aliases: &[KeyAlias],
     mut parse: impl FnMut(&str, &str) -> Result<T, String>,

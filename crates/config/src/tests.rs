@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::{
     Config, ConfigError, ConfigSearchLocations, find_config_file, load_config, parse_config,
 };
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use payments::policy::Policy;
 use payments::time::Seconds;
 
@@ -53,7 +53,7 @@ fn example_config_parses_and_shows_defaults() {
     assert_eq!(ours.rules.retention_s, Some(86_400));
     let prod = &config.environments[0];
     assert_eq!(prod.environment.kind.banner_label(), "PROD");
-    assert_eq!(prod.mode, Some(Mode::Live));
+    assert_eq!(prod.mode, Some(LiveOrTestMode::Live));
     let acquirer = config
         .providers
         .iter()
@@ -167,7 +167,7 @@ fn an_alias_sets_the_same_value_as_its_key() {
 }
 
 #[test]
-fn a_key_together_with_its_alias_is_one_mistake_that_names_both() {
+fn setting_both_key_and_alias_gives_one_error_that_names_both() {
     for (table, key, alias, value) in [
         ("policy", "skew", "clock_skew", "'1m'"),
         ("providers.stripe", "settle", "visibility_delay", "'1m'"),
@@ -185,14 +185,14 @@ fn a_key_together_with_its_alias_is_one_mistake_that_names_both() {
 }
 
 #[test]
-fn a_mistake_in_an_alias_names_the_alias() {
+fn error_in_aliased_key_names_the_alias() {
     let message = config_error_message("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
     assert!(message.contains(":2: `policy.lookup_max_age`"), "{message}");
     assert!(message.contains("did you mean `clock_skew`?"), "{message}");
 }
 
 #[test]
-fn a_syntax_error_does_not_hide_the_rest() {
+fn errors_after_a_syntax_error_are_also_reported() {
     let message = config_error_message("poll = \n[policy]\nskew = 5\n[normal\n");
     assert!(
         message.contains(":1:") && message.contains(":3: `policy.skew`") && message.contains(":4:"),
@@ -201,7 +201,7 @@ fn a_syntax_error_does_not_hide_the_rest() {
 }
 
 #[test]
-fn secrets_in_the_file_are_refused_and_never_repeated() {
+fn secrets_in_config_are_refused_and_not_quoted_in_the_error() {
     for secret in [
         "[environments.a]\nkind = \"demo\"\ndatabase_url = \"postgres://me:hunter2@db/x\"\n",
         "[environments.a]\nkind = \"demo\"\ndatabase_url_env = \"postgres://me:hunter2@db/x\"\n",
@@ -217,7 +217,7 @@ fn secrets_in_the_file_are_refused_and_never_repeated() {
 }
 
 #[test]
-fn adapter_files_report_their_own_lines() {
+fn adapter_file_errors_give_the_file_and_line() {
     let text = "[providers.mine]\nfile = \"mine.toml\"\n[providers.other]\nfile = \"gone.toml\"\n";
     let error = parse_config(Path::new("/c/unstuck.toml"), text, &|path| {
         if path.ends_with("mine.toml") {

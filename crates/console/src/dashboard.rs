@@ -1,6 +1,6 @@
 //! The links to charges in the provider's dashboard, as the screens show and copy them.
 
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use payments::ids::RecordId;
 use payments::text::safe_truncated_text;
@@ -18,7 +18,10 @@ pub fn record_dashboard_links<'w>(world: &'w ConsoleData, id: &RecordId) -> Vec<
         .flatten()
         .filter(|one| !one.charges().is_empty());
     if let Some(newest) = with_charges.max_by_key(|one| one.started_at) {
-        let charges = newest.charges().iter().filter(|one| !one.is_unattributed());
+        let charges = newest
+            .charges()
+            .iter()
+            .filter(|one| !one.is_matched_only_by_amount_and_time());
         return charges
             .filter_map(|one| one.details.dashboard.as_deref())
             .collect();
@@ -34,12 +37,12 @@ pub fn record_dashboard_links<'w>(world: &'w ConsoleData, id: &RecordId) -> Vec<
 pub fn dashboard_link_lines(links: &[&str]) -> Vec<Line> {
     let shown = links.iter().take(MAX_LINKS_SHOWN).enumerate();
     let line = |(nth, link): (usize, &&str)| {
-        let line = Line::new(Role::Dim, "   dashboard ")
+        let line = Line::new(StyleRole::Dim, "   dashboard ")
             .append_plain(safe_truncated_text(link).into_owned());
         match nth {
             0 => line
                 .append_plain("  ")
-                .append_styled(Role::Key, "c")
+                .append_styled(StyleRole::Key, "c")
                 .append_plain(" copies"),
             _ => line,
         }

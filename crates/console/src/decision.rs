@@ -3,10 +3,10 @@
 //! None of these can charge. Retries, which can, are worded in [`crate::retry_text`].
 
 use crate::notice::Notice;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
-use guard::action::Request;
-use guard::approval::{ResumeRequest, ResumeState};
+use guard::action::RequestedAction;
+use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::plan_line::PlanLine;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now, format_duration, format_time_dated_unless_today, time_until};
@@ -36,8 +36,12 @@ pub fn plan_leaves_resume_to_service(promises: &[PlanLine]) -> bool {
 }
 
 /// Returns the title of an operator action, for the menu and for the action's dialog.
-pub fn operator_action_title(world: &ConsoleData, id: &RecordId, request: Request) -> &'static str {
-    if request == Request::Withdraw && newest_resume_decision(world, id).is_some() {
+pub fn operator_action_title(
+    world: &ConsoleData,
+    id: &RecordId,
+    request: RequestedAction,
+) -> &'static str {
+    if request == RequestedAction::Withdraw && newest_resume_decision(world, id).is_some() {
         "Withdraw the decision"
     } else {
         request.title()
@@ -54,7 +58,7 @@ pub fn enable_direct_writes_hint_line(world: &ConsoleData, id: &RecordId) -> Opt
         .terms
         .direct_writes
         .how_to_enable()?;
-    Some(Line::new(Role::Dim, format!("   {advice}")))
+    Some(Line::new(StyleRole::Dim, format!("   {advice}")))
 }
 
 /// Returns the instructions that the team's application has to follow to resume this payment, with its ids filled in.
@@ -64,25 +68,25 @@ pub fn application_instruction_lines(world: &ConsoleData, id: &RecordId, now: No
         return Vec::new();
     };
     let Some(own) = facts
-        .application_instruction(&step)
+        .instruction_for_application(&step)
         .filter(|own| !own.sentences.is_empty())
     else {
         return Vec::new();
     };
     let heading = format!("   {}  ", own.heading());
-    vec![Line::new(Role::Heading, heading).append_plain(own.sentences.join(" "))]
+    vec![Line::new(StyleRole::Heading, heading).append_plain(own.sentences.join(" "))]
 }
 
 /// Returns the lines that show the state of a stored resume decision at the database's time `at`.
 pub fn resume_decision_state_lines(decision: &ResumeRequest, at: Instant) -> Vec<Line> {
     let (role, state) = match decision.state {
-        ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => {
-            (Role::Info, " i Waiting for your service")
-        }
-        ResumeState::Finished => (Role::Good, "ok FINISHED"),
-        ResumeState::Refused => (Role::Caution, " ! REFUSED"),
-        ResumeState::Withdrawn => (Role::Dim, "   Withdrawn"),
-        ResumeState::Expired => (Role::Caution, " ! EXPIRED"),
+        ResumeRequestState::Waiting
+        | ResumeRequestState::Unanswered
+        | ResumeRequestState::Taken => (StyleRole::Info, " i Waiting for your service"),
+        ResumeRequestState::Finished => (StyleRole::Good, "ok FINISHED"),
+        ResumeRequestState::Refused => (StyleRole::Caution, " ! REFUSED"),
+        ResumeRequestState::Withdrawn => (StyleRole::Dim, "   Withdrawn"),
+        ResumeRequestState::Expired => (StyleRole::Caution, " ! EXPIRED"),
     };
     vec![
         Line::new(role, state)
@@ -99,9 +103,15 @@ pub fn resume_decision_outcome_notice(decision: &ResumeRequest, now: Now) -> Opt
         describe_resume_decision(decision, now.0)
     );
     match decision.state {
-        ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => None,
-        ResumeState::Finished | ResumeState::Withdrawn => Some(Notice::info(text, now)),
-        ResumeState::Refused | ResumeState::Expired => Some(Notice::caution(text, now)),
+        ResumeRequestState::Waiting
+        | ResumeRequestState::Unanswered
+        | ResumeRequestState::Taken => None,
+        ResumeRequestState::Finished | ResumeRequestState::Withdrawn => {
+            Some(Notice::info(text, now))
+        }
+        ResumeRequestState::Refused | ResumeRequestState::Expired => {
+            Some(Notice::caution(text, now))
+        }
     }
 }
 
@@ -120,29 +130,31 @@ fn describe_resume_decision(decision: &ResumeRequest, at: Instant) -> String {
     let worker = decision.worker.as_deref();
     let name = worker.unwrap_or("your service");
     match (decision.state, worker) {
-        (ResumeState::Waiting | ResumeState::Unanswered, _) => format!(
+        (ResumeRequestState::Waiting | ResumeRequestState::Unanswered, _) => format!(
             "{subject} by {} is stored. It expires at {expiry} ({} left).",
             decision.operator,
             format_duration(time_until(decision.not_after, at))
         ),
-        (ResumeState::Taken, _) => format!("{subject} was claimed by {name} at {changed_at}."),
+        (ResumeRequestState::Taken, _) => {
+            format!("{subject} was claimed by {name} at {changed_at}.")
+        }
         // Nobody took it, so it is not known who changed the rows, or when.
-        (ResumeState::Finished, None) => {
+        (ResumeRequestState::Finished, None) => {
             format!("{subject} is finished: your tables agree with it.")
         }
-        (ResumeState::Finished, Some(_)) => {
+        (ResumeRequestState::Finished, Some(_)) => {
             format!("{subject} was finished by {name} at {changed_at}{detail}.")
         }
-        (ResumeState::Refused, _) => {
+        (ResumeRequestState::Refused, _) => {
             format!("{subject} was refused by {name} at {changed_at}{detail}.")
         }
-        (ResumeState::Withdrawn, _) => {
+        (ResumeRequestState::Withdrawn, _) => {
             format!("{subject} was withdrawn by {name} at {changed_at}{detail}.")
         }
-        (ResumeState::Expired, None) => {
+        (ResumeRequestState::Expired, None) => {
             format!("{subject} expired at {expiry} before your service carried it out.")
         }
-        (ResumeState::Expired, Some(_)) => {
+        (ResumeRequestState::Expired, Some(_)) => {
             format!("{subject} was claimed by {name}, which reported no result by {expiry}.")
         }
     }

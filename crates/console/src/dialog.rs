@@ -9,7 +9,7 @@
 use ratatui::layout::Rect;
 
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{Command, Scope};
+use crate::keys::keymap::{Command, KeyBindingScope};
 use crate::out::UiRequests;
 use crate::ui::Canvas;
 use crate::world::ConsoleData;
@@ -35,7 +35,7 @@ pub enum Dialog {
     Plan(Box<plan::PlanDialog>),
     /// The dialog that asks for a reason and a ticket to acknowledge a reconciliation finding.
     Acknowledge(Box<acknowledge::AcknowledgeDialog>),
-    /// The card that explains why nothing can be deleted.
+    /// The dialog that explains to the operator why the console cannot delete anything.
     NoDelete(no_delete::DeleteRefusalDialog),
     /// A read-only page, such as the help.
     Reader(reader::ReadOnlyPage),
@@ -43,13 +43,13 @@ pub enum Dialog {
 
 impl Dialog {
     /// Returns the scope of the key bindings that apply in this dialog.
-    pub fn key_binding_scope(&self) -> Scope {
+    pub fn key_binding_scope(&self) -> KeyBindingScope {
         match self {
-            Self::Menu(menu) if menu.id.is_none() => Scope::Marked,
-            Self::Menu(_) => Scope::Menu,
+            Self::Menu(menu) if menu.id.is_none() => KeyBindingScope::Marked,
+            Self::Menu(_) => KeyBindingScope::Menu,
             Self::Plan(plan) => plan.key_binding_scope(),
-            Self::Acknowledge(_) => Scope::Acknowledge,
-            Self::NoDelete(_) => Scope::NoDelete,
+            Self::Acknowledge(_) => KeyBindingScope::Acknowledge,
+            Self::NoDelete(_) => KeyBindingScope::NoDelete,
             Self::Reader(reader) => reader.key_binding_scope(),
         }
     }
@@ -70,7 +70,7 @@ impl Dialog {
             Self::Plan(plan) => plan.on_command(world, command, now),
             Self::Acknowledge(dialog) => dialog.on_command(world, command, now),
             Self::NoDelete(card) => card.on_command(world, command, now),
-            Self::Reader(reader) => reader.on_command(world, command),
+            Self::Reader(reader) => reader.handle_key_command(world, command),
         }
     }
 

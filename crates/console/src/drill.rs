@@ -23,12 +23,12 @@ pub struct Drill {
     pub met: BTreeSet<RecordId>,
     /// The database's time when the first stuck payment had been looked up.
     first_look_up: Option<Instant>,
-    verdict: SupportVerdictViewed,
+    verdict: SupportVerdictViewState,
 }
 
 /// Whether the learner has opened the page that says if a customer was charged twice.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum SupportVerdictViewed {
+enum SupportVerdictViewState {
     #[default]
     NotSeen,
     Seen,
@@ -51,11 +51,12 @@ impl Drill {
     }
 
     pub fn mark_support_verdict_viewed(&mut self) {
-        self.verdict = SupportVerdictViewed::Seen;
+        self.verdict = SupportVerdictViewState::Seen;
     }
 
-    /// Whether a payment began before the learner's first look-up.
-    fn payment_predates_first_lookup(&self, record: &Record) -> bool {
+    /// Whether a payment was created no later than the first provider look-up of this training drill. It is true if no
+    /// look-up was made yet.
+    fn began_before_learners_first_lookup(&self, record: &Record) -> bool {
         self.first_look_up.is_none_or(|at| record.created_at <= at)
     }
 

@@ -13,12 +13,13 @@ use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::snapshot::Snapshot;
 use payments::ids::{LogId, RecordId};
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
-/// The number of a run of the guard. Responses for an older run are ignored.
+/// The sequence number of an attempt to plan and carry out an action in a dialog. Responses that carry an older number
+/// are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct DialogRunNumber(pub u64);
@@ -37,25 +38,25 @@ impl DialogRunNumber {
 #[serde(transparent)]
 pub struct SearchSequenceNumber(pub u64);
 
-/// A request for data from the support ticket screen. The response is `Msg::Ticket`.
+/// A request for data that the support ticket screen makes. The response arrives as `Msg::Ticket`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SupportScreenRequest {
     /// Finds the records that match a search term.
     Find(SearchSequenceNumber, SearchTerm),
     /// Reads everything that is known about a record's order.
     Case(RecordId),
-    /// Asks the provider about every payment of a record's order, and stores nothing.
+    /// Looks up every payment of an idempotency record's order at the provider, without storing the results.
     LookUp(RecordId),
     /// Finds the payments of a record's customer.
     Customer(RecordId),
-    /// Finds other affected purchases with the same cause since a given time.
-    Others(Cause, Instant),
+    /// Finds the other purchases that the same cause has affected since the given time.
+    Others(DoubleChargeCause, Instant),
     /// Looks up every purchase with the same cause since a given time, and writes the charges to refund to a file. The
     /// response is `Msg::Exported`.
-    Refunds(Cause, Instant, RecordId),
+    Refunds(DoubleChargeCause, Instant, RecordId),
 }
 
-/// Work on a group of payments. The responses are `PlanDialogResponse::Group`.
+/// A task that the console requests for a group of payments. Its responses arrive as `PlanDialogResponse::Group`.
 #[derive(Debug)]
 pub enum BulkPaymentTask {
     /// Look up these records at the provider, as planning does, but make no plan.
@@ -66,7 +67,7 @@ pub enum BulkPaymentTask {
     Review(PlanId),
     Apply(Box<ConfirmedPlan>),
     Decide(Box<ApprovalReviewDecision>),
-    /// End the running task after its current batch.
+    /// Stops the running bulk task once it has processed its current batch of payments.
     Stop,
 }
 
@@ -92,15 +93,15 @@ pub enum Effect {
     Prepare(DialogRunNumber, RecordId),
     /// Reread a record for the final check before an action. The response is `PlanDialogResponse::Checked`.
     Check(DialogRunNumber, RecordId),
-    /// Run the action and reread the record. A look-up goes to the provider, and anything else to
-    /// the database. The response is `PlanDialogResponse::Acted`.
+    /// Runs a confirmed action and then reads its record again. A look-up is sent to the payment provider, and every
+    /// other action to the database. The response is `PlanDialogResponse::Acted`.
     Act(DialogRunNumber, Box<Armed>),
-    /// Make, decide or withdraw an approval request, and reread the record. The response is
-    /// `PlanDialogResponse::Acted`, without evidence.
+    /// Makes, decides or withdraws an approval request, and then reads the payment record again. The response is
+    /// `PlanDialogResponse::Acted`, without a provider look-up.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
     /// Write the incident report for this time window to files. The response is `Msg::Exported`.
-    Report(Window, Box<Snapshot>),
+    Report(TimeWindow, Box<Snapshot>),
     /// Log that a finding is acknowledged. The response is `Msg::Notice`.
     Acknowledge(Box<Acknowledgement>),
     /// Read the outcome of a started action from the audit log. The response is `PlanDialogResponse::ReadBack`.

@@ -8,14 +8,14 @@ use ratatui::Frame;
 use crate::effect::Effect;
 use crate::keys::input::{AccidentalKeyFilter, KeyPressFilterResult};
 use crate::keys::key::Chord;
-use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope};
+use crate::keys::keymap::{self, AppCommand, Command, KeyBindingScope, RowCommand};
 use crate::list::position_after_motion;
 use crate::model::Model;
 use crate::msg::Msg;
-use crate::place::{Place, ScreenId};
+use crate::place::{ConsolePage, ScreenId};
 use crate::update::pending_tab::{self, PendingTabSwitch};
 use crate::update::update;
-use monitor::snapshot::OperatorAttention;
+use monitor::snapshot::OperatorAttentionLevel;
 use payments::time::{Instant, Now, Seconds};
 
 mod page;
@@ -23,7 +23,7 @@ mod page;
 /// Up to this many databases are all polled at the full rate.
 const MAX_FULL_RATE_DATABASES: usize = 4;
 
-/// After this long without a key, the screen is redrawn only for a message that cannot wait or after
+/// The time without a key press after which the console counts as idle, and redraws only for an urgent message or after
 /// `IDLE_REDRAW_INTERVAL`. Drawing is the largest part of an idle console's CPU time.
 const IDLE_TIMEOUT: Seconds = Seconds(30);
 const IDLE_REDRAW_INTERVAL: Seconds = Seconds(5);
@@ -37,9 +37,9 @@ pub struct MultiDatabaseConsole {
     input: AccidentalKeyFilter,
     touched: Instant,
     drawn: Instant,
-    /// How closely the operator is watching the consoles that are polled at the full rate, which are those that are not
-    /// `OperatorAttention::Distant`.
-    near: OperatorAttention,
+    /// Whether the operator is active or idle, which applies to every database's console that is polled at the full
+    /// rate. The other consoles are `OperatorAttentionLevel::Distant`.
+    near: OperatorAttentionLevel,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ impl MultiDatabaseConsole {
             console.world.attention = if is_close {
                 self.near
             } else {
-                OperatorAttention::Distant
+                OperatorAttentionLevel::Distant
             };
         }
     }
@@ -89,9 +89,9 @@ impl MultiDatabaseConsole {
             .filter(|_| self.shown == MultiDatabaseView::One)
     }
 
-    /// Whether a message can wait for the next frame. This is true for a poll of a database that is
-    /// not visible, and for a poll that does not change the payments at risk on the Overview, which
-    /// is redrawn regularly anyway.
+    /// Returns true if a message needs no immediate redraw. That holds for the poll result of a database that is not
+    /// visible, and for one that leaves the money at risk unchanged while the Overview is shown, because that screen is
+    /// redrawn regularly anyway.
     pub fn can_defer_redraw(&self, place: usize, msg: &Msg) -> bool {
         let Msg::Polled(polled) = msg else {
             return false;
@@ -101,7 +101,7 @@ impl MultiDatabaseConsole {
         };
         let polls = console.world.snapshot().zip(polled.result.as_ref().ok());
         console.has_no_dialog_or_prompt()
-            && console.place == Place::Screen(ScreenId::OVERVIEW)
+            && console.place == ConsolePage::Screen(ScreenId::OVERVIEW)
             && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
     }
 
@@ -126,8 +126,8 @@ impl MultiDatabaseConsole {
         }
     }
 
-    /// Handles a message for the console at this index and returns that console's effects. Terminal
-    /// input goes to `at`.
+    /// Passes a message to the console with the index `place`, and returns that console's effects. Terminal input goes
+    /// to the selected console, whose index is in the field `at`.
     pub fn update(&mut self, place: usize, msg: Msg, now: Now) -> Vec<Effect> {
         if matches!(msg, Msg::Key(_) | Msg::Resized(..)) {
             self.touched = now.0;
@@ -136,9 +136,9 @@ impl MultiDatabaseConsole {
             self.drawn = now.0;
         }
         let near = if self.is_idle(now) {
-            OperatorAttention::Unattended
+            OperatorAttentionLevel::Unattended
         } else {
-            OperatorAttention::Close
+            OperatorAttentionLevel::Close
         };
         if std::mem::replace(&mut self.near, near) != near {
             self.switch_view(self.shown);
@@ -197,28 +197,34 @@ impl MultiDatabaseConsole {
             return vec![Effect::Quit];
         };
         let chord = console.translate_custom_key(chord);
-        let key =
-            match keymap::command_for_key(&[Scope::Fleet, Scope::Moving, Scope::Global], chord) {
-                _ if self.input.classify_key_press(chord, now) != KeyPressFilterResult::Counts
-                    || chord == Chord::from_char('0') =>
-                {
-                    return Vec::new();
-                }
-                Some(Command::Row(RowCommand::Move(motion))) => {
-                    self.at = position_after_motion(self.at, motion, 10, self.consoles.len() - 1);
-                    return Vec::new();
-                }
-                Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => {
-                    return self.quit(now);
-                }
-                Some(Command::App(AppCommand::Redraw)) => return vec![Effect::Redraw],
-                Some(Command::App(AppCommand::Copy)) => {
-                    return vec![Effect::Copy(page::summary_page_text(&self.consoles, now))];
-                }
-                Some(Command::Row(RowCommand::Enter)) => Chord::from_char('1'),
-                Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
-                Some(_) | None => return Vec::new(),
-            };
+        let key = match keymap::command_for_key(
+            &[
+                KeyBindingScope::Fleet,
+                KeyBindingScope::Moving,
+                KeyBindingScope::Global,
+            ],
+            chord,
+        ) {
+            _ if self.input.classify_key_press(chord, now) != KeyPressFilterResult::Counts
+                || chord == Chord::from_char('0') =>
+            {
+                return Vec::new();
+            }
+            Some(Command::Row(RowCommand::Move(motion))) => {
+                self.at = position_after_motion(self.at, motion, 10, self.consoles.len() - 1);
+                return Vec::new();
+            }
+            Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => {
+                return self.quit(now);
+            }
+            Some(Command::App(AppCommand::Redraw)) => return vec![Effect::Redraw],
+            Some(Command::App(AppCommand::Copy)) => {
+                return vec![Effect::Copy(page::summary_page_text(&self.consoles, now))];
+            }
+            Some(Command::Row(RowCommand::Enter)) => Chord::from_char('1'),
+            Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
+            Some(_) | None => return Vec::new(),
+        };
         // On the ticket screen, a digit that opens no other tab would start a search.
         let is_only_text = console.key_starts_ticket_search(key, now)
             && PendingTabSwitch::from_digit_key(console, key, now).is_none();

@@ -5,7 +5,8 @@
 
 use crate::keys::keymap::Motion;
 
-/// A fixed row order with a cursor on one id.
+/// The state of an on-screen list: the order of its rows, which stays fixed while someone reads it, and a cursor that
+/// points to a row by its id.
 #[derive(Debug, Clone)]
 pub struct ListState<Id> {
     order: Vec<Id>,
@@ -27,18 +28,18 @@ impl<Id> Default for ListState<Id> {
 
 /// Whether the rows of a list stay in place, because a person is reading it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FreezeRowOrder {
+pub enum KeepRowsInPlace {
     /// Rows stay in place, and new rows are only counted.
     Yes,
-    /// New rows are added and the list is sorted.
+    /// The row order is not frozen: new rows are added and the list is sorted.
     No,
 }
 
 impl<Id: Clone + PartialEq> ListState<Id> {
     /// Updates the list with the current rows, given in sorted order.
-    pub fn sync_rows(&mut self, wanted: Vec<Id>, reading: FreezeRowOrder) {
+    pub fn sync_rows(&mut self, wanted: Vec<Id>, reading: KeepRowsInPlace) {
         let place = self.cursor_index();
-        if reading == FreezeRowOrder::No || self.order.is_empty() {
+        if reading == KeepRowsInPlace::No || self.order.is_empty() {
             self.arrived = 0;
             self.order = wanted;
         } else {
@@ -89,12 +90,13 @@ impl<Id: Clone + PartialEq> ListState<Id> {
     }
 }
 
-/// The cursor operations of a list, independent of its row type.
+/// The operations that move and track the cursor of an on-screen list, independent of the list's row type.
 pub trait Cursor {
     /// Moves the cursor; `page` is how many rows are on screen.
     fn go(&mut self, motion: Motion, page: usize);
 
-    /// Returns true once after the row under the cursor has left the list.
+    /// Returns true if the row under the cursor has been removed from the list. The call resets this flag, so each
+    /// removal is reported once.
     fn take_gone(&mut self) -> bool;
 }
 
@@ -132,16 +134,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_keep_their_place_and_new_ones_are_announced() {
+    fn frozen_list_keeps_row_order_and_counts_new_rows() {
         let mut list = ListState::default();
-        list.sync_rows(vec![1, 2, 3], FreezeRowOrder::Yes);
+        list.sync_rows(vec![1, 2, 3], KeepRowsInPlace::Yes);
         list.select(&2);
-        list.sync_rows((1..=53).rev().collect(), FreezeRowOrder::Yes);
+        list.sync_rows((1..=53).rev().collect(), KeepRowsInPlace::Yes);
         assert_eq!(
             (list.row_order(), list.cursor(), list.hidden_new_row_count()),
             (&[1, 2, 3][..], Some(&2), 50)
         );
-        list.sync_rows((1..=53).rev().collect(), FreezeRowOrder::No);
+        list.sync_rows((1..=53).rev().collect(), KeepRowsInPlace::No);
         assert_eq!(
             (
                 list.cursor(),
@@ -153,20 +155,20 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_left_leaves_the_cursor_on_its_neighbour_and_says_so() {
+    fn removing_selected_row_selects_its_neighbour_and_is_reported_once() {
         let mut list = ListState::default();
-        list.sync_rows(vec![1, 2, 3], FreezeRowOrder::Yes);
+        list.sync_rows(vec![1, 2, 3], KeepRowsInPlace::Yes);
         list.select(&2);
-        list.sync_rows(vec![1, 3], FreezeRowOrder::Yes);
+        list.sync_rows(vec![1, 3], KeepRowsInPlace::Yes);
         assert_eq!(list.cursor(), Some(&3));
         assert!(list.take_gone());
         assert!(!list.take_gone());
-        list.sync_rows(vec![], FreezeRowOrder::Yes);
+        list.sync_rows(vec![], KeepRowsInPlace::Yes);
         assert_eq!(list.cursor(), None);
     }
 
     #[test]
-    fn motions_stay_inside() {
+    fn cursor_motions_stay_within_list_bounds() {
         assert_eq!(position_after_motion(3, Motion::PageDown, 10, 5), 5);
         assert_eq!(position_after_motion(3, Motion::HalfUp, 10, 5), 0);
         assert_eq!(position_after_motion(0, Motion::Down, 0, 0), 0);

@@ -7,15 +7,15 @@ use crate::effect::DialogRunNumber;
 use crate::keys::field::TextInputField;
 use crate::keys::input::AccidentalKeyFilter;
 use crate::keys::key::Chord;
-use crate::keys::keymap::Scope;
+use crate::keys::keymap::KeyBindingScope;
 use crate::notice::Notice;
-use crate::place::{NavigationHistory, Place, ScreenId};
+use crate::place::{ConsolePage, NavigationHistory, ScreenId};
 use crate::screen::Screens;
 use crate::update::pending_tab::PendingTabSwitch;
 use crate::world::latest_poll::DataFreshness;
 use crate::world::team::ConsoleUserRole;
 use crate::world::{ConsoleData, ConsoleSettings};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::{Instant, Now};
@@ -23,9 +23,10 @@ use payments::time::{Instant, Now};
 /// The purpose of the line that is being typed.
 #[derive(Debug, Clone)]
 pub enum LineInputPurpose {
-    /// A filter for the rows. It holds the previous filter, which Esc restores.
+    /// The operator is typing a filter for the list's rows. The value is the previous filter, which Esc restores.
     Filter(String),
-    /// A command. It holds the number of steps back in the command history.
+    /// The operator is typing a command. The value is how many entries back in the command history the operator has
+    /// gone.
     Command(usize),
     /// A search for a customer's payment.
     Find,
@@ -41,7 +42,7 @@ pub struct LineInput {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum QuitState {
     No,
-    /// Ctrl-c was pressed once at the top level.
+    /// Ctrl-c was pressed once at the top level, and a second press quits the console.
     AskedOnce,
     /// The console quits as soon as the running action has an outcome.
     WhenSettled,
@@ -51,7 +52,7 @@ pub enum QuitState {
 #[derive(Debug)]
 pub struct Model {
     pub world: ConsoleData,
-    pub place: Place,
+    pub place: ConsolePage,
     pub past: NavigationHistory,
     pub screens: Screens,
     pub dialog: Option<Dialog>,
@@ -61,17 +62,18 @@ pub struct Model {
     pub commands: Vec<String>,
     pub notice: Option<Notice>,
     pub input: AccidentalKeyFilter,
-    /// The number of attempts to delete in this session.
+    /// The number of times that the operator has tried to delete something in this session, which the console always
+    /// refuses.
     pub delete_presses: u32,
     pub leave: QuitState,
     /// The newest run number that was given to a plan dialog.
     pub last_run: DialogRunNumber,
     /// The ticket of the last action, which is prefilled for the next one.
     pub last_ticket: String,
-    /// The approval request to return to after a look-up that was started from it.
+    /// The approval request to reopen after a provider look-up that the operator started from that request.
     pub reading: Option<(RecordId, ApprovalId)>,
     /// The outcome of an action that arrived while quitting. It is printed after the terminal is restored.
-    pub last_outcome: Option<(RecordId, Request, Outcome)>,
+    pub last_outcome: Option<(RecordId, RequestedAction, Outcome)>,
     /// The result of a bulk action that ended while quitting. It is printed after the terminal is restored.
     pub last_summary: Option<String>,
     /// The number of refund sheets and reports that are being prepared.
@@ -83,7 +85,7 @@ impl Model {
     /// Creates a console that has no data yet.
     pub fn new(setup: ConsoleSettings) -> Self {
         let mut model = Self {
-            place: Place::Screen(if setup.team.seat == ConsoleUserRole::Support {
+            place: ConsolePage::Screen(if setup.team.seat == ConsoleUserRole::Support {
                 ScreenId::SUPPORT_TICKET
             } else {
                 ScreenId::OVERVIEW
@@ -116,7 +118,7 @@ impl Model {
     }
 
     /// The plan dialog, if it is open.
-    pub fn plan_dialog(&self) -> Option<&PlanDialog> {
+    pub fn plan_dialog_if_open(&self) -> Option<&PlanDialog> {
         if let Some(Dialog::Plan(plan)) = &self.dialog {
             Some(plan)
         } else {
@@ -129,12 +131,13 @@ impl Model {
         self.dialog.is_none() && self.line.is_none()
     }
 
-    /// The record a key acts on: the one that is open, or under the cursor.
+    /// Returns the id of the record that a key press acts on, which is the open record or else the one under the
+    /// cursor.
     pub fn selected_record_id(&self) -> Option<RecordId> {
         match &self.place {
-            Place::Record(id, _) => Some(id.clone()),
-            Place::Ticket(id, _) => self.screens.answer.selected_record_id(id).cloned(),
-            Place::Screen(id) => self.screens.get(*id)?.target(&self.world),
+            ConsolePage::Record(id, _) => Some(id.clone()),
+            ConsolePage::Ticket(id, _) => self.screens.answer.selected_record_id(id).cloned(),
+            ConsolePage::Screen(id) => self.screens.get(*id)?.target(&self.world),
         }
     }
 
@@ -154,27 +157,27 @@ impl Model {
     pub fn key_starts_ticket_search(&self, chord: Chord, now: Now) -> bool {
         let is_text = |typed: char| typed.is_alphanumeric() || typed == '#';
         chord.typed_char().is_some_and(is_text)
-            && self.active_key_scopes(now).first() == Some(&Scope::Find)
+            && self.active_key_scopes(now).first() == Some(&KeyBindingScope::Find)
     }
 
     /// Returns the active key scopes, innermost first.
-    pub fn active_key_scopes(&self, now: Now) -> Vec<Scope> {
+    pub fn active_key_scopes(&self, now: Now) -> Vec<KeyBindingScope> {
         let place = match (
             self.dialog.as_ref().map(Dialog::key_binding_scope),
             &self.place,
         ) {
-            _ if self.line.is_some() => return vec![Scope::Line],
+            _ if self.line.is_some() => return vec![KeyBindingScope::Line],
             (Some(scope), _) if scope.accepts_text_input() => return vec![scope],
-            (Some(scope), _) => return vec![scope, Scope::Moving],
-            (None, Place::Screen(ScreenId::SUPPORT_TICKET)) => Scope::Find,
-            (None, Place::Screen(_)) => Scope::List,
-            (None, Place::Record(..)) => Scope::Record,
-            (None, Place::Ticket(..)) => Scope::Ticket,
+            (Some(scope), _) => return vec![scope, KeyBindingScope::Moving],
+            (None, ConsolePage::Screen(ScreenId::SUPPORT_TICKET)) => KeyBindingScope::Find,
+            (None, ConsolePage::Screen(_)) => KeyBindingScope::List,
+            (None, ConsolePage::Record(..)) => KeyBindingScope::Record,
+            (None, ConsolePage::Ticket(..)) => KeyBindingScope::Ticket,
         };
-        let lost =
-            matches!(self.world.data_freshness(now), DataFreshness::Lost(_)).then_some(Scope::Lost);
+        let lost = matches!(self.world.data_freshness(now), DataFreshness::Lost(_))
+            .then_some(KeyBindingScope::Lost);
         lost.into_iter()
-            .chain([place, Scope::Global, Scope::Moving])
+            .chain([place, KeyBindingScope::Global, KeyBindingScope::Moving])
             .collect()
     }
 

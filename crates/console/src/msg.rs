@@ -6,7 +6,7 @@ use super::effect::{DialogRunNumber, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordWithHistory;
-use guard::saved_plan::{ApprovalReview, PlanStepReport, Progress, SavedPlan};
+use guard::saved_plan::{ApprovalReview, BulkTaskProgress, PlanStepReport, SavedPlan};
 use guard::server::DatabaseServerInfo;
 pub use monitor::snapshot::SnapshotPollResult;
 use monitor::store_error::StoreError;
@@ -14,10 +14,10 @@ use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::time::Instant;
 use triage::candidates::PaymentSearchMatch;
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
 /// The result of reading a record in full. It is `None` if the record does not exist.
 pub type RecordReadResult = Result<Option<Box<RecordWithHistory>>, StoreError>;
@@ -40,15 +40,15 @@ pub enum Msg {
     Wake,
     /// The console connected to the database.
     Connected(Box<DatabaseServerInfo>),
-    /// A poll finished. It is ignored if a newer one has already arrived.
+    /// A poll of the database has finished. Its result is ignored if that of a newer poll has already arrived.
     Polled(SnapshotPollResult),
     /// A record was read in full.
     RecordFacts(RecordId, RecordReadResult),
     /// The result of a search for an id.
     Found(String, Result<Vec<PaymentSearchMatch>, StoreError>),
     Guard(DialogRunNumber, PlanDialogResponse),
-    /// A response for the ticket screen.
-    Ticket(SupportScreenResponse),
+    /// The result of a background request that the support ticket screen made.
+    Ticket(TicketScreenResponse),
     /// A notice to show, such as a finished copy or a failed task.
     Notice(String),
     /// A refund sheet or an incident report has been written, or has failed. The text says which.
@@ -61,58 +61,62 @@ pub enum Msg {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PlanDialogResponse {
-    /// The record, reread to build a plan.
+    /// The idempotency record has been read again, so that a plan can be built from it.
     Prepared(RecordReadResult),
-    /// The record, re-read right before arming.
+    /// The record as it was read again just before the plan's final safety checks.
     Checked(RecordReadResult),
     /// The result of an action or an approval.
-    Acted(Box<ActionResult>),
-    /// The result of an intent whose outcome was not known.
+    Acted(Box<OperatorActionResult>),
+    /// The result of reading the audit log again for an action whose outcome was not known.
     ReadBack(Result<Option<Box<LogEntry>>, StoreError>),
     Group(BulkTaskResponse),
 }
 
-/// A response for the dialog of a group of payments.
+/// A message in which the background task of a bulk action reports its progress or result to the dialog.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BulkTaskResponse {
-    /// A batch has ended. Planning has no results for its batches.
-    Batch(Progress, Vec<PlanStepReport>),
-    /// This many payments of the current batch have been sent to the database.
+    /// One batch of payments has been processed. The list of step results is empty while the plan is still being made.
+    Batch(BulkTaskProgress, Vec<PlanStepReport>),
+    /// The number of payments in the current batch whose changes have been sent to the database so far.
     Sent(usize),
-    /// A batch of look-ups without a plan has ended.
-    LookedUp(Progress, Vec<PaymentLookUpResult>),
+    /// A batch of provider look-ups has ended. They were made only to show the results, not to build a resume plan.
+    LookedUp(BulkTaskProgress, Vec<PaymentLookUpResult>),
     /// The plan, and a sentence for each payment that could not be read or looked up.
     Planned(Box<SavedPlan>, Vec<String>),
     Requests(ApprovalReview),
-    /// Every step has its result, or the run was stopped.
+    /// The bulk run has ended, because every plan step has a result or because the run was stopped.
     Ended,
-    /// The task ended early, for this reason.
+    /// The bulk task ended early. The value is the error message.
     Failed(String),
 }
 
-/// A response for the ticket screen.
+/// The result of a query or provider look-up that the support ticket screen requested.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum SupportScreenResponse {
+pub enum TicketScreenResponse {
     /// The records that match a search.
     Found(
         SearchSequenceNumber,
         Result<Vec<PaymentSearchMatch>, StoreError>,
     ),
-    /// The case of a record's order, or `None` if nothing is known about it.
-    Case(RecordId, Result<Option<Box<Case>>, StoreError>),
+    /// The support case for the order of an idempotency record, or `None` if no evidence about it was found.
+    Case(RecordId, Result<Option<Box<SupportCase>>, StoreError>),
     /// The provider's responses about a record's order.
     LookedUp(RecordId, Result<TicketProviderLookups, StoreError>),
-    /// The payments of a record's customer.
+    /// The payments of the customer to whom the given idempotency record belongs.
     Customer(RecordId, Result<Vec<PaymentSearchMatch>, StoreError>),
-    /// Other cases with the same cause since a given time.
-    Others(Cause, Instant, Result<Vec<AffectedPurchase>, StoreError>),
+    /// The other purchases that the given cause of double charges has affected since the given time.
+    Others(
+        DoubleChargeCause,
+        Instant,
+        Result<Vec<AffectedPurchase>, StoreError>,
+    ),
 }
 
 /// The result of an action, with the record as it was afterwards.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ActionResult {
+pub struct OperatorActionResult {
     /// The outcome that the database reported.
     pub outcome: Outcome,
     /// The provider's response, after a look-up. Without an id, it is kept in memory for this
@@ -126,7 +130,7 @@ pub struct ActionResult {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentLookUpResult {
     pub id: RecordId,
-    /// The record and the provider's response, or the reason why the look-up failed. A response
-    /// without an id was not stored.
+    /// The idempotency record and the result of its provider look-up, or the reason why the look-up failed. A look-up
+    /// result that has no id was not stored.
     pub result: Result<(RecordWithHistory, Evidence), String>,
 }

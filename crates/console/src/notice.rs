@@ -1,6 +1,6 @@
 //! A short message about what just happened. It disappears by itself and never consumes a key.
 
-use crate::ui::Role;
+use crate::ui::StyleRole;
 use payments::time::{Instant, Now, Seconds};
 
 /// The time for which a notice is shown.
@@ -13,7 +13,7 @@ const SLOW_TASK_NOTICE_DURATION: Seconds = Seconds(120);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
     pub text: String,
-    pub role: Role,
+    pub role: StyleRole,
     until: Instant,
 }
 
@@ -21,12 +21,12 @@ impl Notice {
     pub fn info(text: impl Into<String>, now: Now) -> Self {
         Self {
             text: text.into(),
-            role: Role::Info,
+            role: StyleRole::Info,
             until: NOTICE_DURATION.after(now.0),
         }
     }
 
-    /// Creates the message that slow work has ended, such as writing a report.
+    /// Creates the notice that a slow task, such as writing a report, has finished.
     pub fn for_finished_slow_task(text: impl Into<String>, now: Now) -> Self {
         Self {
             until: SLOW_TASK_NOTICE_DURATION.after(now.0),
@@ -38,7 +38,7 @@ impl Notice {
     pub fn caution(text: impl Into<String>, now: Now) -> Self {
         Self {
             text: text.into(),
-            role: Role::Caution,
+            role: StyleRole::Caution,
             until: NOTICE_DURATION.after(now.0),
         }
     }

@@ -3,8 +3,8 @@
 
 use crate::effect::Effect;
 use crate::notice::Notice;
-use crate::place::{Place, ScreenFocusTarget, ScreenId};
-use guard::action::Request;
+use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
+use guard::action::RequestedAction;
 use guard::saved_plan::PlanId;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::Now;
@@ -13,7 +13,7 @@ use payments::time::Now;
 #[must_use]
 pub struct UiRequests {
     pub effects: Vec<Effect>,
-    pub go: Option<Navigation>,
+    pub go: Option<NavigationRequest>,
     pub open: Option<DialogToOpen>,
     pub say: Option<Notice>,
     pub mark: Option<RecordSelectionChange>,
@@ -28,11 +28,11 @@ pub enum RecordSelectionChange {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Navigation {
-    To(Place),
-    /// Go to a part of a screen.
+pub enum NavigationRequest {
+    To(ConsolePage),
+    /// Opens a screen and moves the focus to the given part of it.
     Into(ScreenId, ScreenFocusTarget),
-    /// Move by this many records in the list from which the record was opened.
+    /// Opens a neighbouring record, this many positions away in the list from which the current record was opened.
     Neighbour(isize),
 }
 
@@ -40,19 +40,20 @@ pub enum Navigation {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DialogToOpen {
     Nothing,
-    /// Returns to the approval request from which this record's menu was opened, if there is one.
+    /// Reopens the approval request from which this record's action menu was opened. If there is no such request, the
+    /// current dialog just closes.
     Before(RecordId),
     Menu(RecordId),
-    Plan(Request, RecordId),
+    Plan(RequestedAction, RecordId),
     /// Closes the dialog, and asks the provider about these records in this order.
     LookUp(Vec<RecordId>),
-    /// One plan that resumes all of these records that can be resumed.
+    /// Open the bulk plan dialog, which makes one plan for all of these records that can be resumed.
     Group(Vec<RecordId>),
-    /// The approval requests of a plan for many payments.
+    /// The dialog that shows the approval requests of a bulk plan.
     GroupApproval(PlanId),
     /// An approval request.
     Approval(RecordId, ApprovalId),
-    /// Closes the dialog, and writes the incident report.
+    /// Closes the current dialog without opening another, and writes the incident report.
     Report,
     NoDelete,
     FindBox,
@@ -63,8 +64,8 @@ impl UiRequests {
         Self::default()
     }
 
-    pub fn navigate_to(place: Place) -> Self {
-        Navigation::To(place).into()
+    pub fn navigate_to(place: ConsolePage) -> Self {
+        NavigationRequest::To(place).into()
     }
 
     pub fn info_notice(text: impl Into<String>, now: Now) -> Self {
@@ -74,7 +75,7 @@ impl UiRequests {
         }
     }
 
-    pub fn caution_notice(text: impl Into<String>, now: Now) -> Self {
+    pub fn show_caution_notice(text: impl Into<String>, now: Now) -> Self {
         Self {
             say: Some(Notice::caution(text, now)),
             ..Self::none()
@@ -90,7 +91,7 @@ impl UiRequests {
     ) -> Self {
         id.map_or_else(
             || Self::info_notice(why_not, now),
-            |id| Self::navigate_to(Place::Record(id, from)),
+            |id| Self::navigate_to(ConsolePage::Record(id, from)),
         )
     }
 
@@ -99,7 +100,7 @@ impl UiRequests {
         self
     }
 
-    pub fn with_dialog_closed(self) -> Self {
+    pub fn with_close_dialog_request(self) -> Self {
         Self {
             open: Some(DialogToOpen::Nothing),
             ..self
@@ -113,8 +114,8 @@ impl From<Effect> for UiRequests {
     }
 }
 
-impl From<Navigation> for UiRequests {
-    fn from(go: Navigation) -> Self {
+impl From<NavigationRequest> for UiRequests {
+    fn from(go: NavigationRequest) -> Self {
         Self {
             go: Some(go),
             ..Self::none()

@@ -3,11 +3,11 @@
 use crate::world::open_payments::OverviewPaymentGroup;
 use payments::ids::RecordId;
 
-/// A screen, by the digit that opens it.
+/// Identifies a screen by the digit key that opens it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ScreenId(pub char);
 
-/// The screens that other screens link to.
+/// The ids of the screens that other screens link to.
 impl ScreenId {
     pub const OVERVIEW: Self = Self('1');
     pub const STUCK_PAYMENTS: Self = Self('2');
@@ -26,23 +26,24 @@ pub enum ScreenFocusTarget {
     Payments(OverviewPaymentGroup),
     Rule(String),
     Record(RecordId),
-    /// The rows that match this filter.
+    /// The screen is to show the rows that match this filter text.
     Filter(String),
 }
 
-/// The page that is shown below any dialog.
+/// The page that the console currently shows. An open dialog is drawn on top of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Place {
+pub enum ConsolePage {
     Screen(ScreenId),
-    /// One record, opened from a screen.
+    /// The detail page of one payment record, with the screen from which it was opened.
     Record(RecordId, ScreenId),
-    /// The page that answers whether a record's customer was charged twice, and the screen from which it was opened.
+    /// The support page that says whether this record's customer was charged twice. It also holds the screen from which
+    /// it was opened.
     Ticket(RecordId, ScreenId),
 }
 
-impl Place {
+impl ConsolePage {
     /// The record that is open.
-    pub fn open_record_id(&self) -> Option<&RecordId> {
+    pub fn id_of_open_record(&self) -> Option<&RecordId> {
         match self {
             Self::Record(id, _) | Self::Ticket(id, _) => Some(id),
             Self::Screen(_) => None,
@@ -50,15 +51,15 @@ impl Place {
     }
 
     /// Whether typed or pasted text goes to the support search box on this page.
-    pub fn takes_search_text(&self) -> bool {
+    pub fn has_support_search_box(&self) -> bool {
         matches!(
             self,
             Self::Screen(ScreenId::SUPPORT_TICKET) | Self::Ticket(..)
         )
     }
 
-    /// The screen that is shown, or that the shown record was opened from.
-    pub fn screen(&self) -> ScreenId {
+    /// Returns the screen that is shown, or the screen from which the shown record was opened.
+    pub fn underlying_screen_id(&self) -> ScreenId {
         match self {
             Self::Screen(id) | Self::Record(_, id) | Self::Ticket(_, id) => *id,
         }
@@ -69,20 +70,20 @@ impl Place {
 #[derive(Debug, Default)]
 pub struct NavigationHistory {
     /// The pages that were visited earlier, the latest last.
-    pub back: Vec<Place>,
+    pub back: Vec<ConsolePage>,
     /// The pages that the forward key `]` goes to, the next one last.
-    pub forward: Vec<Place>,
+    pub forward: Vec<ConsolePage>,
 }
 
 /// The format in which times are shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TimeFormat {
+pub enum TimeDisplayMode {
     Ages,
     /// Times are shown in UTC.
     Utc,
 }
 
-impl TimeFormat {
+impl TimeDisplayMode {
     /// Returns the other time format.
     #[must_use]
     pub fn toggled(self) -> Self {

@@ -5,7 +5,7 @@
 //! effects are dropped.
 
 use crate::out::UiRequests;
-use crate::place::Place;
+use crate::place::ConsolePage;
 use crate::world::ConsoleSettings;
 use ratatui::Frame;
 use serde::Serialize;
@@ -51,7 +51,7 @@ impl MaskedConsole {
     }
 
     /// Applies a masked copy of a message to the recording's console, just before the real console handles it.
-    pub fn mirror_message(&mut self, real: &Model, msg: &Msg, now: Now) {
+    pub fn apply_masked_copy_of_message(&mut self, real: &Model, msg: &Msg, now: Now) {
         let opened =
             typed::record_opened_by_command(real, msg).and_then(|id| self.masked_copy(&id));
         if let Some(msg) = self.masked_message(real, msg, now) {
@@ -62,14 +62,17 @@ impl MaskedConsole {
                 .commands
                 .push(format!("open {} {}", id.scope, id.key));
             self.model.apply_ui_requests(
-                UiRequests::navigate_to(Place::Record(id, self.model.place.screen())),
+                UiRequests::navigate_to(ConsolePage::Record(
+                    id,
+                    self.model.place.underlying_screen_id(),
+                )),
                 now,
             );
         }
     }
 
-    /// Masks a message. Returns `None` if that fails, so that the recording shows less and never
-    /// more.
+    /// Returns a copy of a console message with its private data masked. Returns `None` if masking fails, so that the
+    /// recording omits the message instead of revealing data.
     fn masked_message(&mut self, real: &Model, msg: &Msg, now: Now) -> Option<Msg> {
         Some(match msg {
             // The command's arguments are masked in this model, so its line is closed instead of
@@ -130,7 +133,7 @@ impl MaskedConsole {
         })
     }
 
-    /// Masks every string in a value.
+    /// Returns a copy of a value in which the sensitive data in every string is masked.
     fn masked_copy<T: Serialize + DeserializeOwned>(&mut self, value: &T) -> Option<T> {
         let mut value = serde_json::to_value(value).ok()?;
         self.mask_json_strings(&mut value);

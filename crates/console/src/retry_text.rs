@@ -3,13 +3,13 @@
 
 use crate::decision;
 use crate::screen::record::next_recovery_step_lines;
-use crate::sides::{PlannedEffectExpectation, planned_vs_verified_lines};
+use crate::sides::{PlannedEffectExpectation, planned_and_verified_effect_lines};
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Line, Role, Span};
+use crate::ui::{Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::retry_requests::TrackedRetryRequest;
 use guard::approval::{
-    CameOf, ResumeRequest, ResumeState, WAITING_FOR_SERVICE, verify_resume_decision_result,
+    CameOf, ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE, verify_resume_decision_applied,
     verify_retry_result,
 };
 use monitor::snapshot::Snapshot;
@@ -32,7 +32,8 @@ pub fn retry_state_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Li
         })
 }
 
-/// Describes the retry request that was made after the request `before`, or says that it has not been read yet.
+/// Returns lines that describe a payment's newest retry request if it is newer than the request `before`. Otherwise the
+/// lines say that no poll has returned the new request yet.
 pub fn new_retry_request_lines(
     world: &ConsoleData,
     id: &RecordId,
@@ -52,7 +53,7 @@ pub fn new_retry_request_lines(
     };
     let mut lines = last_seen_retry_state_lines(world, seen, now);
     lines.extend(retry_verification_lines(world, id, width, now));
-    if seen.request.state == ResumeState::Unanswered {
+    if seen.request.state == ResumeRequestState::Unanswered {
         lines.extend(next_recovery_step_lines(world, id, now));
     }
     if seen.request.waits_for_service() {
@@ -60,7 +61,7 @@ pub fn new_retry_request_lines(
         lines.extend(decision::enable_direct_writes_hint_line(world, id));
     } else if seen.request.state.is_open() {
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             "   You can close this page. A notice appears when the request ends, and the \
              record shows the result too.",
         ));
@@ -87,8 +88,11 @@ fn last_seen_retry_state_lines(
         ""
     };
     vec![
-        Line::new(Role::Unknown, " ? Released to the service, state NOT KNOWN")
-            .append_plain(format!("  {}: {why}.", seen.request.number)),
+        Line::new(
+            StyleRole::Unknown,
+            " ? Released to the service, state NOT KNOWN",
+        )
+        .append_plain(format!("  {}: {why}.", seen.request.number)),
         Line::plain(format!("   Last seen {last}.{risk} Do not charge by hand.")),
     ]
 }
@@ -114,8 +118,8 @@ fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: 
         )
     };
     match request.state {
-        ResumeState::Waiting => vec![
-            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).append_plain(
+        ResumeRequestState::Waiting => vec![
+            Line::new(StyleRole::Info, format!(" i Released for retry {ago} ago")).append_plain(
                 format!(
                     "  {number} by {}: waiting for the recoverer, {}.",
                     request.operator,
@@ -123,8 +127,8 @@ fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: 
                 ),
             ),
         ],
-        ResumeState::Unanswered => vec![
-            Line::new(Role::Caution, " ! NOT CLAIMED").append_plain(format!(
+        ResumeRequestState::Unanswered => vec![
+            Line::new(StyleRole::Caution, " ! NOT CLAIMED").append_plain(format!(
                 "  {number} was released for retry {ago} ago by {}. No recoverer has claimed it; \
                  it is open {}.",
                 request.operator,
@@ -132,26 +136,28 @@ fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: 
             )),
             Line::plain(format!("   {}", recovery_worker_contact_text(world, now))),
         ],
-        ResumeState::Taken
+        ResumeRequestState::Taken
             if world
-                .newest_record_version(&request.id)
+                .newest_known_record(&request.id)
                 .is_some_and(|record| !record.lease.is_live(at)) =>
         {
             vec![
-                Line::new(Role::Unknown, format!(" ? Released for retry {ago} ago")).append_plain(
-                    format!(
-                        "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
+                Line::new(
+                    StyleRole::Unknown,
+                    format!(" ? Released for retry {ago} ago"),
+                )
+                .append_plain(format!(
+                    "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
                  reported no result.",
-                        format_duration(age(request.state_at, at))
-                    ),
-                ),
+                    format_duration(age(request.state_at, at))
+                )),
                 Line::plain(
                     "   The worker may have crashed after charging. Do not charge by hand.",
                 ),
             ]
         }
-        ResumeState::Taken => vec![
-            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).append_plain(
+        ResumeRequestState::Taken => vec![
+            Line::new(StyleRole::Info, format!(" i Released for retry {ago} ago")).append_plain(
                 format!(
                     "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
                     format_duration(age(request.state_at, at))
@@ -159,40 +165,46 @@ fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: 
             ),
             Line::plain("   The retry cannot be withdrawn any more. Do not charge by hand."),
         ],
-        ResumeState::Finished if request.worker.is_none() => {
-            vec![Line::new(Role::Good, "ok FINISHED").append_plain(format!(
-                "  {number}: your tables show that the payment has ended."
-            ))]
+        ResumeRequestState::Finished if request.worker.is_none() => {
+            vec![
+                Line::new(StyleRole::Good, "ok FINISHED").append_plain(format!(
+                    "  {number}: your tables show that the payment has ended."
+                )),
+            ]
         }
-        ResumeState::Finished => vec![Line::new(Role::Good, "ok FINISHED").append_plain(format!(
-            "  {number}, by {worker} at {}{detail}",
-            format_time_dated_unless_today(request.state_at, at)
-        ))],
-        ResumeState::Refused => vec![
-            Line::new(Role::Caution, " ! The recoverer REFUSED it").append_plain(format!(
+        ResumeRequestState::Finished => vec![
+            Line::new(StyleRole::Good, "ok FINISHED").append_plain(format!(
+                "  {number}, by {worker} at {}{detail}",
+                format_time_dated_unless_today(request.state_at, at)
+            )),
+        ],
+        ResumeRequestState::Refused => vec![
+            Line::new(StyleRole::Caution, " ! The recoverer REFUSED it").append_plain(format!(
                 "  {number}, {worker} at {}{detail}",
                 format_time_dated_unless_today(request.state_at, at)
             )),
             Line::plain("   Look the payment up to find the next step: press l."),
         ],
-        ResumeState::Withdrawn => vec![Line::new(
-            Role::Dim,
+        ResumeRequestState::Withdrawn => vec![Line::new(
+            StyleRole::Dim,
             format!(
                 "   Retry request {number} was withdrawn by {worker} at {}{detail}",
                 format_time_dated_unless_today(request.state_at, at)
             ),
         )],
-        ResumeState::Expired if request.worker.is_some() => vec![
-            Line::new(Role::Unknown, " ? Released for retry, result NOT KNOWN").append_plain(
-                format!(
-                    "  {number}: {worker} claimed it and reported no result by {}.",
-                    format_time_dated_unless_today(request.not_after, at)
-                ),
-            ),
+        ResumeRequestState::Expired if request.worker.is_some() => vec![
+            Line::new(
+                StyleRole::Unknown,
+                " ? Released for retry, result NOT KNOWN",
+            )
+            .append_plain(format!(
+                "  {number}: {worker} claimed it and reported no result by {}.",
+                format_time_dated_unless_today(request.not_after, at)
+            )),
             Line::plain("   The customer may have been charged. To look it up, press l."),
         ],
-        ResumeState::Expired => vec![
-            Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").append_plain(format!(
+        ResumeRequestState::Expired => vec![
+            Line::new(StyleRole::Caution, " ! EXPIRED UNCLAIMED").append_plain(format!(
                 "  {number} was open until {} and can no longer be claimed.",
                 format_time_dated_unless_today(request.not_after, at)
             )),
@@ -238,7 +250,8 @@ fn recovery_worker_contact_text(world: &ConsoleData, now: Now) -> String {
     format!("{last} Call {whom}.")
 }
 
-/// Compares what the service's recovery worker was asked to do with the idempotency record as it is now.
+/// Returns the lines that compare the newest retry request or resume decision of an idempotency record with the
+/// record's current state.
 pub fn retry_verification_lines(
     world: &ConsoleData,
     id: &RecordId,
@@ -252,13 +265,13 @@ pub fn retry_verification_lines(
     // A request that nobody claimed has no result to verify.
     let came_to_something = match request.state {
         // A decision that nobody took is finished only because the rows agree with it.
-        ResumeState::Finished => request.is_retry() || request.worker.is_some(),
-        ResumeState::Refused => true,
-        ResumeState::Expired => request.worker.is_some(),
-        ResumeState::Waiting
-        | ResumeState::Unanswered
-        | ResumeState::Taken
-        | ResumeState::Withdrawn => false,
+        ResumeRequestState::Finished => request.is_retry() || request.worker.is_some(),
+        ResumeRequestState::Refused => true,
+        ResumeRequestState::Expired => request.worker.is_some(),
+        ResumeRequestState::Waiting
+        | ResumeRequestState::Unanswered
+        | ResumeRequestState::Taken
+        | ResumeRequestState::Withdrawn => false,
     };
     if !came_to_something || world.stale_retry_request_warning(seen, now).is_some() {
         return Vec::new();
@@ -281,71 +294,71 @@ pub fn retry_verification_lines(
     } else {
         (
             "ASKED OF YOUR SERVICE",
-            verify_resume_decision_result(request, after),
+            verify_resume_decision_applied(request, after),
         )
     };
     let rows: Vec<_> = results
         .into_iter()
         .map(|CameOf { asked, reported }| (asked, reported))
         .collect();
-    let meant = if request.state == ResumeState::Finished {
+    let meant = if request.state == ResumeRequestState::Finished {
         PlannedEffectExpectation::Done
     } else {
         PlannedEffectExpectation::NotDone
     };
-    planned_vs_verified_lines(title, &rows, meant, width)
+    planned_and_verified_effect_lines(title, &rows, meant, width)
 }
 
 /// Returns the text that replaces the recovery step in the NEXT column while a retry request is open.
 pub fn open_retry_status_label(world: &ConsoleData, id: &RecordId, now: Now) -> Option<Span> {
     let seen = world.retry_requests.newest_for_record(id)?;
-    let span = |role: Role, text: String| Some(Span { role, text });
+    let span = |role: StyleRole, text: String| Some(Span { role, text });
     if world.stale_retry_request_warning(seen, now).is_some() {
-        return span(Role::Unknown, "released ?".to_owned());
+        return span(StyleRole::Unknown, "released ?".to_owned());
     }
     if seen.request.waits_for_service() {
-        return span(Role::Info, WAITING_FOR_SERVICE.to_owned());
+        return span(StyleRole::Info, WAITING_FOR_SERVICE.to_owned());
     }
     let at = world.database_time_for_ages(now);
     match seen.request.state {
-        ResumeState::Waiting => span(
-            Role::Info,
+        ResumeRequestState::Waiting => span(
+            StyleRole::Info,
             format!(
                 "released {}",
                 format_short_duration(age(seen.request.at, at))
             ),
         ),
-        ResumeState::Unanswered => span(
-            Role::Caution,
+        ResumeRequestState::Unanswered => span(
+            StyleRole::Caution,
             format!(
                 "UNCLAIMED {}",
                 format_short_duration(age(seen.request.at, at))
             ),
         ),
-        ResumeState::Taken => span(
-            Role::Info,
+        ResumeRequestState::Taken => span(
+            StyleRole::Info,
             format!(
                 "claimed {}",
                 format_short_duration(age(seen.request.state_at, at))
             ),
         ),
-        ResumeState::Finished
-        | ResumeState::Refused
-        | ResumeState::Withdrawn
-        | ResumeState::Expired => None,
+        ResumeRequestState::Finished
+        | ResumeRequestState::Refused
+        | ResumeRequestState::Withdrawn
+        | ResumeRequestState::Expired => None,
     }
 }
 
 /// Returns the name of a retry request's state on screen. Two of the names differ from those that SQL functions return.
-fn retry_state_label(state: ResumeState) -> &'static str {
+fn retry_state_label(state: ResumeRequestState) -> &'static str {
     match state {
-        ResumeState::Taken => "claimed",
-        ResumeState::Unanswered => "unclaimed",
-        ResumeState::Waiting
-        | ResumeState::Finished
-        | ResumeState::Refused
-        | ResumeState::Withdrawn
-        | ResumeState::Expired => state.as_str(),
+        ResumeRequestState::Taken => "claimed",
+        ResumeRequestState::Unanswered => "unclaimed",
+        ResumeRequestState::Waiting
+        | ResumeRequestState::Finished
+        | ResumeRequestState::Refused
+        | ResumeRequestState::Withdrawn
+        | ResumeRequestState::Expired => state.as_str(),
     }
 }
 
@@ -371,21 +384,21 @@ pub fn open_retries_summary_line(
         .filter(|one| one.is_retry() && one.state.is_open())
         .collect();
     let oldest = open.iter().map(|one| one.at).min()?;
-    let many = |state: ResumeState| open.iter().filter(|one| one.state == state).count();
+    let many = |state: ResumeRequestState| open.iter().filter(|one| one.state == state).count();
     let parts = [
-        (many(ResumeState::Unanswered), "NOT CLAIMED"),
-        (many(ResumeState::Waiting), "waiting"),
-        (many(ResumeState::Taken), "claimed, may be charging"),
+        (many(ResumeRequestState::Unanswered), "NOT CLAIMED"),
+        (many(ResumeRequestState::Waiting), "waiting"),
+        (many(ResumeRequestState::Taken), "claimed, may be charging"),
     ];
     let parts: Vec<String> = parts
         .iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, word)| format!("{count} {word}"))
         .collect();
-    let (sign, role) = if many(ResumeState::Unanswered) > 0 {
-        (" !", Role::Caution)
+    let (sign, role) = if many(ResumeRequestState::Unanswered) > 0 {
+        (" !", StyleRole::Caution)
     } else {
-        ("  ", Role::Dim)
+        ("  ", StyleRole::Dim)
     };
     let oldest = format_duration(age(oldest, world.database_time_for_ages(now)));
     Some(
@@ -406,14 +419,16 @@ pub fn retry_request_list_lines(world: &ConsoleData, now: Now) -> Vec<Line> {
             let request = &seen.request;
             let warning = world.stale_retry_request_warning(seen, now).is_some();
             let (sign, role) = match request.state {
-                _ if warning => (" ?", Role::Unknown),
-                ResumeState::Expired if request.worker.is_some() => (" ?", Role::Unknown),
-                ResumeState::Unanswered | ResumeState::Refused | ResumeState::Expired => {
-                    (" !", Role::Caution)
+                _ if warning => (" ?", StyleRole::Unknown),
+                ResumeRequestState::Expired if request.worker.is_some() => {
+                    (" ?", StyleRole::Unknown)
                 }
-                ResumeState::Waiting | ResumeState::Taken => (" i", Role::Info),
-                ResumeState::Finished => ("ok", Role::Good),
-                ResumeState::Withdrawn => ("  ", Role::Normal),
+                ResumeRequestState::Unanswered
+                | ResumeRequestState::Refused
+                | ResumeRequestState::Expired => (" !", StyleRole::Caution),
+                ResumeRequestState::Waiting | ResumeRequestState::Taken => (" i", StyleRole::Info),
+                ResumeRequestState::Finished => ("ok", StyleRole::Good),
+                ResumeRequestState::Withdrawn => ("  ", StyleRole::Normal),
             };
             let state = if warning {
                 format!("{}?", retry_state_label(request.state))
@@ -445,7 +460,7 @@ pub fn retry_request_list_lines(world: &ConsoleData, now: Now) -> Vec<Line> {
         .filter(|more| *more > 0)
     {
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("   {more} more requests went to the service in the last day."),
         ));
     }

@@ -23,7 +23,8 @@ pub mod ticket;
 #[derive(Debug)]
 pub struct Screens {
     pub tabs: Vec<Box<dyn Screen>>,
-    /// The two pages that any screen can open for a record.
+    /// The state of the record page. It and the support verdict page are the two pages that any screen can open for a
+    /// record.
     pub record: record::RecordScreenState,
     pub answer: answer::SupportVerdictPageState,
 }
@@ -71,7 +72,7 @@ impl Screens {
         )
     }
 
-    /// The state of a screen, if it is of this type.
+    /// Returns the state of the screen with this id, if that state has the type `S`.
     pub fn downcast_screen<S: Screen>(&self, id: ScreenId) -> Option<&S> {
         let screen: &dyn Any = self.get(id)?;
         screen.downcast_ref()

@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobodys_address_leaves_in_a_cell() {
+    fn csv_export_masks_email_addresses() {
         let mut masks = SensitiveDataMasker::default();
         let all = masked_csv_line(
             &[
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cell_is_no_formula_and_breaks_no_row() {
+    fn csv_cell_escapes_formulas_and_line_breaks() {
         assert_eq!(
             quote_csv_cell("=HYPERLINK(\"x\")"),
             "\"'=HYPERLINK(\"\"x\"\")\""

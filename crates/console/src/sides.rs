@@ -1,40 +1,45 @@
 //! Shows each planned step beside what was verified afterwards.
 
-use crate::ui::{Line, Role};
-use guard::plan_line::EffectCheckResult;
+use crate::ui::{Line, StyleRole};
+use guard::plan_line::PlanEffectVerification;
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
 
-/// Whether the steps of an action's plan are expected to have happened when they are verified afterwards.
+/// Says whether an action's planned effects should have happened, which decides whether a failed verification is shown
+/// as an alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PlannedEffectExpectation {
-    /// The planned step should have happened, so a "no" from the verification is shown as an alarm.
+    /// The planned step should have happened, so an alarm is shown if the verification finds that it did not.
     Done,
-    /// The planned step is not expected to have happened, so a "no" from the verification is shown as normal.
+    /// The planned effects are not expected to have happened, so the verification does not show a missing effect as a
+    /// problem.
     NotDone,
 }
 
 /// Formats a heading and the rows in two columns, planned steps beside verified results, with a total width of `width`.
-pub fn planned_vs_verified_lines(
+pub fn planned_and_verified_effect_lines(
     head: &str,
-    rows: &[(String, EffectCheckResult)],
+    rows: &[(String, PlanEffectVerification)],
     meant: PlannedEffectExpectation,
     width: usize,
 ) -> Vec<Line> {
     let left = (width * 11 / 20).max(10);
     let right = width.saturating_sub(left + 2).max(10);
-    let mut lines = vec![Line::new(Role::Heading, format!("{head:<left$}  VERIFIED"))];
+    let mut lines = vec![Line::new(
+        StyleRole::Heading,
+        format!("{head:<left$}  VERIFIED"),
+    )];
     for (place, (asked, message)) in rows.iter().enumerate() {
         let (role, message) = match (message, meant) {
-            (EffectCheckResult::Yes(what), _) => (Role::Good, format!("ok yes  {what}")),
-            (EffectCheckResult::No(what), PlannedEffectExpectation::Done) => {
-                (Role::Critical, format!("!! no  {what}"))
+            (PlanEffectVerification::Yes(what), _) => (StyleRole::Good, format!("ok yes  {what}")),
+            (PlanEffectVerification::No(what), PlannedEffectExpectation::Done) => {
+                (StyleRole::Critical, format!("!! no  {what}"))
             }
-            (EffectCheckResult::No(what), PlannedEffectExpectation::NotDone) => {
-                (Role::Normal, format!("   no  {what}"))
+            (PlanEffectVerification::No(what), PlannedEffectExpectation::NotDone) => {
+                (StyleRole::Normal, format!("   no  {what}"))
             }
-            (EffectCheckResult::NotKnown(what), _) => {
-                (Role::Unknown, format!(" ? NOT KNOWN  {what}"))
+            (PlanEffectVerification::NotKnown(what), _) => {
+                (StyleRole::Unknown, format!(" ? NOT KNOWN  {what}"))
             }
         };
         let asked = wrap_to_width(

@@ -7,11 +7,11 @@ use std::fmt::Debug;
 use ratatui::layout::Rect;
 
 use crate::keys::keymap::RowCommand;
-use crate::list::{Cursor, FreezeRowOrder};
+use crate::list::{Cursor, KeepRowsInPlace};
 use crate::out::UiRequests;
 use crate::place::{ScreenFocusTarget, ScreenId};
 use crate::sheet::ExportSheet;
-use crate::ui::{Canvas, Role};
+use crate::ui::{Canvas, StyleRole};
 use crate::world::ConsoleData;
 use guard::acknowledgement::FindingToAcknowledge;
 use payments::ids::RecordId;
@@ -42,14 +42,14 @@ pub trait Screen: Any + Debug + Send {
     fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now);
 
     /// Returns the count that is shown on the screen's tab, with its style.
-    fn count(&self, _: &ConsoleData) -> (String, Role) {
-        (String::new(), Role::Normal)
+    fn count(&self, _: &ConsoleData) -> (String, StyleRole) {
+        (String::new(), StyleRole::Normal)
     }
 
     /// Updates the screen from the latest poll of the database.
-    fn sync(&mut self, _: &ConsoleData, _: FreezeRowOrder) {}
+    fn sync(&mut self, _: &ConsoleData, _: KeepRowsInPlace) {}
 
-    /// Returns the list that the movement keys apply to.
+    /// Returns the cursor of the screen's list, which the movement keys move, or `None` if there is no such list.
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         None
     }

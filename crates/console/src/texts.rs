@@ -1,10 +1,11 @@
 //! Texts that mark a state of the console. Tests wait for these constants instead of quoting them.
 
-/// The text that follows the number of characters that the confirmation phrase still lacks.
+/// The hint that is shown after the number of characters still missing from the confirmation phrase, as in "3 more to
+/// type".
 pub const PHRASE_INCOMPLETE_HINT: &str = "more to type";
 
 /// The hint that is shown when the confirmation phrase is complete, so that Enter would run the action.
-pub const PHRASE_MATCHES_HINT: &str = "matches: Enter";
+pub const CONFIRMATION_PHRASE_MATCHES_HINT: &str = "matches: Enter";
 
 /// The notice that action menus and plan dialogs show while they can still be cancelled.
 pub const NOTHING_SENT_NOTICE: &str = "Nothing has been sent";

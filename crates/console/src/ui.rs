@@ -13,7 +13,7 @@ pub mod widgets;
 pub use canvas::Canvas;
 pub use line::{Line, Span};
 use payments::text::glyphs::{Charset, Glyphs};
-pub use theme::{Role, Theme};
+pub use theme::{StyleRole, Theme};
 
 /// The theme and the character set, which are chosen once at startup.
 #[derive(Debug, Clone)]

@@ -7,10 +7,10 @@ use crate::dialog::{Dialog, reader};
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
 use crate::model::{Model, QuitState};
 use crate::msg::{
-    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, SupportScreenResponse,
+    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, TicketScreenResponse,
 };
 use crate::out::UiRequests;
-use crate::place::{Place, ScreenId};
+use crate::place::{ConsolePage, ScreenId};
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
 use crate::world::WriteMode;
 use monitor::store_error::StoreError;
@@ -35,7 +35,7 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
             .is_none_or(|notice| notice.text != EXPORT_IN_PROGRESS_NOTICE);
     let mut out = dispatch_ui_message(model, msg, now);
     if may_ask && model.files_in_progress > 0 && matches!(out.effects.as_slice(), [Effect::Quit]) {
-        out = UiRequests::caution_notice(EXPORT_IN_PROGRESS_NOTICE, now);
+        out = UiRequests::show_caution_notice(EXPORT_IN_PROGRESS_NOTICE, now);
     }
     let effects = model.apply_ui_requests(out, now);
     let writes_file = |effect: &&Effect| {
@@ -66,7 +66,9 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             return Effect::PollNow.into();
         }
         Msg::Resized(width, height) => model.world.size = (width, height),
-        Msg::Drawn => model.update_plan_dialog(|plan, _| plan.steps.on_screen.mark_drawn(now)),
+        Msg::Drawn => {
+            model.update_plan_dialog(|plan, _| plan.steps.on_screen.record_first_draw_time(now));
+        }
         Msg::Wake if let Some(effect) = look_up::send_look_up_if_due(model, now) => {
             return effect.into();
         }
@@ -81,7 +83,7 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
                 && message.as_ref() != Some(why)
                 && model.world.setup.acting == WriteMode::On
             {
-                return UiRequests::caution_notice(format!("Read-only mode: {why}"), now);
+                return UiRequests::show_caution_notice(format!("Read-only mode: {why}"), now);
             }
         }
         Msg::Polled(polled) => return polls::apply_poll_result(model, polled, now),
@@ -90,7 +92,7 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             return on_record_search_result(model, &text, result.as_deref(), now);
         }
         Msg::Guard(run, msg) => return on_action_or_look_up_response(model, run, msg, now),
-        Msg::Ticket(SupportScreenResponse::Found(search_number, found)) => {
+        Msg::Ticket(TicketScreenResponse::Found(search_number, found)) => {
             let out = model
                 .screens
                 .ticket_screen_mut()
@@ -98,37 +100,37 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
                 .unwrap_or_default();
             // Do not change the page while the operator is typing, reading a plan or on another
             // screen.
-            let waits = model.place == Place::Screen(ScreenId::SUPPORT_TICKET)
+            let waits = model.place == ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
                 && model.has_no_dialog_or_prompt();
             return UiRequests {
                 go: out.go.filter(|_| waits),
                 ..out
             };
         }
-        Msg::Ticket(SupportScreenResponse::Case(id, read))
-            if model.place.open_record_id() == Some(&id) =>
+        Msg::Ticket(TicketScreenResponse::Case(id, read))
+            if model.place.id_of_open_record() == Some(&id) =>
         {
             return model
                 .screens
                 .answer
                 .on_support_case_loaded(&model.world, id, read, now);
         }
-        Msg::Ticket(SupportScreenResponse::LookedUp(id, result))
-            if model.place.open_record_id() == Some(&id) =>
+        Msg::Ticket(TicketScreenResponse::LookedUp(id, result))
+            if model.place.id_of_open_record() == Some(&id) =>
         {
             model.screens.answer.on_look_up_result(&model.world, result);
         }
-        Msg::Ticket(SupportScreenResponse::Customer(id, payments))
-            if model.place.open_record_id() == Some(&id) =>
+        Msg::Ticket(TicketScreenResponse::Customer(id, payments))
+            if model.place.id_of_open_record() == Some(&id) =>
         {
             model.screens.answer.on_customer_payments(payments);
         }
         Msg::Ticket(
-            SupportScreenResponse::Case(..)
-            | SupportScreenResponse::LookedUp(..)
-            | SupportScreenResponse::Customer(..),
+            TicketScreenResponse::Case(..)
+            | TicketScreenResponse::LookedUp(..)
+            | TicketScreenResponse::Customer(..),
         ) => {}
-        Msg::Ticket(SupportScreenResponse::Others(cause, since, found)) => {
+        Msg::Ticket(TicketScreenResponse::Others(cause, since, found)) => {
             model.screens.answer.on_similar_cases(cause, since, found);
         }
         Msg::Notice(text) => return UiRequests::info_notice(text, now),
@@ -141,12 +143,12 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         }
         Msg::Terminate
             if let Some(run) = model
-                .plan_dialog()
+                .plan_dialog_if_open()
                 .and_then(PlanDialog::active_bulk_run_number) =>
         {
             model.update_plan_dialog(|plan, _| plan.steps.wish = StopRequest::Stop);
             model.leave = QuitState::WhenSettled;
-            return UiRequests::caution_notice(
+            return UiRequests::show_caution_notice(
                 "Shutdown requested. Waiting for the results of the current batch first.",
                 now,
             )
@@ -154,18 +156,18 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         }
         Msg::Terminate
             if model
-                .plan_dialog()
-                .is_some_and(|plan| plan.record_in_flight().is_some()) =>
+                .plan_dialog_if_open()
+                .is_some_and(|plan| plan.record_awaiting_action_result().is_some()) =>
         {
             model.update_plan_dialog(|plan, _| plan.steps.wish = StopRequest::Stop);
             model.leave = QuitState::WhenSettled;
-            return UiRequests::caution_notice(
+            return UiRequests::show_caution_notice(
                 "Shutdown requested. Waiting for the outcome of the running action first.",
                 now,
             );
         }
         // Closing the dialog ensures that a pending read cannot lead to an action.
-        Msg::Terminate => return UiRequests::from(Effect::Quit).with_dialog_closed(),
+        Msg::Terminate => return UiRequests::from(Effect::Quit).with_close_dialog_request(),
     }
     UiRequests::none()
 }
@@ -180,7 +182,7 @@ fn on_payment_record_loaded(
     model.world.trouble = match read {
         Ok(Some(mut facts)) => {
             let before = model.world.records.get(&id);
-            has_changed = model.place.open_record_id() == Some(&id)
+            has_changed = model.place.id_of_open_record() == Some(&id)
                 && before
                     .is_some_and(|old| old.detail.record.version != facts.detail.record.version);
             model.world.cache_record(&mut facts);
@@ -202,7 +204,7 @@ fn on_record_search_result(
     now: Now,
 ) -> UiRequests {
     match found {
-        Err(error) => UiRequests::caution_notice(format!("The search failed: {error}."), now),
+        Err(error) => UiRequests::show_caution_notice(format!("The search failed: {error}."), now),
         // Never replace a dialog that the operator is reading.
         Ok(all) if model.dialog.is_some() => UiRequests::info_notice(
             format!(
@@ -212,7 +214,10 @@ fn on_record_search_result(
             now,
         ),
         Ok([]) => UiRequests::info_notice(format!("No record matches {text}."), now),
-        Ok([one]) => UiRequests::navigate_to(Place::Record(one.id.clone(), model.place.screen())),
+        Ok([one]) => UiRequests::navigate_to(ConsolePage::Record(
+            one.id.clone(),
+            model.place.underlying_screen_id(),
+        )),
         Ok(several) => model.open_text_dialog(reader::search_results_page(text, several)),
     }
 }
@@ -233,7 +238,7 @@ fn on_action_or_look_up_response(
             PlanDialogResponse::Group(BulkTaskResponse::LookedUp(..))
         )
     {
-        model.world.cache_records_from_response(&mut msg);
+        model.world.cache_records_from_dialog_response(&mut msg);
         let out = if let (PlanDialogResponse::Group(msg), true) = (msg, is_look_up) {
             look_up::on_look_up_progress(model, msg, now)
         } else {
@@ -273,9 +278,10 @@ fn on_action_or_look_up_response(
         }
         return out.with_effects(leaves.then_some(Effect::Quit));
     }
-    let (PlanDialogResponse::Acted(acted), Some(id)) = (&msg, plan.record_in_flight().cloned())
+    let (PlanDialogResponse::Acted(acted), Some(id)) =
+        (&msg, plan.record_awaiting_action_result().cloned())
     else {
-        model.world.cache_records_from_response(&mut msg);
+        model.world.cache_records_from_dialog_response(&mut msg);
         return plan.on_response(&model.world, msg, now);
     };
     if let Some(made) = plan
@@ -285,7 +291,7 @@ fn on_action_or_look_up_response(
         model
             .world
             .retry_requests
-            .note_retry_requested(id.clone(), made.after);
+            .track_own_retry_request(id.clone(), made.after);
     }
     if let Some(unstored) = acted
         .evidence
@@ -301,7 +307,7 @@ fn on_action_or_look_up_response(
     }
     let leaves = matches!(model.leave, QuitState::WhenSettled | QuitState::Now);
     model.last_outcome = leaves.then(|| (id, plan.steps.request, acted.outcome.clone()));
-    model.world.cache_records_from_response(&mut msg);
+    model.world.cache_records_from_dialog_response(&mut msg);
     let out = plan
         .on_response(&model.world, msg, now)
         .with_effects(leaves.then_some(Effect::Quit));

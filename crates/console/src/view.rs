@@ -9,15 +9,15 @@ use crate::dialog::plan::PlanDialog;
 use crate::drill::coach::{LearnerPageAndCursor, coach_hint};
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::model::{LineInputPurpose, Model};
-use crate::place::{Place, ScreenId};
+use crate::place::{ConsolePage, ScreenId};
 use crate::screen::record;
 use crate::texts::DATABASE_LOST_BANNER;
-use crate::ui::layout::{LayoutSize, PageLayout, inset_horizontally, split_bottom, split_top};
+use crate::ui::layout::{LayoutSize, ScreenAreas, inset_horizontally, split_bottom, split_top};
 use crate::ui::widgets::band::{self, StatusBar};
 use crate::ui::widgets::footer;
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::tabs::{self, IsCurrentTab, Tab};
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::update::line::input_line_completions;
 use crate::world::WriteMode;
 use crate::world::latest_poll::DataFreshness;
@@ -29,8 +29,8 @@ use payments::time::{Now, format_duration, format_duration_for_prose, format_tim
 pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
     let (area, world) = (frame.area(), &model.world);
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.world.setup.look);
-    canvas.restyle_area(area, Role::Normal);
-    let mut page = PageLayout::for_area(area);
+    canvas.restyle_area(area, StyleRole::Normal);
+    let mut page = ScreenAreas::for_area(area);
     let coach = lay_out_coaching_hint(model, &mut page, &canvas, now);
     let freshness = model.world.data_freshness(now);
     band::draw_status_bar(
@@ -40,12 +40,12 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
     );
     draw_tabs_or_breadcrumb(model, &mut canvas, page.tabs);
     draw_stale_data_banner(model, &mut canvas, page.rule, freshness, now);
-    if model.plan_dialog().is_none() {
+    if model.plan_dialog_if_open().is_none() {
         let mut body = page.body;
         if freshness.is_outdated() && model.world.latest_poll.snapshot().is_some() {
             let (head, rest) = split_top(body, 1);
             let as_of = Line::new(
-                Role::Stale,
+                StyleRole::Stale,
                 format!(" as of {} ", model.world.latest_poll.as_of_time_label()),
             );
             canvas.draw_line(
@@ -55,16 +55,16 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
             );
             body = rest;
         }
-        canvas.set_overlay_style(freshness.is_outdated().then_some(Role::Old));
+        canvas.set_overlay_style(freshness.is_outdated().then_some(StyleRole::Old));
         match &model.place {
-            Place::Screen(id) => {
+            ConsolePage::Screen(id) => {
                 model
                     .screens
                     .get(*id)
                     .into_iter()
                     .for_each(|screen| screen.view(world, &mut canvas, body, now));
             }
-            Place::Record(id, _) => {
+            ConsolePage::Record(id, _) => {
                 let record = record::RecordPageData {
                     world,
                     id,
@@ -73,13 +73,13 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
                 };
                 model.screens.record.draw(record, &mut canvas, body);
             }
-            Place::Ticket(..) => model.screens.answer.draw(world, &mut canvas, body),
+            ConsolePage::Ticket(..) => model.screens.answer.draw(world, &mut canvas, body),
         }
         canvas.set_overlay_style(None);
     }
     if model.dialog.is_some() && page.room < LayoutSize::Preview {
         // In a narrow window, fragments of the screen around the dialog would only distract.
-        canvas.clear(page.body, Role::Normal);
+        canvas.clear(page.body, StyleRole::Normal);
     }
     if let Some(dialog) = &model.dialog {
         dialog.draw(world, &mut canvas, inset_horizontally(page.body), now);
@@ -138,7 +138,7 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         ),
     ];
     let is_idle = match model.place {
-        Place::Screen(ScreenId::OVERVIEW)
+        ConsolePage::Screen(ScreenId::OVERVIEW)
             if matches!(
                 command,
                 Command::App(AppCommand::Actions | AppCommand::Sql | AppCommand::Pause)
@@ -148,7 +148,7 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
             true
         }
         // Letters start the search there.
-        Place::Screen(ScreenId::SUPPORT_TICKET)
+        ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
             if matches!(
                 command,
                 Command::App(
@@ -158,14 +158,14 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         {
             model.has_no_dialog_or_prompt()
         }
-        Place::Screen(here) => only_on
+        ConsolePage::Screen(here) => only_on
             .iter()
             .any(|(only, screens)| *only == command && !screens.contains(&here)),
-        Place::Ticket(..) => !model
+        ConsolePage::Ticket(..) => !model
             .screens
             .answer
-            .footer_offers_command(&model.world, command),
-        Place::Record(..) => false,
+            .shows_command_in_footer(&model.world, command),
+        ConsolePage::Record(..) => false,
     };
     model.world.setup.team.seat.allows_command(command)
         && !(is_idle && model.has_no_dialog_or_prompt())
@@ -175,7 +175,7 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
 /// narrow window needs two lines.
 fn lay_out_coaching_hint(
     model: &Model,
-    page: &mut PageLayout,
+    page: &mut ScreenAreas,
     canvas: &Canvas<'_>,
     now: Now,
 ) -> Option<(Rect, Vec<Line>)> {
@@ -186,8 +186,11 @@ fn lay_out_coaching_hint(
         place: &model.place,
         target: target.as_ref(),
     };
-    let line = Line::new(Role::Info, format!(" COACH {}  ", drill.timer_text(now)))
-        .append_plain(coach_hint(drill, &model.world, here, now)?);
+    let line = Line::new(
+        StyleRole::Info,
+        format!(" COACH {}  ", drill.timer_text(now)),
+    )
+    .append_plain(coach_hint(drill, &model.world, here, now)?);
     let mut rows = wrap_lines(&[line], usize::from(page.body.width), canvas);
     rows.truncate(2);
     let (body, place) = split_bottom(
@@ -200,32 +203,38 @@ fn lay_out_coaching_hint(
     Some((place, rows))
 }
 
-pub fn environment_label_style(kind: EnvironmentKind) -> Role {
+pub fn environment_label_style(kind: EnvironmentKind) -> StyleRole {
     match kind {
-        EnvironmentKind::Production => Role::BandProduction,
-        EnvironmentKind::Staging => Role::BandStaging,
-        EnvironmentKind::Development => Role::BandDevelopment,
-        EnvironmentKind::Demo => Role::BandDemo,
+        EnvironmentKind::Production => StyleRole::BandProduction,
+        EnvironmentKind::Staging => StyleRole::BandStaging,
+        EnvironmentKind::Development => StyleRole::BandDevelopment,
+        EnvironmentKind::Demo => StyleRole::BandDemo,
     }
 }
 
-pub fn data_age_label(freshness: DataFreshness) -> (String, Role) {
+pub fn data_age_label(freshness: DataFreshness) -> (String, StyleRole) {
     match freshness {
-        DataFreshness::Waiting => ("data NOT KNOWN".to_owned(), Role::Unknown),
+        DataFreshness::Waiting => ("data NOT KNOWN".to_owned(), StyleRole::Unknown),
         DataFreshness::Fresh(old) => (
             format!("data {} old", format_duration_for_prose(old)),
-            Role::Dim,
+            StyleRole::Dim,
         ),
         DataFreshness::Ageing(old) => (
             format!("data {} old", format_duration_for_prose(old)),
-            Role::Caution,
+            StyleRole::Caution,
         ),
-        DataFreshness::Stale(old) => (format!("data STALE {}", format_duration(old)), Role::Stale),
-        DataFreshness::Lost(Some(old)) => {
-            (format!("data STALE {}", format_duration(old)), Role::Lost)
+        DataFreshness::Stale(old) => (
+            format!("data STALE {}", format_duration(old)),
+            StyleRole::Stale,
+        ),
+        DataFreshness::Lost(Some(old)) => (
+            format!("data STALE {}", format_duration(old)),
+            StyleRole::Lost,
+        ),
+        DataFreshness::Lost(None) => ("data NOT KNOWN".to_owned(), StyleRole::Lost),
+        DataFreshness::Paused(old) => {
+            (format!("PAUSED {}", format_duration(old)), StyleRole::Stale)
         }
-        DataFreshness::Lost(None) => ("data NOT KNOWN".to_owned(), Role::Lost),
-        DataFreshness::Paused(old) => (format!("PAUSED {}", format_duration(old)), Role::Stale),
     }
 }
 
@@ -235,11 +244,11 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
         data_age_label(freshness),
     );
     let writes = model
-        .plan_dialog()
+        .plan_dialog_if_open()
         .is_some_and(PlanDialog::is_change_in_progress);
     let mode = (
         if writes { "WRITE (this plan only)" } else { "" }.to_owned(),
-        Role::Write,
+        StyleRole::Write,
     );
     let mut extra = vec![model.world.setup.context.operator.to_string()];
     let read_only = model
@@ -269,7 +278,7 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
 
 fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.place {
-        Place::Record(id, from) | Place::Ticket(id, from) => {
+        ConsolePage::Record(id, from) | ConsolePage::Ticket(id, from) => {
             let from_title = model
                 .screens
                 .get(*from)
@@ -279,32 +288,35 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 .record_list(*from)
                 .map_or(&[][..], |list| list.list.row_order());
             let mut right = Line::empty();
-            let walks = matches!(model.place, Place::Record(..));
+            let walks = matches!(model.place, ConsolePage::Record(..));
             if let Some(place) = order.iter().position(|other| other == id).filter(|_| walks) {
                 let text = format!("{} of {}  ", place.saturating_add(1), order.len());
-                right = Line::new(Role::Dim, text)
-                    .append_styled(Role::Key, "J/K")
+                right = Line::new(StyleRole::Dim, text)
+                    .append_styled(StyleRole::Key, "J/K")
                     .append_plain(" next ");
             }
             let what = match &model.place {
-                Place::Ticket(..) => "charged twice? > ",
-                Place::Record(..) | Place::Screen(_) => "",
+                ConsolePage::Ticket(..) => "charged twice? > ",
+                ConsolePage::Record(..) | ConsolePage::Screen(_) => "",
             };
             let lead = format!(" {from_title} > {what}");
             let taken = lead.len() + right.width(canvas.charset()) + 4;
             let room = usize::from(area.width).saturating_sub(taken);
             let name = match &model.place {
-                Place::Ticket(..) => model.screens.answer.title(id),
-                Place::Record(..) | Place::Screen(_) => model.world.payment_display_label(id),
+                ConsolePage::Ticket(..) => model.screens.answer.title(id),
+                ConsolePage::Record(..) | ConsolePage::Screen(_) => {
+                    model.world.payment_display_label(id)
+                }
             };
             let name = truncate_to_width(&name, room, EndKeptOnTruncation::End, canvas.charset());
             canvas.draw_line(
                 area,
-                &Line::new(Role::Dim, lead).append_styled(Role::Selected, format!(" {name} ")),
+                &Line::new(StyleRole::Dim, lead)
+                    .append_styled(StyleRole::Selected, format!(" {name} ")),
             );
             canvas.draw_right_aligned(area, &right);
         }
-        Place::Screen(here) => {
+        ConsolePage::Screen(here) => {
             let goes = model.world.setup.team.seat.allows_command(Command::Go);
             let shown = model
                 .screens
@@ -341,20 +353,20 @@ fn draw_stale_data_banner(
 ) {
     match freshness {
         DataFreshness::Lost(_) => {
-            canvas.clear(area, Role::Lost);
+            canvas.clear(area, StyleRole::Lost);
             canvas.draw_line(
                 area,
-                &Line::new(Role::Lost, database_lost_banner_text(model, now)),
+                &Line::new(StyleRole::Lost, database_lost_banner_text(model, now)),
             );
         }
         DataFreshness::Stale(_) | DataFreshness::Paused(_) => {
-            canvas.clear(area, Role::Stale);
+            canvas.clear(area, StyleRole::Stale);
             let why = model
                 .world
                 .latest_poll
                 .actions_disabled_reason(model.world.setup.poll_every, now)
                 .unwrap_or_default();
-            canvas.draw_line(area, &Line::new(Role::Stale, format!(" {why}")));
+            canvas.draw_line(area, &Line::new(StyleRole::Stale, format!(" {why}")));
         }
         DataFreshness::Waiting | DataFreshness::Fresh(_) | DataFreshness::Ageing(_) => {}
     }
@@ -413,14 +425,14 @@ fn draw_notice_or_input_line(
             }
             LineInputPurpose::Command(_) | LineInputPurpose::Find => (":", format!("Tab: {names}")),
         };
-        let shown = Line::new(Role::Key, sign)
-            .append_styled(Role::Field, line.field.text_with_cursor())
-            .append_styled(Role::Dim, format!("   {hint}"));
+        let shown = Line::new(StyleRole::Key, sign)
+            .append_styled(StyleRole::Field, line.field.text_with_cursor())
+            .append_styled(StyleRole::Dim, format!("   {hint}"));
         canvas.draw_line(area, &shown);
         return;
     }
     if let Some(notice) = model.notice.as_ref().filter(|n| n.is_visible(now)) {
-        let sign = if notice.role == Role::Caution {
+        let sign = if notice.role == StyleRole::Caution {
             " ! "
         } else {
             " i "
@@ -435,19 +447,19 @@ fn draw_notice_or_input_line(
             height: area.height.saturating_add(more),
             ..area
         };
-        canvas.clear(place, Role::Normal);
+        canvas.clear(place, StyleRole::Normal);
         canvas.draw_lines(place, &rows);
         return;
     }
     if model.files_in_progress > 0 {
         let text = " i Looking the payments up, and then writing the files.";
-        canvas.draw_line(area, &Line::new(Role::Info, text));
+        canvas.draw_line(area, &Line::new(StyleRole::Info, text));
         return;
     }
     if let Some(look_up) = &model.world.look_up {
         canvas.draw_line(
             area,
-            &Line::new(Role::Info, format!(" i {}", look_up.status_line())),
+            &Line::new(StyleRole::Info, format!(" i {}", look_up.status_line())),
         );
         return;
     }
@@ -455,7 +467,7 @@ fn draw_notice_or_input_line(
     if matches!(freshness, DataFreshness::Lost(_)) && canvas.area().height < 12 {
         canvas.draw_line(
             area,
-            &Line::new(Role::Lost, database_lost_banner_text(model, now)),
+            &Line::new(StyleRole::Lost, database_lost_banner_text(model, now)),
         );
     }
 }

@@ -7,23 +7,23 @@ use std::collections::BTreeMap;
 
 use crate::keys::keymap::Command;
 use crate::msg::{BulkTaskResponse, PlanDialogResponse};
-use crate::place::TimeFormat;
+use crate::place::TimeDisplayMode;
 use crate::texts::READ_ONLY_NOTICE;
 use crate::ui::Appearance;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::plan::decide_recovery_for_lease_holder;
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::PlanId;
 use guard::server::DatabaseServerInfo;
 use monitor::alarm::{AlarmAssessment, AlarmThresholds};
 use monitor::cause::RecordsWithSameCause;
-use monitor::snapshot::{OperatorAttention, Signal, Snapshot};
+use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::trend::SignalCountHistory;
 use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::time::{Instant, Now, Seconds};
 
 pub mod latest_poll;
@@ -45,10 +45,10 @@ use team::TeamSettings;
 pub const MAX_CACHED_RECORDS: usize = 500;
 
 /// How long a payment record stays cached after it has left the lists, unless a record or dialog is open.
-const UNLISTED_RECORD_CACHE_TTL: Seconds = Seconds(60);
+const CACHE_TTL_AFTER_RECORD_LEAVES_LISTS: Seconds = Seconds(60);
 
-/// The limits for provider look-ups that are kept in memory: the number of payment records, and the number of look-ups
-/// for each. The second equals the limit for look-ups that the database stores.
+/// The maximum number of payment records whose provider look-ups are kept in memory. The limit on look-ups for each
+/// record, `MAX_LOOK_UPS_PER_RECORD`, equals the limit for look-ups that the database stores.
 pub const MAX_RECORDS_IN_LOOK_UP_CACHE: usize = 1_000;
 pub const MAX_LOOK_UPS_PER_RECORD: usize = 50;
 
@@ -63,11 +63,11 @@ pub enum WriteMode {
 /// Whether an approver's console can be opened beside this one. Only a demo offers one, for
 /// practising alone.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum DemoApproverConsole {
+pub enum ApproverConsoleAvailability {
     /// No approver's console is offered, so the approver starts their own.
     #[default]
     None,
-    /// This command opens the approver's console in another terminal.
+    /// An approver's console can be opened. This holds the shell command that opens it in another terminal.
     Free(String),
     Here,
 }
@@ -75,8 +75,9 @@ pub enum DemoApproverConsole {
 /// The startup settings of the console.
 #[derive(Debug, Clone)]
 pub struct ConsoleSettings {
-    /// The operator, the environment and the policy. The database role is filled in on connecting.
-    pub context: Context,
+    /// The operator's name, the environment and the policy settings. The database role is filled in when the console
+    /// connects.
+    pub context: OperatorContext,
     /// Whether the operator may plan actions that change payments.
     pub acting: WriteMode,
     pub look: Appearance,
@@ -84,7 +85,7 @@ pub struct ConsoleSettings {
     pub poll_every: Seconds,
     pub normals: AlarmThresholds,
     /// Whether and how an approver's console can be opened beside this one in a demo.
-    pub second: DemoApproverConsole,
+    pub second: ApproverConsoleAvailability,
     /// The available practice drills, and the one that is running.
     pub practice: PracticeDrillCatalogue,
     pub team: TeamSettings,
@@ -97,13 +98,13 @@ pub struct ConsoleData {
     pub facts: Option<DatabaseServerInfo>,
     /// The latest snapshot of the database, and its age.
     pub latest_poll: LatestPoll,
-    pub attention: OperatorAttention,
+    pub attention: OperatorAttentionLevel,
     /// The history of each monitored count, such as stuck records, since the console started.
     pub histories: BTreeMap<Signal, SignalCountHistory>,
     /// The records that the operator has marked for a bulk action.
     pub marks: MarkedRecords,
     /// The format in which times are shown.
-    pub zone: TimeFormat,
+    pub zone: TimeDisplayMode,
     /// The most recently loaded full details of each payment record.
     pub records: BTreeMap<RecordId, RecordWithHistory>,
     /// The last payment record whose details could not be loaded, and the error.
@@ -113,7 +114,7 @@ pub struct ConsoleData {
     /// The results of provider look-ups that the database did not store. They are kept in memory for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
     pub look_up: Option<RunningProviderLookUp>,
-    /// Columns and rows of the terminal.
+    /// The size of the terminal, in columns and rows.
     pub size: (u16, u16),
 }
 
@@ -124,10 +125,10 @@ impl ConsoleData {
             setup,
             facts: None,
             latest_poll: LatestPoll::default(),
-            attention: OperatorAttention::Close,
+            attention: OperatorAttentionLevel::Close,
             histories: BTreeMap::new(),
             marks: MarkedRecords::default(),
-            zone: TimeFormat::Ages,
+            zone: TimeDisplayMode::Ages,
             records: BTreeMap::new(),
             trouble: None,
             retry_requests: RetryRequests::default(),
@@ -141,7 +142,7 @@ impl ConsoleData {
         self.latest_poll.snapshot()
     }
 
-    /// Returns how current the data is.
+    /// Returns the age of the data from the latest database poll, and whether that data is still usable.
     pub fn data_freshness(&self, now: Now) -> DataFreshness {
         self.latest_poll
             .freshness(self.attention.poll_interval(self.setup.poll_every), now)
@@ -157,7 +158,7 @@ impl ConsoleData {
     }
 
     /// Returns the newest known version of a payment record.
-    pub fn newest_record_version(&self, id: &RecordId) -> Option<&Record> {
+    pub fn newest_known_record(&self, id: &RecordId) -> Option<&Record> {
         let read = self.records.get(id).map(|d| &d.detail.record);
         match (self.latest_poll.find_listed_record(id), read) {
             (Some(polled), Some(read)) if read.changed_at > polled.changed_at => Some(read),
@@ -175,7 +176,7 @@ impl ConsoleData {
     }
 
     /// Returns the next recovery step for a payment record whose full details have been loaded.
-    pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<Step> {
+    pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<RecoveryStep> {
         let facts = self.records.get(id)?;
         let context = &self.setup.context;
         let at = self.database_time_for_ages(now).max(facts.at);
@@ -236,14 +237,14 @@ impl ConsoleData {
 
     /// Returns the reason why an operator's action cannot be started at all, with advice. The checks that depend on the
     /// payment record are left to the guard.
-    pub fn action_blocked_reason(&self, request: Request, now: Now) -> Option<String> {
+    pub fn action_blocked_reason(&self, request: RequestedAction, now: Now) -> Option<String> {
         if let Some(why) = self
             .latest_poll
             .actions_disabled_reason(self.setup.poll_every, now)
         {
             return Some(why);
         }
-        if request == Request::LookUp {
+        if request == RequestedAction::LookUp {
             return None;
         }
         let seat = self.setup.team.seat;
@@ -270,18 +271,22 @@ impl ConsoleData {
 
     /// Like [`Self::action_blocked_reason`], but for an action that the operator plans themselves. Someone who may
     /// only approve can read plans but not make them.
-    pub fn action_planning_blocked_reason(&self, request: Request, now: Now) -> Option<String> {
+    pub fn action_planning_blocked_reason(
+        &self,
+        request: RequestedAction,
+        now: Now,
+    ) -> Option<String> {
         self.action_blocked_reason(request, now)
             .or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
     }
 
-    /// The rows of a list that fit one page.
+    /// Returns how many rows of a list fit on the screen at once.
     pub fn rows_per_page(&self) -> usize {
         usize::from(self.size.1.saturating_sub(12)).max(1)
     }
 
     /// Caches the payment records that are contained in a response for the plan dialog.
-    pub fn cache_records_from_response(&mut self, answer: &mut PlanDialogResponse) {
+    pub fn cache_records_from_dialog_response(&mut self, answer: &mut PlanDialogResponse) {
         match answer {
             PlanDialogResponse::Prepared(read) | PlanDialogResponse::Checked(read) => {
                 read.iter_mut()
@@ -346,7 +351,7 @@ impl ConsoleData {
     /// Evicts old cached payment records that are no longer in any list. Opening such a record loads it again.
     pub fn evict_unlisted_records(&mut self, now: Now) {
         let (oldest, latest_poll) = (
-            UNLISTED_RECORD_CACHE_TTL.before(self.database_time_for_ages(now)),
+            CACHE_TTL_AFTER_RECORD_LEAVES_LISTS.before(self.database_time_for_ages(now)),
             &self.latest_poll,
         );
         self.records

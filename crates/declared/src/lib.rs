@@ -15,7 +15,7 @@ use toml::de::DeTable;
 
 use payments::time::Seconds;
 
-pub use section::{KeyAlias, Section, VALID_KEYS_MESSAGE_PREFIX};
+pub use section::{KeyAlias, TomlSection, VALID_KEYS_MESSAGE_PREFIX};
 
 /// An error in a TOML file, with its line number.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,13 +52,13 @@ impl<'t> TomlReader<'t> {
 
     /// Returns the top-level table. Syntax errors are recorded as mistakes, and the rest of the
     /// file is still read.
-    pub fn root_table(&self) -> Section<'_> {
+    pub fn root_table(&self) -> TomlSection<'_> {
         let (table, errors) = DeTable::parse_recoverable(self.text);
         for error in errors {
             // The parser's own message names what it expected, never a value.
             self.report_error(&error.span().unwrap_or(0..0), error.message());
         }
-        Section::new(self, String::new(), table.span(), table.into_inner())
+        TomlSection::new(self, String::new(), table.span(), table.into_inner())
     }
 
     /// Records an error at a position in the TOML file.

@@ -31,9 +31,9 @@ pub struct KeyAlias {
     pub alias: &'static str,
 }
 
-/// One table of a TOML file. [`Section::report_unknown_keys`] reports every key that the caller did not read.
+/// One table of a TOML file. [`TomlSection::report_unknown_keys`] reports every key that the caller did not read.
 #[derive(Debug)]
-pub struct Section<'r> {
+pub struct TomlSection<'r> {
     reading: &'r TomlReader<'r>,
     path: String,
     place: Range<usize>,
@@ -72,7 +72,7 @@ fn canonical_value_text(value: &DeValue<'_>) -> String {
     }
 }
 
-impl<'r> Section<'r> {
+impl<'r> TomlSection<'r> {
     pub(super) fn new(
         reading: &'r TomlReader<'r>,
         path: String,
@@ -169,7 +169,8 @@ impl<'r> Section<'r> {
         self.reading.line_number(at)
     }
 
-    /// Reads a value of the type that `kind` describes. `read` returns `None` for any other type.
+    /// Reads the value of `key` with `read`, which returns `None` if the value has the wrong type. `kind` describes the
+    /// expected type in the error message.
     pub fn read_typed_value<T>(
         &mut self,
         key: &'static str,
@@ -275,16 +276,20 @@ impl<'r> Section<'r> {
             .collect()
     }
 
-    pub fn read_subtable(&mut self, key: &'static str) -> Option<Section<'r>> {
+    pub fn read_subtable(&mut self, key: &'static str) -> Option<TomlSection<'r>> {
         let value = self.take_value(key)?;
         self.subtable_from_value(key, value)
     }
 
-    fn subtable_from_value(&self, key: &str, value: Spanned<DeValue<'r>>) -> Option<Section<'r>> {
+    fn subtable_from_value(
+        &self,
+        key: &str,
+        value: Spanned<DeValue<'r>>,
+    ) -> Option<TomlSection<'r>> {
         let place = value.span();
         let path = self.full_key_path(key);
         if let DeValue::Table(table) = value.into_inner() {
-            Some(Section::new(self.reading, path, place, table))
+            Some(TomlSection::new(self.reading, path, place, table))
         } else {
             self.report_error(&place, format!("`{path}` must be a table: [{path}]"));
             None
@@ -292,7 +297,7 @@ impl<'r> Section<'r> {
     }
 
     /// Reads a list of tables, written as `[[key]]`.
-    pub fn read_table_list(&mut self, key: &'static str) -> Vec<Section<'r>> {
+    pub fn read_table_list(&mut self, key: &'static str) -> Vec<TomlSection<'r>> {
         let Some(value) = self.take_value(key) else {
             return Vec::new();
         };
@@ -313,7 +318,7 @@ impl<'r> Section<'r> {
     }
 
     /// Reads one table or a list of tables, written as `[key]` or `[[key]]`.
-    pub fn read_one_or_more_tables(&mut self, key: &'static str) -> Vec<Section<'r>> {
+    pub fn read_one_or_more_tables(&mut self, key: &'static str) -> Vec<TomlSection<'r>> {
         match self.entries.get(key) {
             Some((_, value)) if value.get_ref().as_array().is_some() => self.read_table_list(key),
             Some(_) | None => self.read_subtable(key).into_iter().collect(),
@@ -321,7 +326,7 @@ impl<'r> Section<'r> {
     }
 
     /// Returns every subtable with its name. Use it where users choose the names.
-    pub fn into_named_subtables(mut self) -> Vec<(WithSourceSpan<String>, Section<'r>)> {
+    pub fn into_named_subtables(mut self) -> Vec<(WithSourceSpan<String>, TomlSection<'r>)> {
         let entries = std::mem::take(&mut self.entries);
         entries
             .into_iter()
@@ -332,8 +337,8 @@ impl<'r> Section<'r> {
             .collect()
     }
 
-    /// Like [`Section::into_named_subtables`], but each name may have one table or a list of tables.
-    pub fn into_named_table_lists(mut self) -> Vec<(WithSourceSpan<String>, Vec<Section<'r>>)> {
+    /// Like [`TomlSection::into_named_subtables`], but each name may have one table or a list of tables.
+    pub fn into_named_table_lists(mut self) -> Vec<(WithSourceSpan<String>, Vec<TomlSection<'r>>)> {
         let entries = std::mem::take(&mut self.entries);
         let lists = entries.into_iter().map(|(key, (at, value))| {
             let place = value.span();

@@ -14,7 +14,7 @@ use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::locked::Locked;
+use super::locked::MutexWrapper;
 use super::provider::EndpointAvailability;
 use super::task::AbortOnDropTask;
 use super::{LabError, http};
@@ -29,7 +29,7 @@ pub struct ShippingCarrier {
 
 /// A handle with which incidents and tests control a running carrier. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct CarrierControl(Arc<Locked<CarrierState>>);
+pub struct CarrierControl(Arc<MutexWrapper<CarrierState>>);
 
 #[derive(Debug, Default)]
 struct CarrierState {

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use chrono::{DateTime, Utc};
 
-/// The wall clock, UTC.
+/// Returns the current wall-clock time in UTC.
 #[expect(
     clippy::disallowed_methods,
     reason = "the demo simulates the outside world, which has a clock"

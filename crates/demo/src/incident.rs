@@ -25,7 +25,7 @@ mod timeout_as_failed;
 use futures_util::future::BoxFuture;
 
 use super::LabError;
-use super::service::{Flaw, RecoveryWorkerMode};
+use super::service::{RecoveryWorkerMode, ServiceFlaw};
 use super::system::OptionalDemoFeature;
 
 pub use ending::{IncidentResolvedCondition, ResolutionCheckResult};
@@ -47,7 +47,7 @@ pub const ALL_INCIDENTS: &[&Incident] = &[
     &tight_fingerprint::INCIDENT,
     &shipment_down::INCIDENT,
     &flash_sale::INCIDENT,
-    &calm::INCIDENT,
+    &calm::ORDINARY_DAY_SCENARIO,
 ];
 
 #[derive(Debug)]
@@ -74,14 +74,14 @@ pub(super) struct IncidentServiceConfig {
     /// Whether the payment service recovers stuck payments by itself.
     pub(super) recoverer: RecoveryWorkerMode,
     /// The deliberate bugs of the payment service, its background jobs and its clients.
-    pub(super) flaws: &'static [Flaw],
+    pub(super) flaws: &'static [ServiceFlaw],
     /// The optional subsystems that run in addition to payments, such as webhooks and checkouts.
     pub(super) systems: &'static [OptionalDemoFeature],
 }
 
 impl IncidentServiceConfig {
     /// The configuration of a payment service without deliberate bugs and without optional subsystems.
-    pub(super) const CORRECT_SERVICE: Self = Self {
+    pub(super) const BUG_FREE_SERVICE: Self = Self {
         recoverer: RecoveryWorkerMode::On,
         flaws: &[],
         systems: &[],
@@ -131,7 +131,7 @@ pub struct IncidentAffectedPayment {
     /// The amount in minor units.
     pub amount: i64,
     pub currency: &'static str,
-    /// The actual outcome at the provider.
+    /// What really happened to the payment's charge at the provider.
     pub truth: ActualChargeOutcome,
 }
 
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn incidents_are_found_by_name_and_say_what_must_not_be_done() {
+    fn incidents_are_found_by_name_and_have_complete_guidance() {
         assert_eq!(find_incident_by_name("oom-kill").unwrap().name, "oom-kill");
         let error = find_incident_by_name("flood").unwrap_err().to_string();
         assert!(

@@ -3,9 +3,9 @@
 use std::sync::{Mutex, PoisonError};
 
 #[derive(Debug, Default)]
-pub(crate) struct Locked<T>(Mutex<T>);
+pub(crate) struct MutexWrapper<T>(Mutex<T>);
 
-impl<T> Locked<T> {
+impl<T> MutexWrapper<T> {
     pub(crate) fn new(value: T) -> Self {
         Self(Mutex::new(value))
     }

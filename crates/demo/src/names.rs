@@ -20,7 +20,7 @@ pub(super) enum Shop {
     Europe,
     Japan,
     Kuwait,
-    /// Another European tenant, whose client has a bug.
+    /// A second European shop of the demo, whose API client has a bug.
     Partner,
 }
 
@@ -52,7 +52,8 @@ impl Shop {
     }
 }
 
-/// The first order numbers of an incident and of the background traffic. They are far apart.
+/// The first order number of a simulated incident. It is far from `FIRST_TRAFFIC_ORDER_NUMBER`, where the orders of the
+/// background traffic begin.
 const FIRST_INCIDENT_ORDER_NUMBER: u64 = 88_213;
 const FIRST_TRAFFIC_ORDER_NUMBER: u64 = 91_000;
 

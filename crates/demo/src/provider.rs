@@ -26,7 +26,7 @@ mod response_mode;
 
 use std::sync::Arc;
 
-use super::locked::Locked;
+use super::locked::MutexWrapper;
 use super::task::AbortOnDropTask;
 use super::{LabError, clock, http, sign};
 
@@ -53,12 +53,12 @@ pub fn webhook_signature(seconds_ago: i64, body: &[u8]) -> String {
 struct SharedProviderState {
     habits: ProviderFeatures,
     client: reqwest::Client,
-    ledger: Locked<ledger::Ledger>,
-    moods: Locked<response_mode::ProviderBehaviourSettings>,
+    ledger: MutexWrapper<ledger::Ledger>,
+    moods: MutexWrapper<response_mode::ProviderBehaviourSettings>,
     holds: hold::OrdersWithBlockedCharges,
-    access: Locked<Vec<AccessLogEntry>>,
-    notices: Locked<notice::WebhookState>,
-    reports: Locked<report::SettlementState>,
+    access: MutexWrapper<Vec<AccessLogEntry>>,
+    notices: MutexWrapper<notice::WebhookState>,
+    reports: MutexWrapper<report::SettlementState>,
 }
 
 /// The demo's running payment provider. Dropping it stops its server.
@@ -87,12 +87,12 @@ impl DemoPaymentProvider {
         let desk = ProviderControl(Arc::new(SharedProviderState {
             habits,
             client: http::loopback_http_client("labpay-webhooks/1.0")?,
-            ledger: Locked::new(ledger::Ledger::new(seed)),
-            moods: Locked::default(),
-            holds: Locked::default(),
-            access: Locked::default(),
-            notices: Locked::default(),
-            reports: Locked::default(),
+            ledger: MutexWrapper::new(ledger::Ledger::new(seed)),
+            moods: MutexWrapper::default(),
+            holds: MutexWrapper::default(),
+            access: MutexWrapper::default(),
+            notices: MutexWrapper::default(),
+            reports: MutexWrapper::default(),
         }));
         let (url, server) = http::serve_on_loopback(api::router(desk.clone())).await?;
         Ok(Self {

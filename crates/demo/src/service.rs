@@ -36,7 +36,7 @@ use options::ServiceWorkerConfig;
 use payments::ids::RecordId;
 use recoverer::RecoveryWorker;
 
-pub use flaw::{Flaw, ServiceFlawSet};
+pub use flaw::{ServiceFlaw, ServiceFlawSet};
 pub use job::{BackgroundJobRunner, JobRunSummary};
 pub use meeting::RaceBarriers;
 pub use options::{BackgroundJob, DEMO_PROVIDER_NAME, RecoveryWorkerMode, ServiceOptions};
@@ -92,7 +92,8 @@ impl DemoPaymentService {
         Ok(database.login_options(&login))
     }
 
-    /// Starts the pods, the recoverer and the background jobs. `provider` is a base URL.
+    /// Starts the demo service's pods, its recovery worker and its background jobs. `provider` is the base URL of the
+    /// payment provider.
     pub async fn start(
         database: &PgConnectOptions,
         provider: &str,
@@ -194,7 +195,7 @@ impl DemoPaymentService {
     pub async fn log_event(&self, kind: &str, what: &str, who: &str) -> Result<(), LabError> {
         Ok(self
             .jobs
-            .record_repository()
+            .idempotency_record_repository()
             .event(kind, what, who, None)
             .await?)
     }

@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_believed_with_our_secret_over_its_bytes_and_in_time() {
+    fn webhook_is_accepted_only_with_valid_signature_and_recent_timestamp() {
         let header = webhook_signature_header(WEBHOOK_SECRET, 1_000, b"{}");
         let judge = |header: Option<&str>, body: &[u8], now| {
             verify_webhook_signature(WEBHOOK_SECRET, header, body, now)

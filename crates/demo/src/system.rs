@@ -18,7 +18,7 @@ const SETTLEMENT_INTERVAL: std::time::Duration = std::time::Duration::from_secs(
 /// requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OptionalDemoFeature {
-    /// The provider sends signed webhooks, and an inbox applies each event once.
+    /// The demo's provider sends signed webhooks, and the service's webhook inbox applies each event once.
     Webhooks,
     /// Checkout sagas that reserve, capture and ship. Part of the background traffic uses them.
     Checkouts,
@@ -76,7 +76,10 @@ impl EnabledDemoFeatures {
     }
 
     /// Adjusts the provider's features to what the demo's enabled subsystems, such as settlement, need.
-    pub(super) fn adjust_provider_features(&self, kind: ProviderFeatures) -> ProviderFeatures {
+    pub(super) fn add_required_provider_features(
+        &self,
+        kind: ProviderFeatures,
+    ) -> ProviderFeatures {
         let settles = if self.is_enabled(OptionalDemoFeature::Settlement) {
             SettlementSchedule::Every(SETTLEMENT_INTERVAL)
         } else {

@@ -47,14 +47,14 @@ const SCENARIO_WAIT_TIMEOUT: Duration = Duration::from_mins(2);
 pub struct ComparisonScenario {
     /// The scenario's name in the table that compares the naive service with the correct one.
     pub name: &'static str,
-    /// What the clients do, in a sentence.
+    /// One sentence that describes what the simulated clients do in this scenario.
     pub what: &'static str,
     /// How long a pod waits for the provider.
     pub provider_timeout: Duration,
     /// The expected results for the naive service, or `None` if this scenario is not run against it.
     pub naive: Option<ScenarioExpectation>,
     pub correct: Option<ScenarioExpectation>,
-    /// Sends the clients' requests and returns the observed results.
+    /// The function that runs the scenario: it sends the clients' requests and returns the observed results.
     pub script: for<'a> fn(
         &'a mut ScenarioFixture,
     ) -> BoxFuture<'a, Result<ScenarioObservations, LabError>>,
@@ -73,12 +73,13 @@ impl ComparisonScenario {
     }
 }
 
-/// One cell of the comparison table: a service's flaws, and the results that are expected from it.
+/// The deliberate bugs of one payment service, and the results that a scenario is expected to give against it. It is
+/// one cell of the table that compares the naive and the correct service.
 #[derive(Debug)]
 pub struct ScenarioExpectation {
     /// The deliberate bugs of the service that the scenario is run against.
     pub conduct: ServiceFlawSet,
-    /// The expected results, in the format of [`ScenarioObservations`].
+    /// The results that the scenario should observe for this service, in the format of [`ScenarioObservations`].
     pub expected: &'static [&'static str],
 }
 
@@ -87,7 +88,7 @@ pub struct ScenarioExpectation {
 pub enum NaiveOrCorrectService {
     /// The payment service with the flawed idempotency handling that most teams write first.
     Naive,
-    /// The service without flaws.
+    /// The payment service that has none of the demo's deliberate bugs.
     Correct,
 }
 
@@ -98,7 +99,7 @@ pub struct ScenarioObservations(pub Vec<String>);
 /// The result of running one scenario against one service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScenarioResult {
-    /// The comparison table has no cell for this scenario and this service.
+    /// The scenario was not run, because it defines no expected result for this service.
     NotInTable,
     AsExpected(ScenarioObservations),
     Differs(ScenarioObservations),
@@ -108,14 +109,14 @@ pub enum ScenarioResult {
 
 /// The two databases, on one temporary server, on which all comparison scenarios run.
 #[derive(Debug)]
-pub struct ComparisonDatabases {
+pub struct CorrectAndFlawedDatabases {
     /// The database that has the unique index on succeeded payments.
     correct: TemporaryDatabase,
     flawed: TemporaryDatabase,
     runs: AtomicU32,
 }
 
-impl ComparisonDatabases {
+impl CorrectAndFlawedDatabases {
     /// Creates the two databases, one for the correct service and one for the naive service.
     pub async fn create_databases(cluster: &Cluster) -> Result<Self, LabError> {
         let correct = cluster

@@ -90,7 +90,7 @@ impl DemoEnvironment {
         let surroundings =
             EnabledDemoFeatures::start(&owner, enabled_demo_features(&options)).await?;
         let provider = DemoPaymentProvider::start_with_features(
-            surroundings.adjust_provider_features(options.provider),
+            surroundings.add_required_provider_features(options.provider),
             options.seed,
         )
         .await?;
@@ -282,7 +282,7 @@ impl DemoEnvironment {
     }
 
     /// Returns where the PostgreSQL server comes from. It prints as, for example, "PostgreSQL 15.18 (system)".
-    pub fn server_source(&self) -> &PostgresServerSource {
+    pub fn postgres_server_source(&self) -> &PostgresServerSource {
         &self.source
     }
 
@@ -343,7 +343,7 @@ async fn simulate_incident_after_delay(
 fn service_config_for_incident(options: &DemoEnvironmentOptions) -> IncidentServiceConfig {
     options
         .incident
-        .map_or(IncidentServiceConfig::CORRECT_SERVICE, |incident| {
+        .map_or(IncidentServiceConfig::BUG_FREE_SERVICE, |incident| {
             incident.setting
         })
 }

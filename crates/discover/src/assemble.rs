@@ -2,24 +2,24 @@
 //!
 //! Until then every role is over the payments' own table, which the questions and the samples rely on.
 
-use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
-use super::evidence::Certainty::{Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::evidence::best_scoring_column;
-use super::field::{self, DirectOrJoinedColumn, ForeignKeyJoin};
+use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn};
 use super::order::DiscoveredOrderTable;
-use super::proposal::{Proposal, ProposedTableMapping};
+use super::proposal::{ProposedDatabaseMapping, ProposedTableMapping};
 use super::related::UnpaidOrders;
-use super::{Discovery, payments, roles};
+use super::{DiscoveredDatabase, payments, roles};
 use mapping::ColumnRoleSource;
 
 /// The status value that the table mapping gives to an unpaid order that has no payment row yet.
-const ORDER_UNPAID_STATUS: &str = "order_unpaid";
+const STATUS_FOR_UNPAID_ORDER: &str = "order_unpaid";
 const ORDER_CANCELLED_STATUS: &str = "order_cancelled";
 
-impl Discovery {
+impl DiscoveredDatabase {
     /// Returns the table mapping to write to the configuration. `provider` is the configured name of the payments'
     /// provider.
-    pub fn final_table_mapping(&self, provider: Option<&str>) -> Proposal {
+    pub fn table_mapping_for_config_file(&self, provider: Option<&str>) -> ProposedDatabaseMapping {
         let mut proposal = self.proposal.clone();
         let Some((table, payments)) = self.mapped_payments_table() else {
             return proposal;
@@ -32,7 +32,7 @@ impl Discovery {
             map_amount_and_time_from_order(&mut payments, table, order);
             match (&order.hop, &self.related.unpaid_orders) {
                 (None, _) => {
-                    payments.set(
+                    payments.set_field_mapping(
                         "order_id",
                         ColumnRoleSource::One(order.key.name.clone()),
                         Sure,
@@ -46,14 +46,15 @@ impl Discovery {
                             methods.newest_provider_payment_method()?,
                         ))
                     });
-                    PaymentOrderSelect::new(table, order, hop).select_with_unpaid_orders(
+                    PaymentOrderSelect::new(table, order, hop).map_payments_with_unpaid_orders(
                         &mut payments,
                         unpaid,
                         method,
                     );
                 }
                 (Some(hop), None) if order.key != order.target => {
-                    PaymentOrderSelect::new(table, order, hop).select_with_order_key(&mut payments);
+                    PaymentOrderSelect::new(table, order, hop)
+                        .map_payments_joined_to_orders(&mut payments);
                 }
                 (Some(_), None) => {}
             }
@@ -76,45 +77,45 @@ impl Discovery {
         if let Some((methods, provider)) = methods.zip(provider)
             && let Some(source) = methods.provider_name_expression(table, payments, provider)
         {
-            payments.set("provider", source, Sure);
+            payments.set_field_mapping("provider", source, Sure);
         }
     }
 
     /// Maps the currency and the e-mail address, from the payment's other parent tables where the order lacks them.
     fn map_currency_and_email(&self, payments: &mut ProposedTableMapping, table: &Table) {
         let order = self.related.order.as_ref();
-        if let Some(entry) = payments.get("currency").cloned() {
+        if let Some(entry) = payments.field_mapping_for_role("currency").cloned() {
             let column = payments
                 .column("currency")
                 .and_then(|name| table.column(name));
             if let Some(code) = column
                 .and_then(|column| field::resolve_currency_code_field(table, column, &self.tables))
             {
-                payments.set("currency", code.to_mapped_source(), entry.certainty);
+                payments.set_field_mapping("currency", code.to_mapped_source(), entry.certainty);
             }
         } else if order.is_none_or(|order| order.currency.is_none())
             && let Some((currency, _)) = field::find_currency_field(table, &self.tables)
             && matches!(currency.to_mapped_source(), ColumnRoleSource::Sql(_))
         {
-            payments.set("currency", currency.to_mapped_source(), Unsure);
+            payments.set_field_mapping("currency", currency.to_mapped_source(), Unsure);
         }
         if let Some(email) =
             field::find_email_field(table, &self.tables).map(|email| email.to_mapped_source())
             && (matches!(email, ColumnRoleSource::One(_))
                 || order.is_none_or(|order| order.email.is_none()))
         {
-            payments.set("email", email, Sure);
+            payments.set_field_mapping("email", email, Sure);
         }
     }
 
     /// Returns the column or expression that holds the currency, if the table mapping will have one.
-    pub fn currency_source(&self) -> Option<ColumnRoleSource> {
-        let mapping = self.final_table_mapping(None);
+    pub fn currency_column_or_expression(&self) -> Option<ColumnRoleSource> {
+        let mapping = self.table_mapping_for_config_file(None);
         let relations = mapping.orders.iter().chain(&mapping.payments);
         let own = self.proposal.payments.iter();
         let entry = own
             .chain(relations)
-            .find_map(|relation| relation.get("currency"))?;
+            .find_map(|relation| relation.field_mapping_for_role("currency"))?;
         Some(entry.source.clone())
     }
 }
@@ -126,28 +127,30 @@ fn map_amount_and_time_from_order(
     table: &Table,
     order: &DiscoveredOrderTable,
 ) {
-    let from_order = |column| {
-        ColumnRoleSource::Sql(
-            order.order_field_sql_for_payment(&DirectOrJoinedColumn::from_own_column(column)),
-        )
-    };
-    if payments.get("amount").is_none()
+    let from_order =
+        |column| {
+            ColumnRoleSource::Sql(order.order_field_sql_for_payment(
+                &OwnOrParentTableColumn::from_column_without_join(column),
+            ))
+        };
+    if payments.field_mapping_for_role("amount").is_none()
         && let Some((amount, _)) =
             best_scoring_column(&roles::AMOUNT_COLUMN_RULES, &order.table, &[])
     {
-        payments.set("amount", from_order(amount), Unsure);
+        payments.set_field_mapping("amount", from_order(amount), Unsure);
         payments::set_amount_unit(payments, amount);
     }
-    if payments.get("created_at").is_none()
+    if payments.field_mapping_for_role("created_at").is_none()
         && table.written != order.table.written
         && let Some((created, _)) =
             best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[])
     {
-        payments.set("created_at", from_order(created), Unsure);
+        payments.set_field_mapping("created_at", from_order(created), Unsure);
     }
 }
 
-/// One column of the SELECT: its value for a payment `p`, and for an order `o` without a payment.
+/// One column of the generated SELECT that stands in for the payments table. It has one SQL expression for a payment
+/// `p`, and one for an order `o` that has no payment.
 struct SelectColumn {
     of_payment: String,
     of_order: String,
@@ -174,7 +177,7 @@ impl<'a> PaymentOrderSelect<'a> {
 
     /// Adds a column to the SELECT under a name that the table does not have, and returns it for use in the table
     /// mapping.
-    fn add_aliased_column(
+    fn add_column_with_unique_alias(
         &mut self,
         name: &str,
         of_payment: String,
@@ -195,13 +198,19 @@ impl<'a> PaymentOrderSelect<'a> {
     fn add_order_columns(&mut self, payments: &mut ProposedTableMapping) {
         if self.order.key != self.order.target {
             let key = format!("o.{}", self.order.key.written);
-            let source = self.add_aliased_column("order_key", key.clone(), key);
-            payments.set("order_id", source, Sure);
+            let source = self.add_column_with_unique_alias("order_key", key.clone(), key);
+            payments.set_field_mapping("order_id", source, Sure);
         }
-        if let (None, Some((currency, _))) = (payments.get("currency"), &self.order.currency) {
-            let source =
-                self.add_aliased_column("order_currency", currency.sql("o"), currency.sql("o"));
-            payments.set("currency", source, Sure);
+        if let (None, Some((currency, _))) = (
+            payments.field_mapping_for_role("currency"),
+            &self.order.currency,
+        ) {
+            let source = self.add_column_with_unique_alias(
+                "order_currency",
+                currency.value_sql_for_alias("o"),
+                currency.value_sql_for_alias("o"),
+            );
+            payments.set_field_mapping("currency", source, Sure);
         }
     }
 
@@ -226,8 +235,8 @@ impl<'a> PaymentOrderSelect<'a> {
         )
     }
 
-    /// Makes the payments relation a SELECT of each payment with the key of its order.
-    fn select_with_order_key(mut self, payments: &mut ProposedTableMapping) {
+    /// Changes the payments mapping to read from a SELECT that returns each payment together with the key of its order.
+    fn map_payments_joined_to_orders(mut self, payments: &mut ProposedTableMapping) {
         let own = if self.table.is_partly_hidden {
             let columns = self.table.columns.iter();
             columns
@@ -246,9 +255,9 @@ impl<'a> PaymentOrderSelect<'a> {
         payments.from = self.payment_rows_sql();
     }
 
-    /// Makes the payments relation a SELECT of each payment, plus an open payment for each unpaid order that has none.
-    /// `method` is a column and its value for the provider.
-    fn select_with_unpaid_orders(
+    /// Maps the payments to a SELECT that returns every payment row, plus an open payment for each unpaid order that
+    /// has no payment row. `method` is the payment method column and the value in it that stands for the provider.
+    fn map_payments_with_unpaid_orders(
         mut self,
         payments: &mut ProposedTableMapping,
         unpaid: &UnpaidOrders,
@@ -270,7 +279,7 @@ impl<'a> PaymentOrderSelect<'a> {
                     .order
                     .currency
                     .as_ref()
-                    .map(|(field, _)| field.sql("o"))
+                    .map(|(field, _)| field.value_sql_for_alias("o"))
                     .map(cast_to_text),
                 _ if column.written == self.hop.column => Some(format!("o.{}", self.hop.target)),
                 _ => None,
@@ -299,8 +308,8 @@ impl<'a> PaymentOrderSelect<'a> {
         );
     }
 
-    /// Adds the payment id column. An order's first payment keeps the id that the unpaid order had, so that a resume
-    /// can see it become paid.
+    /// Adds the payment id column to the generated SELECT. An order's first payment keeps the id that the order's row
+    /// had before it had a payment, so that a resume can see the same row become paid.
     fn add_payment_id_column(&mut self, payments: &mut ProposedTableMapping) {
         let Some(id) = payments.quoted_column(self.table, "id") else {
             return;
@@ -319,12 +328,12 @@ impl<'a> PaymentOrderSelect<'a> {
              THEN p.{id}::text ELSE {of_order} END",
             self.table.written
         );
-        let source = self.add_aliased_column("payment_key", of_payment, of_order);
-        payments.set("id", source, Sure);
+        let source = self.add_column_with_unique_alias("payment_key", of_payment, of_order);
+        payments.set_field_mapping("id", source, Sure);
     }
 
-    /// Adds the time columns. The charge is older than the payment row, so the payment counts as begun when the order
-    /// was created.
+    /// Adds the payment's time columns to the SELECT. The charge is made before the payment row is written, so the
+    /// order's creation time is used as the payment's start.
     fn add_time_columns(&mut self, payments: &mut ProposedTableMapping) {
         let of_order = |role| {
             best_scoring_column(role, &self.order.table, &[])
@@ -355,30 +364,35 @@ impl<'a> PaymentOrderSelect<'a> {
             [only] => only.clone(),
             both => format!("coalesce({})", both.join(", ")),
         };
-        let source = self.add_aliased_column("begun_at", begun, created);
-        payments.set("created_at", source, Sure);
-        let source = self.add_aliased_column("changed_at", changed, updated);
-        payments.set("updated_at", source, Sure);
+        let source = self.add_column_with_unique_alias("begun_at", begun, created);
+        payments.set_field_mapping("created_at", source, Sure);
+        let source = self.add_column_with_unique_alias("changed_at", changed, updated);
+        payments.set_field_mapping("updated_at", source, Sure);
     }
 
     fn map_unpaid_order_statuses(&mut self, payments: &mut ProposedTableMapping) {
-        if payments.get("status").is_none() {
+        if payments.field_mapping_for_role("status").is_none() {
             // Without a status, a payment's times tell its state, and an order's NULLs make it open.
-            if payments.get("open").is_some() {
+            if payments.field_mapping_for_role("open").is_some() {
                 return;
             }
-            let source = self.add_aliased_column(
+            let source = self.add_column_with_unique_alias(
                 "payment_status",
                 quote_sql_literal("paid"),
                 self.order_status_sql(),
             );
-            payments.set("status", source, Sure);
+            payments.set_field_mapping("status", source, Sure);
             payments.set_status_values("succeeded", vec!["paid".to_owned()], Unsure);
         }
         let cancelled =
             (!self.order.ended.is_empty()).then_some(("failed", ORDER_CANCELLED_STATUS));
-        for (state, word) in [("open", ORDER_UNPAID_STATUS)].into_iter().chain(cancelled) {
-            let certainty = payments.get(state).map_or(Sure, |entry| entry.certainty);
+        for (state, word) in [("open", STATUS_FOR_UNPAID_ORDER)]
+            .into_iter()
+            .chain(cancelled)
+        {
+            let certainty = payments
+                .field_mapping_for_role(state)
+                .map_or(Sure, |entry| entry.certainty);
             let words = [payments.mapped_values(state), &[word.to_owned()]].concat();
             payments.set_status_values(state, words, certainty);
         }
@@ -388,10 +402,10 @@ impl<'a> PaymentOrderSelect<'a> {
         let ended = &self.order.ended;
         match self.order.status.as_ref().filter(|_| !ended.is_empty()) {
             Some(status) => format!(
-                "CASE WHEN o.{} THEN '{ORDER_CANCELLED_STATUS}' ELSE '{ORDER_UNPAID_STATUS}' END",
+                "CASE WHEN o.{} THEN '{ORDER_CANCELLED_STATUS}' ELSE '{STATUS_FOR_UNPAID_ORDER}' END",
                 status.in_list_sql(ended)
             ),
-            None => quote_sql_literal(ORDER_UNPAID_STATUS),
+            None => quote_sql_literal(STATUS_FOR_UNPAID_ORDER),
         }
     }
 
@@ -431,7 +445,7 @@ fn cast_to_text(sql: String) -> String {
 }
 
 /// Whether the payments' table mapping uses the column, directly or in an SQL expression.
-fn is_column_mapped(payments: &ProposedTableMapping, column: &Column) -> bool {
+fn is_column_mapped(payments: &ProposedTableMapping, column: &CatalogueColumn) -> bool {
     payments.field_mapped_to_column(&column.name).is_some()
         || payments.entries.iter().any(|entry| {
             matches!(&entry.source, ColumnRoleSource::Sql(sql) | ColumnRoleSource::Where(sql) if sql.contains(&column.written))

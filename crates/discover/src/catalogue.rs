@@ -7,34 +7,34 @@ use super::provider_ids::ProviderIdLocation;
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Table {
     pub name: String,
-    /// Schema and name as SQL has to write them.
+    /// The table's schema-qualified name, in the form in which it must be written in SQL.
     pub written: String,
-    /// The planner's estimate; negative or zero: never counted.
+    /// The query planner's estimate of the table's row count. It is zero or negative if the rows were never counted.
     pub rows: f64,
     pub comment: Option<String>,
-    pub columns: Vec<Column>,
+    pub columns: Vec<CatalogueColumn>,
     pub links: Vec<CatalogueForeignKey>,
     pub indexes: Vec<Index>,
-    /// The login may read only some of its columns.
+    /// Whether the database user may read only some of this table's columns.
     pub is_partly_hidden: bool,
-    /// Where its recent rows hold provider ids, the best place first.
+    /// The columns and JSON fields in which the table's recent rows hold provider ids, with the best candidate first.
     #[serde(skip)]
     pub ids: Vec<ProviderIdLocation>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
-pub struct Column {
+pub struct CatalogueColumn {
     pub name: String,
-    /// The name as SQL has to write it.
+    /// The column's name as it must be written in SQL, with quotes if it needs them.
     pub written: String,
-    /// As `format_type` writes it, a domain as its base type.
+    /// The column's type name as PostgreSQL's `format_type` prints it. For a domain, this is the name of the base type.
     #[serde(rename = "type")]
     pub type_name: String,
-    /// The words of an enum type.
+    /// The allowed values of the column, if its type is a PostgreSQL enum.
     pub labels: Option<Vec<String>>,
     pub required: bool,
     pub default: Option<String>,
-    /// An identity column or a generated one: the server supplies its value.
+    /// Whether this is an identity column or a generated column, whose value the server supplies.
     pub generated: bool,
     pub comment: Option<String>,
     /// CHECK constraints on this column alone.
@@ -44,11 +44,11 @@ pub struct Column {
     pub seen: Vec<ObservedValue>,
 }
 
-/// A value that was found in a sample of a column.
+/// A value that occurs in the sampled rows of a column, with what those rows show about it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObservedValue {
     pub word: String,
-    /// Whether rows have this value only for a short time.
+    /// Whether the value is transient, which means that rows have it only for a short time.
     pub passes: bool,
     pub responses: StoredResponsePresence,
 }
@@ -67,15 +67,15 @@ pub enum StoredResponsePresence {
 pub struct CatalogueForeignKey {
     pub columns: Vec<String>,
     pub table: String,
-    /// The other table's schema and name as SQL has to write them.
+    /// The schema and name of the referenced table, quoted as needed for use in SQL.
     pub written: String,
-    /// The other table's columns, in the order of `columns`.
+    /// The columns of the referenced table, in the same order as the referencing `columns`.
     pub targets: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Index {
-    /// `None` stands for an expression.
+    /// The names of the indexed columns. `None` stands for an indexed expression.
     pub columns: Vec<Option<String>>,
     pub unique: bool,
     pub primary: bool,
@@ -90,12 +90,12 @@ pub enum ColumnTypeKind {
     /// An enum type, which allows only a few values.
     Enum,
     Whole,
-    /// A number with a fraction.
+    /// The column holds numbers that can have a fractional part.
     Decimal,
     Uuid,
-    /// A time with its zone.
+    /// A timestamp with a time zone.
     Instant,
-    /// A time without a zone.
+    /// A timestamp without a time zone.
     LocalTime,
     Date,
     Bool,
@@ -105,7 +105,7 @@ pub enum ColumnTypeKind {
 }
 
 impl Table {
-    pub fn column(&self, name: &str) -> Option<&Column> {
+    pub fn column(&self, name: &str) -> Option<&CatalogueColumn> {
         self.columns.iter().find(|column| column.name == name)
     }
 
@@ -113,11 +113,11 @@ impl Table {
     pub fn primary_key_kind(&self) -> Option<ColumnTypeKind> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         self.column(primary.columns.first()?.as_deref()?)
-            .map(Column::kind)
+            .map(CatalogueColumn::kind)
     }
 
     /// The column that is the primary key by itself.
-    pub fn primary_key_column(&self) -> Option<&Column> {
+    pub fn primary_key_column(&self) -> Option<&CatalogueColumn> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         match primary.columns.as_slice() {
             [Some(name)] => self.column(name),
@@ -125,8 +125,8 @@ impl Table {
         }
     }
 
-    /// The column of another table that a foreign key makes this column refer to.
-    pub fn referenced_column(&self, column: &Column, other: &Self) -> Option<&str> {
+    /// Returns the name of the column of table `other` that `column` references through a foreign key, if there is one.
+    pub fn referenced_column(&self, column: &CatalogueColumn, other: &Self) -> Option<&str> {
         self.links
             .iter()
             .filter(|link| link.written == other.written)
@@ -136,7 +136,7 @@ impl Table {
     }
 
     /// Whether the column's values are provider ids.
-    pub fn holds_provider_ids(&self, column: &Column) -> bool {
+    pub fn holds_provider_ids(&self, column: &CatalogueColumn) -> bool {
         self.ids
             .iter()
             .any(|place| place.is_whole_column() && place.column == column.name)
@@ -152,14 +152,14 @@ impl Table {
         names.join(", ")
     }
 
-    pub fn is_foreign_key_column(&self, column: &Column) -> bool {
+    pub fn is_foreign_key_column(&self, column: &CatalogueColumn) -> bool {
         self.links
             .iter()
             .any(|link| link.columns.contains(&column.name))
     }
 }
 
-impl Column {
+impl CatalogueColumn {
     pub fn kind(&self) -> ColumnTypeKind {
         if self.labels.is_some() {
             return ColumnTypeKind::Enum;
@@ -188,7 +188,7 @@ impl Column {
         }
     }
 
-    /// The column as SQL of type text.
+    /// Returns an SQL expression for the column's value as text, with a cast unless it is a text column.
     pub fn text_sql(&self) -> String {
         let cast = if self.kind() == ColumnTypeKind::Text {
             ""
@@ -215,7 +215,8 @@ impl Column {
         words
     }
 
-    /// Returns the column's known values and its default, which no row of a healthy service may have at the moment.
+    /// Returns the column's known values together with its default value. The default is added because a healthy
+    /// service may have no row with that value at the moment.
     pub fn known_values_with_default(&self) -> Vec<String> {
         let mut words = self.known_values();
         words.extend(
@@ -225,7 +226,7 @@ impl Column {
         words
     }
 
-    pub fn response_presence_for_status(&self, word: &str) -> StoredResponsePresence {
+    pub fn stored_response_presence_for_status(&self, word: &str) -> StoredResponsePresence {
         let seen = self.seen.iter().find(|seen| seen.word == word);
         seen.map(|seen| seen.responses).unwrap_or_default()
     }
@@ -245,7 +246,7 @@ impl Column {
             .iter()
             .filter(lists)
             .flat_map(|rule| extract_string_literals(rule))
-            .flat_map(|literal| array_items(&literal).unwrap_or_else(|| vec![literal]))
+            .flat_map(|literal| parse_sql_array_literal(&literal).unwrap_or_else(|| vec![literal]))
             .collect()
     }
 
@@ -275,7 +276,7 @@ pub(super) fn quote_sql_literal(text: &str) -> String {
 }
 
 /// The items of an array literal such as `{new,paid}`.
-fn array_items(literal: &str) -> Option<Vec<String>> {
+fn parse_sql_array_literal(literal: &str) -> Option<Vec<String>> {
     let items = literal.strip_prefix('{')?.strip_suffix('}')?.split(',');
     Some(
         items

@@ -3,7 +3,10 @@
 //! A commented-out setting has one `#` in front and an explanation has two, so removing one from every line
 //! leaves valid TOML.
 
-use crate::{Assignments, FILL_IN_MARKER, Proposal, ProposedResumeWrites, ResumeStepWrites};
+use crate::{
+    ColumnAssignments, FILL_IN_MARKER, ProposedDatabaseMapping, ProposedResumeWrites,
+    ResumeStepWrites,
+};
 use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::Value as Json;
 use toml_edit::{Array, InlineTable, Key, Value};
@@ -35,7 +38,7 @@ const RESUME_INSERTS_PAYMENT_COMMENT: &str = "\
 ## it calls the provider, first list its status under `open` in the payments section.
 ";
 
-const NO_IDEMPOTENCY_LINK_COMMENT: &str = "\
+const RECORD_NOT_LINKED_TO_PAYMENT_COMMENT: &str = "\
 ## No link between a record and its payment was found. First set `record` in the payments section.
 ";
 
@@ -46,14 +49,16 @@ const NO_OUTBOX_ROW_COMMENT: &str = "## No outbox row was found for this outcome
 
 /// Returns the commented-out `provider_key` example for the end of a table's section, or nothing if the section needs
 /// none.
-pub fn commented_provider_key_lines(name: &str, proposal: &Proposal) -> String {
-    let (section, template) = match proposal.separate_idempotency_mapping() {
-        Some(records) if records.get("scope").is_some() => ("idempotency_keys", "{scope}:{key}"),
+pub fn commented_provider_key_lines(name: &str, proposal: &ProposedDatabaseMapping) -> String {
+    let (section, template) = match proposal.idempotency_table_if_separate() {
+        Some(records) if records.field_mapping_for_role("scope").is_some() => {
+            ("idempotency_keys", "{scope}:{key}")
+        }
         Some(_) => ("idempotency_keys", "{key}"),
         None => ("payments", "{payment}"),
     };
     let mut lines = String::new();
-    if name == section && !proposal.has_provider_idempotency_key() {
+    if name == section && !proposal.maps_provider_idempotency_key() {
         lines.push_str(PROVIDER_IDEMPOTENCY_KEY_HELP);
         lines.extend(["# provider_key = { template = \"", template, "\" }\n"]);
     }
@@ -67,7 +72,7 @@ pub fn resume_config_heading(schema: &str) -> String {
 
 pub fn commented_out_resume_config(
     schema: &str,
-    proposal: &Proposal,
+    proposal: &ProposedDatabaseMapping,
     finish: &ProposedResumeWrites,
 ) -> String {
     let heading = resume_config_heading(schema);
@@ -96,12 +101,15 @@ pub fn commented_out_resume_config(
         block.push_str(RESUME_INSERTS_PAYMENT_COMMENT);
     }
     if proposal.lacks_idempotency_link() {
-        block.push_str(NO_IDEMPOTENCY_LINK_COMMENT);
+        block.push_str(RECORD_NOT_LINKED_TO_PAYMENT_COMMENT);
     }
     format!("{block}# {heading}]\n{LATE_WORKER_SETTING_HELP}{steps}")
 }
 
-fn commented_out_resume_step(proposal: &Proposal, step: &ResumeStepWrites) -> String {
+fn commented_out_resume_step(
+    proposal: &ProposedDatabaseMapping,
+    step: &ResumeStepWrites,
+) -> String {
     let mut lines = String::new();
     if !step.has_example {
         lines.push_str(NO_EXAMPLE_ROW_COMMENT);
@@ -118,13 +126,13 @@ fn commented_out_resume_step(proposal: &Proposal, step: &ResumeStepWrites) -> St
     lines
 }
 
-fn commented_out_assignment(key: &str, assignments: &Assignments) -> Option<String> {
+fn commented_out_assignment(key: &str, assignments: &ColumnAssignments) -> Option<String> {
     // A name or a status word may hold a line break, which must not end the comment.
     let line = toml_assignment_line(key, assignments)?.replace('\n', "\n# ");
     Some(format!("# {line}\n"))
 }
 
-fn toml_assignment_line(key: &str, assignments: &Assignments) -> Option<String> {
+fn toml_assignment_line(key: &str, assignments: &ColumnAssignments) -> Option<String> {
     let table = inline_table(assignments.iter().map(|(column, value)| (column, value)));
     (!assignments.is_empty()).then(|| format!("{key} = {table}"))
 }
@@ -133,7 +141,7 @@ fn toml_assignment_line(key: &str, assignments: &Assignments) -> Option<String> 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LateWorkerBehaviour {
     Guarded,
-    /// The worker is certainly gone after this duration, such as `30m`.
+    /// A worker has certainly stopped after this duration, such as `30m`.
     LivesFor(String),
 }
 
@@ -176,7 +184,8 @@ pub fn enabled_resume_steps_toml(
     lines.join("\n") + "\n"
 }
 
-/// Returns the TOML section of one resume step as it would be written when that step is enabled.
+/// Returns the TOML section of one resume step, such as marking a payment as paid, as it would appear in the
+/// configuration if that step were enabled.
 pub fn single_resume_step_toml(
     schema: &str,
     finish: &ProposedResumeWrites,
@@ -189,16 +198,18 @@ pub fn single_resume_step_toml(
 }
 
 fn inline_table<'j>(fields: impl Iterator<Item = (&'j String, &'j Json)>) -> InlineTable {
-    fields.map(|(key, value)| (key, to_toml(value))).collect()
+    fields
+        .map(|(key, value)| (key, json_to_toml_value(value)))
+        .collect()
 }
 
-fn to_toml(value: &Json) -> Value {
+fn json_to_toml_value(value: &Json) -> Value {
     match value {
         Json::Null => "{null}".into(),
         Json::Bool(flag) => (*flag).into(),
         Json::Number(number) => number.as_i64().map_or(FILL_IN_MARKER.into(), Value::from),
         Json::String(text) => text.into(),
-        Json::Array(items) => Value::Array(items.iter().map(to_toml).collect::<Array>()),
+        Json::Array(items) => Value::Array(items.iter().map(json_to_toml_value).collect::<Array>()),
         Json::Object(fields) => Value::InlineTable(inline_table(fields.iter())),
     }
 }

@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rehearsal::value::{DocumentEncoding, StoredTime, TimeForm, decode_json_document};
+use rehearsal::value::{DocumentEncoding, StoredTime, StoredTimestampFormat, decode_json_document};
 use serde_json::Value;
 
-use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
-use super::evidence::Certainty::{Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
 use super::row::{self, Row};
 use super::states::{MappedPaymentState, classify_status_values};
-use super::{Discovery, Inspector};
+use super::{DatabaseInspector, DiscoveredDatabase};
 use mapping::ColumnRoleSource;
 
 /// The maximum number of tables that are searched for idempotency records stored as JSON documents.
@@ -73,7 +73,8 @@ impl<'t> SampledJsonValues<'t> {
         }
     }
 
-    /// Returns the least deeply nested JSON key whose name and values pass a test.
+    /// Returns the location and the sampled values of the least deeply nested JSON key for which `test` accepts the
+    /// key's name and values.
     fn find_shallowest_key(
         &self,
         test: impl Fn(&str, &[Value]) -> bool,
@@ -105,7 +106,8 @@ impl<'t> SampledJsonValues<'t> {
         ))
     }
 
-    /// Returns the SQL of the JSON key that nearly every row has, and whose name says that it is an order's number.
+    /// Returns the SQL expression that reads the order number from a JSON column. It uses a JSON key that nearly every
+    /// row has and whose name suggests an order number.
     fn order_number_sql(&self, names_order: impl Fn(&str) -> bool) -> Option<String> {
         let (place, _) = self.find_shallowest_key(|key, values| {
             let texts: BTreeSet<String> = values.iter().filter_map(row::scalar_text).collect();
@@ -138,9 +140,9 @@ fn is_card_last4_name(name: &str) -> bool {
             .any(|word| name.contains(word))
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// Maps the card's last four digits, and the order id if only a JSON column of the payment holds it.
-    pub(super) async fn map_card_last4_and_json_order_id(&self, found: &mut Discovery) {
+    pub(super) async fn map_card_last4_and_json_order_id(&self, found: &mut DiscoveredDatabase) {
         let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
@@ -149,7 +151,7 @@ impl Inspector<'_> {
             .order_number_sql(is_order_number_name)
             .filter(|_| {
                 payments
-                    .get("order_id")
+                    .field_mapping_for_role("order_id")
                     .is_none_or(|entry| entry.certainty == Unsure)
             });
         let column = table
@@ -166,24 +168,25 @@ impl Inspector<'_> {
                 ("card_last4", digits),
             ] {
                 if let Some(source) = source {
-                    payments.set(role, source, Sure);
+                    payments.set_field_mapping(role, source, Sure);
                 }
             }
         }
     }
 
-    /// Returns the SQL of an order's number, where that is only a key of a JSON column.
+    /// Returns the SQL expression that reads the order number, if the orders table stores that number only under a key
+    /// of a JSON column.
     pub(super) async fn find_order_number_in_json(&self, orders: &Table) -> Option<String> {
         let documents = SampledJsonValues::new(orders, &self.recent_rows(orders).await);
         documents.order_number_sql(|key| is_order_number_name(key) || key == "number")
     }
 
     /// Finds a library's table in which each idempotency record is one JSON document under its key.
-    pub(super) async fn find_json_idempotency_store(&self, found: &mut Discovery) {
+    pub(super) async fn find_json_idempotency_store(&self, found: &mut DiscoveredDatabase) {
         if found
             .proposal
-            .separate_idempotency_mapping()
-            .is_some_and(|records| records.get("done").is_some())
+            .idempotency_table_if_separate()
+            .is_some_and(|records| records.field_mapping_for_role("done").is_some())
         {
             return;
         }
@@ -206,17 +209,17 @@ impl Inspector<'_> {
             let link = self.find_idempotency_key_column(found, &keys).await;
             if let Some((_, prefix)) = link.as_ref().filter(|(_, prefix)| !prefix.is_empty()) {
                 let rest = format!("substr({}, {})", key.written, prefix.chars().count() + 1);
-                records.set("key", ColumnRoleSource::Sql(rest), Sure);
+                records.set_field_mapping("key", ColumnRoleSource::Sql(rest), Sure);
                 let has_prefix = format!(
                     "starts_with({}, {})",
                     key.written,
                     quote_sql_literal(prefix)
                 );
-                records.set("only", ColumnRoleSource::Where(has_prefix), Sure);
+                records.set_field_mapping("only", ColumnRoleSource::Where(has_prefix), Sure);
             }
             if let Some((payments, (column, _))) = found.proposal.payments.as_mut().zip(link) {
                 let parts = [("key".to_owned(), vec![column])];
-                payments.set("record", ColumnRoleSource::Parts(parts.into()), Sure);
+                payments.set_field_mapping("record", ColumnRoleSource::Parts(parts.into()), Sure);
             }
             found.proposal.records = Some(records);
             return;
@@ -227,7 +230,7 @@ impl Inspector<'_> {
     /// before each.
     async fn find_idempotency_key_column(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         keys: &[String],
     ) -> Option<(String, String)> {
         let (table, _) = found.mapped_payments_table()?;
@@ -252,7 +255,7 @@ impl Inspector<'_> {
 
 /// Returns the source of a card's last four digits. An integer column is padded, because a number loses its leading
 /// zeros.
-fn card_last4_source(column: &Column) -> ColumnRoleSource {
+fn card_last4_source(column: &CatalogueColumn) -> ColumnRoleSource {
     if column.kind() == ColumnTypeKind::Whole {
         ColumnRoleSource::Sql(format!("lpad({}::text, 4, '0')", column.written))
     } else {
@@ -264,7 +267,7 @@ fn card_last4_source(column: &Column) -> ColumnRoleSource {
 /// time.
 fn map_json_idempotency_table(
     table: &Table,
-    key: &Column,
+    key: &CatalogueColumn,
     rows: &[Row],
 ) -> Option<ProposedTableMapping> {
     let documents = SampledJsonValues::new(table, rows);
@@ -298,23 +301,25 @@ fn map_json_idempotency_table(
         | Value::Bool(_)
         | Value::Array(_)
         | Value::Object(_)) => {
-            let time = StoredTime::from_stored_value(text, payments::time::Instant::UNIX_EPOCH)?;
-            (time.form == TimeForm::Zoned).then(|| format!("({created})::timestamptz"))?
+            let time =
+                StoredTime::parse_from_json_value(text, payments::time::Instant::UNIX_EPOCH)?;
+            (time.form == StoredTimestampFormat::Zoned)
+                .then(|| format!("({created})::timestamptz"))?
         }
     };
     let mut records = ProposedTableMapping::new(table, Sure);
-    records.set("key", ColumnRoleSource::One(key.name.clone()), Sure);
-    records.set(
+    records.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), Sure);
+    records.set_field_mapping(
         "status",
         ColumnRoleSource::Sql(documents.key_text_sql(status)?),
         Sure,
     );
-    records.set(
+    records.set_field_mapping(
         "response_code",
         ColumnRoleSource::Sql(format!("({})::integer", documents.key_text_sql(code)?)),
         Sure,
     );
-    records.set("created_at", ColumnRoleSource::Sql(created), Sure);
+    records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Sure);
     for (role, senses) in [
         ("response_body", &[S::Body, S::Response][..]),
         ("fingerprint", &[S::Hash, S::Fingerprint]),
@@ -328,7 +333,7 @@ fn map_json_idempotency_table(
             .find_shallowest_key(is_named)
             .and_then(|(place, _)| documents.key_text_sql(place))
         {
-            records.set(role, ColumnRoleSource::Sql(sql), Sure);
+            records.set_field_mapping(role, ColumnRoleSource::Sql(sql), Sure);
         }
     }
     let words: BTreeSet<String> = words.iter().filter_map(row::scalar_text).collect();
@@ -351,7 +356,10 @@ fn map_json_idempotency_table(
         records.set_status_values(role, words, Sure);
     }
     // A store that holds only finished records shows no word for the others.
-    if let (None, Some(done)) = (records.get("in_progress"), records.get("done")) {
+    if let (None, Some(done)) = (
+        records.field_mapping_for_role("in_progress"),
+        records.field_mapping_for_role("done"),
+    ) {
         let ended = [
             done.source.column_names_or_status_values(),
             records.mapped_values("failed"),
@@ -363,8 +371,11 @@ fn map_json_idempotency_table(
             documents.key_text_sql(status)?,
             ended.join(", ")
         );
-        records.set("in_progress", ColumnRoleSource::Where(condition), Sure);
+        records.set_field_mapping("in_progress", ColumnRoleSource::Where(condition), Sure);
     }
     records.guess_unmapped_fields(table, &[&super::roles::EXPIRES_AT_COLUMN_RULES]);
-    records.get("done").is_some().then_some(records)
+    records
+        .field_mapping_for_role("done")
+        .is_some()
+        .then_some(records)
 }

@@ -1,14 +1,16 @@
 //! Takes the role of a key away from columns that the service never fills.
 
-use super::{Discovery, Inspector, Proposal, ProposedTableMapping, Table};
+use super::{
+    DatabaseInspector, DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping, Table,
+};
 
 /// The number of recent rows that are read.
 const SAMPLE_ROW_COUNT: usize = 2_000;
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// Stops mapping a column as an idempotency key if it is NULL in every recent row, whatever the column's name says.
-    pub(super) async fn unmap_null_idempotency_keys(&self, found: &mut Discovery) {
-        if found.proposal.is_key_on_payment_row()
+    pub(super) async fn unmap_always_null_key_columns(&self, found: &mut DiscoveredDatabase) {
+        if found.proposal.is_idempotency_key_on_payment_row()
             && self
                 .is_mapped_column_always_null(found, found.proposal.records.as_ref(), "key")
                 .await
@@ -16,7 +18,7 @@ impl Inspector<'_> {
             found.proposal.records = None;
         }
         for is_payments in [true, false] {
-            let Proposal {
+            let ProposedDatabaseMapping {
                 payments, records, ..
             } = &found.proposal;
             let relation = if is_payments { payments } else { records };
@@ -24,15 +26,23 @@ impl Inspector<'_> {
                 .is_mapped_column_always_null(found, relation.as_ref(), "provider_key")
                 .await
             {
-                let Proposal {
+                let ProposedDatabaseMapping {
                     payments, records, ..
                 } = &mut found.proposal;
                 let relation = if is_payments { payments } else { records };
-                relation.as_mut().and_then(|one| one.remove("provider_key"));
+                relation
+                    .as_mut()
+                    .and_then(|one| one.remove_field_mapping("provider_key"));
             }
         }
         let link = found.mapped_payments_table().and_then(|(table, payments)| {
-            Some((table, payments.get("record")?.named_part("key")?.first()?))
+            Some((
+                table,
+                payments
+                    .field_mapping_for_role("record")?
+                    .composite_field_part("key")?
+                    .first()?,
+            ))
         });
         if let Some((table, column)) = link
             && self.is_column_null_in_sample(table, column).await
@@ -43,7 +53,7 @@ impl Inspector<'_> {
 
     async fn is_mapped_column_always_null(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         relation: Option<&ProposedTableMapping>,
         role: &str,
     ) -> bool {
@@ -60,7 +70,7 @@ impl Inspector<'_> {
             return false;
         };
         let rows = self
-            .read_expression_values(
+            .evaluate_sql_on_newest_rows(
                 table,
                 std::slice::from_ref(&column.written),
                 "true",

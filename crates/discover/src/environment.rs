@@ -1,15 +1,15 @@
 //! Writes `[environments.NAME]`, which `--act` and `install` need.
 
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use toml_edit::Value;
 
 /// Proposes staging for payments in test mode, and otherwise production, which has the strictest
 /// guard.
-pub fn propose_environment(mode: Option<Mode>) -> Environment {
+pub fn propose_environment(mode: Option<LiveOrTestMode>) -> Environment {
     default_environment_for_kind(match mode {
-        Some(Mode::Test) => EnvironmentKind::Staging,
-        Some(Mode::Live) | None => EnvironmentKind::Production,
+        Some(LiveOrTestMode::Test) => EnvironmentKind::Staging,
+        Some(LiveOrTestMode::Live) | None => EnvironmentKind::Production,
     })
 }
 
@@ -17,22 +17,22 @@ pub fn propose_environment(mode: Option<Mode>) -> Environment {
 /// live mode.
 pub fn live_test_mismatch_warning(
     environment: &Environment,
-    mode: Option<Mode>,
+    mode: Option<LiveOrTestMode>,
 ) -> Option<&'static str> {
     match (environment.kind == EnvironmentKind::Production, mode?) {
-        (true, Mode::Test) => Some(
+        (true, LiveOrTestMode::Test) => Some(
             "These payments are in test mode, but a production environment resumes only live \
              charges. To resume them, set kind = \"staging\".",
         ),
-        (false, Mode::Live) => Some(
+        (false, LiveOrTestMode::Live) => Some(
             "These payments are live, but only a production environment resumes live \
              charges. To resume them, set kind = \"production\".",
         ),
-        (true, Mode::Live) | (false, Mode::Test) => None,
+        (true, LiveOrTestMode::Live) | (false, LiveOrTestMode::Test) => None,
     }
 }
 
-/// Returns the environment of this kind under its usual name.
+/// Returns an environment of the given kind with its default name, such as `prod` or `dev`.
 pub fn default_environment_for_kind(kind: EnvironmentKind) -> Environment {
     let name = match kind {
         EnvironmentKind::Production => "prod",
@@ -48,11 +48,11 @@ pub fn default_environment_for_kind(kind: EnvironmentKind) -> Environment {
 pub fn environment_toml_section(
     environment: &Environment,
     schema: &str,
-    mode: Option<Mode>,
+    mode: Option<LiveOrTestMode>,
 ) -> String {
     let mode = match mode {
-        Some(Mode::Live) => "mode = \"live\"\n",
-        Some(Mode::Test) => "mode = \"test\"\n",
+        Some(LiveOrTestMode::Live) => "mode = \"live\"\n",
+        Some(LiveOrTestMode::Test) => "mode = \"test\"\n",
         None => "",
     };
     format!(
@@ -68,14 +68,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kind_that_does_not_fit_the_mode_gets_a_warning() {
+    fn environment_that_contradicts_live_or_test_mode_gets_a_warning() {
         let warning = |kind, mode| {
             live_test_mismatch_warning(&default_environment_for_kind(kind), mode)
                 .unwrap_or_default()
         };
-        assert!(warning(EnvironmentKind::Production, Some(Mode::Test)).contains("staging"));
-        assert!(warning(EnvironmentKind::Staging, Some(Mode::Live)).contains("production"));
-        for mode in [Some(Mode::Live), Some(Mode::Test), None] {
+        assert!(
+            warning(EnvironmentKind::Production, Some(LiveOrTestMode::Test)).contains("staging")
+        );
+        assert!(
+            warning(EnvironmentKind::Staging, Some(LiveOrTestMode::Live)).contains("production")
+        );
+        for mode in [Some(LiveOrTestMode::Live), Some(LiveOrTestMode::Test), None] {
             assert_eq!(
                 live_test_mismatch_warning(&propose_environment(mode), mode),
                 None

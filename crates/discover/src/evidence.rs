@@ -3,23 +3,25 @@
 //! Every [`ColumnScoringRules`] has three short tables of evidence with weights. A guess is certain when its
 //! score is high and well ahead of the next one.
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::lexicon::WordMeaning;
-use super::names::{comment_meanings, name_meanings};
+use super::names::{meanings_of_first_comment_words, name_meanings};
 use super::states::classify_status_values;
 
 pub struct ColumnScoringRules {
     pub name: &'static str,
-    /// The column types that suit the mapped field, each with its score. A column of any other type is ruled out.
+    /// The column types that can hold the field to be mapped, each with the score that it adds. A column of any other
+    /// type is ruled out.
     pub kinds: &'static [(ColumnTypeKind, i32)],
     /// The scores of the words in a column's name.
     pub words: &'static [(i32, &'static [WordMeaning])],
-    /// The score of a word in the column's name that is unrelated to the mapped field.
+    /// The score that a column gets for a word in its name that is unrelated to the column role being searched for.
     pub other: i32,
     pub facts: &'static [(ColumnProperty, i32)],
-    /// The score from which a guess is certain, unless another guess comes close.
+    /// The minimum score at which a guessed column counts as certain, unless another candidate scores nearly as high.
     pub sure: i32,
-    /// The score from which the user is asked to confirm a guess. With `None` the user is never asked.
+    /// The minimum score at which a guessed column is shown to the user for confirmation. If it is `None`, the user is
+    /// never asked.
     pub ask: Option<i32>,
 }
 
@@ -30,42 +32,45 @@ pub enum ColumnProperty {
     InPrimary,
     /// The column is unique by itself.
     Unique,
-    /// One of the columns that are unique together.
+    /// The column is part of a unique key that spans several columns.
     InUnique,
     Required,
-    /// The column is nullable, as for a value that is not known at first.
+    /// The column is nullable, as is usual for a value that is filled in after the row is inserted.
     Optional,
-    /// A text column that is not a foreign key, in a table whose own ids are not text. It suggests another system's id.
+    /// The column is text and not a foreign key, in a table whose own ids are not text. Such a column probably holds an
+    /// id from another system.
     NotOurs,
-    /// No other column of the table has a similar type.
+    /// The column is the only one of its kind of type in the table.
     Only,
     /// The column defaults to the time of the insert.
     DefaultsToNow,
     Positive,
-    /// The column holds three letters, or has a default such as 'EUR'.
+    /// The column looks like a currency code: it holds three letters, or has a default such as 'EUR'.
     LikeCurrency,
-    /// Most of the column's values are payment statuses.
+    /// Most of the column's values are payment status names, such as `succeeded` or `failed`.
     StateWords,
-    /// A foreign key to a table whose name has this meaning.
+    /// The column is a foreign key to a table whose name has the given meaning.
     RefersTo(WordMeaning),
-    /// A foreign key to something that is neither a customer, a tenant nor an account.
+    /// The column is a foreign key to a table that does not hold customers, tenants or accounts.
     RefersElsewhere,
 }
 
 /// How far a guess about a column or table can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Certainty {
+pub enum MappingGuessCertainty {
     Unsure,
     Sure,
 }
 
-/// The scores from which the best guess is proposed, and from which it counts as certain.
+/// The minimum scores at which the best guess for a column or table is proposed to the user, and at which it counts as
+/// certain.
 #[derive(Debug, Clone, Copy)]
 pub struct ScoreThresholds {
-    /// The score from which a guess is certain, and the lead that it needs over the next one.
+    /// The minimum score at which a guess counts as certain. The guess also has to beat the runner-up by `lead`.
     pub sure: i32,
     pub lead: i32,
-    /// The score from which the user is asked to confirm a guess. With `None` the user is never asked.
+    /// The minimum score at which a guessed column is offered to the user for confirmation. With `None` the user is
+    /// never asked.
     pub ask: Option<i32>,
 }
 
@@ -73,15 +78,15 @@ pub struct ScoreThresholds {
 pub fn highest_scoring_guess<T: Copy>(
     guesses: impl Iterator<Item = (i32, T)>,
     bar: ScoreThresholds,
-) -> Option<(T, Certainty)> {
+) -> Option<(T, MappingGuessCertainty)> {
     let mut guesses: Vec<(i32, T)> = guesses.collect();
     guesses.sort_by_key(|(weight, _)| std::cmp::Reverse(*weight));
     let (weight, best) = guesses.first().copied()?;
     let next = guesses.get(1).map_or(i32::MIN, |(weight, _)| *weight);
     if weight >= bar.sure && weight.saturating_sub(next) >= bar.lead {
-        return Some((best, Certainty::Sure));
+        return Some((best, MappingGuessCertainty::Sure));
     }
-    (weight >= bar.ask?).then_some((best, Certainty::Unsure))
+    (weight >= bar.ask?).then_some((best, MappingGuessCertainty::Unsure))
 }
 
 /// Returns the best column for a mapped field, such as the amount, among those not taken yet, if its score is high
@@ -90,7 +95,7 @@ pub fn best_scoring_column<'t>(
     role: &ColumnScoringRules,
     table: &'t Table,
     taken: &[&str],
-) -> Option<(&'t Column, Certainty)> {
+) -> Option<(&'t CatalogueColumn, MappingGuessCertainty)> {
     let free = table
         .columns
         .iter()
@@ -112,7 +117,7 @@ pub fn best_scoring_column<'t>(
 pub fn score_candidate_column(
     role: &ColumnScoringRules,
     table: &Table,
-    column: &Column,
+    column: &CatalogueColumn,
 ) -> Option<i32> {
     let kind = role
         .kinds
@@ -125,7 +130,7 @@ pub fn score_candidate_column(
     let comment = column
         .comment
         .as_deref()
-        .map(comment_meanings)
+        .map(meanings_of_first_comment_words)
         .filter(|senses| !senses.is_empty());
     let comment = comment.map_or(i32::MIN, |senses| {
         score_column_name(role, &own, &senses).saturating_sub(1)
@@ -165,7 +170,7 @@ fn score_column_name(
 }
 
 /// Returns the properties of a column that the database catalogue proves, such as being unique or NOT NULL.
-pub fn column_properties(table: &Table, column: &Column) -> Vec<ColumnProperty> {
+pub fn column_properties(table: &Table, column: &CatalogueColumn) -> Vec<ColumnProperty> {
     let mut facts = Vec::new();
     for index in table
         .indexes
@@ -247,7 +252,7 @@ pub fn column_properties(table: &Table, column: &Column) -> Vec<ColumnProperty> 
     facts
 }
 
-fn looks_like_currency_column(column: &Column) -> bool {
+fn looks_like_currency_column(column: &CatalogueColumn) -> bool {
     let code = |word: &String| word.len() == 3 && word.chars().all(|c| c.is_ascii_uppercase());
     let words = column.known_values();
     column.type_name.ends_with("(3)") && column.kind() == ColumnTypeKind::Text
@@ -257,7 +262,7 @@ fn looks_like_currency_column(column: &Column) -> bool {
         || !words.is_empty() && words.iter().all(code)
 }
 
-fn has_payment_status_values(column: &Column) -> bool {
+fn has_payment_status_values(column: &CatalogueColumn) -> bool {
     let words: Vec<String> = column
         .known_values()
         .into_iter()
@@ -272,11 +277,11 @@ mod tests {
     use super::*;
     use crate::roles;
 
-    fn table(columns: &[(&str, &str)]) -> Table {
-        let column = |(name, type_name): &(&str, &str)| Column {
+    fn payments_table_with_columns(columns: &[(&str, &str)]) -> Table {
+        let column = |(name, type_name): &(&str, &str)| CatalogueColumn {
             name: (*name).to_owned(),
             type_name: (*type_name).to_owned(),
-            ..Column::default()
+            ..CatalogueColumn::default()
         };
         Table {
             name: "payments".to_owned(),
@@ -285,34 +290,39 @@ mod tests {
         }
     }
 
-    fn chosen(role: &ColumnScoringRules, columns: &[(&str, &str)]) -> Option<(String, Certainty)> {
-        let table = table(columns);
+    fn best_column_among(
+        role: &ColumnScoringRules,
+        columns: &[(&str, &str)],
+    ) -> Option<(String, MappingGuessCertainty)> {
+        let table = payments_table_with_columns(columns);
         best_scoring_column(role, &table, &[])
             .map(|(column, certainty)| (column.name.clone(), certainty))
     }
 
     #[test]
-    fn a_guess_is_sure_only_when_nothing_comes_near() {
+    fn column_guess_is_sure_only_without_close_rival() {
         let one = [("gateway_reference", "text"), ("customer_id", "text")];
         assert_eq!(
-            chosen(&roles::PROVIDER_REF_COLUMN_RULES, &one),
-            Some(("gateway_reference".to_owned(), Certainty::Sure))
+            best_column_among(&roles::PROVIDER_REF_COLUMN_RULES, &one),
+            Some(("gateway_reference".to_owned(), MappingGuessCertainty::Sure))
         );
         let two = [("gateway_reference", "text"), ("psp_reference", "text")];
         assert_eq!(
-            chosen(&roles::PROVIDER_REF_COLUMN_RULES, &two).unwrap().1,
-            Certainty::Unsure
+            best_column_among(&roles::PROVIDER_REF_COLUMN_RULES, &two)
+                .unwrap()
+                .1,
+            MappingGuessCertainty::Unsure
         );
     }
 
     #[test]
-    fn a_type_that_cannot_hold_it_is_stronger_than_any_name() {
+    fn column_of_unsuitable_type_is_rejected_despite_its_name() {
         assert_eq!(
-            chosen(&roles::AMOUNT_COLUMN_RULES, &[("amount", "text")]),
+            best_column_among(&roles::AMOUNT_COLUMN_RULES, &[("amount", "text")]),
             None
         );
         assert_eq!(
-            chosen(
+            best_column_among(
                 &roles::CREATED_AT_COLUMN_RULES,
                 &[("created_at", "boolean")]
             ),
@@ -321,16 +331,16 @@ mod tests {
     }
 
     #[test]
-    fn what_belongs_to_a_person_or_a_fee_is_no_payment() {
+    fn fee_refund_and_customer_columns_are_not_chosen_as_amount_or_charge_id() {
         assert_eq!(
-            chosen(
+            best_column_among(
                 &roles::AMOUNT_COLUMN_RULES,
                 &[("fee_amount", "numeric"), ("amount_refunded", "numeric")]
             ),
             None
         );
         assert_eq!(
-            chosen(
+            best_column_among(
                 &roles::PROVIDER_REF_COLUMN_RULES,
                 &[("provider_customer_id", "text")]
             ),

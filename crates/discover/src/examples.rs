@@ -4,19 +4,23 @@
 
 use serde_json::Value;
 
-use super::Inspector;
+use super::DatabaseInspector;
 use super::catalogue::Table;
 use super::finish::{
-    CompletedPaymentExample, ExamplePaymentOutcome, PaidAndFailedExamples, PaymentOutcomeExamples,
+    CompletedPaymentExample, ExamplePaymentOutcome, PaidAndFailedPaymentExamples,
+    PastPaymentsWithSameOutcome,
 };
 use super::lexicon::WordMeaning as S;
 use super::link::{self, LinkedTableMapping};
 use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
-use super::request_link::{find_request_order_id_field, link_payments_by_order_id};
+use super::request_link::{find_order_id_field_in_stored_requests, link_payments_by_order_id};
 use super::row::{self, Row};
-use super::{Certainty, Discovery, TABLE_SAMPLE_TIMEOUT, roles, sample, sample_or_log_error};
-use payments::evidence::Observed;
+use super::{
+    DiscoveredDatabase, MappingGuessCertainty, TABLE_SAMPLE_TIMEOUT, roles, sample,
+    sample_or_log_error,
+};
+use payments::evidence::ObservedCharge;
 use rehearsal::changes::InferredColumnChanges;
 use rehearsal::history::PaymentHistorySample;
 use store::reading::SqlParameter;
@@ -26,11 +30,11 @@ const NEWEST_ROWS_SQL: &str = "SELECT pg_catalog.to_jsonb(unstuck_row) AS docume
     SELECT {columns} FROM (SELECT {columns} FROM {from}{part}) AS part WHERE {condition}{order} LIMIT {limit}\
     ) AS unstuck_row";
 
-/// How many rows of each kind are compared.
+/// The number of example rows of each kind that are read from a table for comparison.
 const SAMPLE_ROW_COUNT: usize = 50;
 
 /// How many rows are searched for provider ids.
-const RECENT_ROW_COUNT: usize = 300;
+const RECENT_ROW_SAMPLE_SIZE: usize = 300;
 
 /// The maximum number of rows that are read when rows are looked up by the values of a sample.
 const MAX_RELATED_ROWS: usize = 500;
@@ -38,25 +42,28 @@ const MAX_RELATED_ROWS: usize = 500;
 /// A table and its proposed column mapping.
 type TableWithMapping<'a> = (&'a Table, &'a ProposedTableMapping);
 
-impl Inspector<'_> {
-    /// Looks in completed idempotency records for their link to payments, unless the catalogue has shown a link that
-    /// the rows confirm.
-    pub(super) async fn find_idempotency_link_in_rows(&self, found: &mut Discovery) {
+impl DatabaseInspector<'_> {
+    /// Samples completed idempotency records to find out how they refer to payments. This is skipped if the database
+    /// catalogue already showed such a link and the rows confirm it.
+    pub(super) async fn find_idempotency_link_in_rows(&self, found: &mut DiscoveredDatabase) {
         let does_match = self.verify_idempotency_key_link(found).await;
         let Some((mut records, mut payments)) =
             found.proposal.idempotency_and_payment_tables(&found.tables)
         else {
             return;
         };
-        let is_settled = payments.relation.get("record").is_some_and(|entry| {
-            let by_name = |role| entry.named_part(role).is_some();
-            entry.certainty == Certainty::Sure || by_name("key") || by_name("id")
-        });
+        let is_settled = payments
+            .relation
+            .field_mapping_for_role("record")
+            .is_some_and(|entry| {
+                let by_name = |role| entry.composite_field_part(role).is_some();
+                entry.certainty == MappingGuessCertainty::Sure || by_name("key") || by_name("id")
+            });
         if is_settled && does_match {
             return;
         }
         let finished = self
-            .rows_in_states(table_and_mapping(&records), &["done"])
+            .sample_rows_in_payment_states(table_and_mapping(&records), &["done"])
             .await;
         let values: Vec<String> =
             link::payment_id_candidates(records.table, records.relation, &finished)
@@ -71,18 +78,22 @@ impl Inspector<'_> {
         for role in ["id", "provider_ref"] {
             if let Some(column) = payments.relation.quoted_column(payments.table, role) {
                 named.extend(
-                    self.rows_with_column_values(table_and_mapping(&payments), &column, &values)
+                    self.fetch_rows_where_column_in(table_and_mapping(&payments), &column, &values)
                         .await,
                 );
             }
         }
-        link::map_key_link_from_rows(&mut records, &mut payments, &finished, &named);
-        if payments.relation.get("record").is_none()
-            && let Some(field) = find_request_order_id_field(&records, &finished)
+        link::infer_idempotency_payment_link(&mut records, &mut payments, &finished, &named);
+        if payments.relation.field_mapping_for_role("record").is_none()
+            && let Some(field) = find_order_id_field_in_stored_requests(&records, &finished)
             && let Some(column) = payments.relation.quoted_column(payments.table, "order_id")
         {
             let rows = self
-                .rows_with_column_values(table_and_mapping(&payments), &column, &field.order_ids())
+                .fetch_rows_where_column_in(
+                    table_and_mapping(&payments),
+                    &column,
+                    &field.order_ids(),
+                )
                 .await;
             link_payments_by_order_id(&mut records, &mut payments, &field, &rows);
         }
@@ -90,11 +101,11 @@ impl Inspector<'_> {
 
     pub(super) async fn read_paid_and_failed_examples(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         history: &PaymentHistorySample,
-        charges: &[Option<&Observed>],
-    ) -> PaidAndFailedExamples {
-        PaidAndFailedExamples {
+        charges: &[Option<&ObservedCharge>],
+    ) -> PaidAndFailedPaymentExamples {
+        PaidAndFailedPaymentExamples {
             succeeded: self
                 .read_outcome_examples(found, history, charges, ExamplePaymentOutcome::Succeeded)
                 .await,
@@ -104,23 +115,25 @@ impl Inspector<'_> {
         }
     }
 
-    /// Reads past payment operations with this outcome as examples. Payments that no idempotency record links to are
-    /// read without one.
+    /// Reads past payment operations that ended with `outcome`, as examples of what the service writes. A payment that
+    /// no idempotency record links to is read without a record.
     async fn read_outcome_examples(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         history: &PaymentHistorySample,
-        charges: &[Option<&Observed>],
+        charges: &[Option<&ObservedCharge>],
         outcome: ExamplePaymentOutcome,
-    ) -> PaymentOutcomeExamples {
-        let changes =
-            InferredColumnChanges::infer_from_past_payments(history, outcome.history_outcome());
+    ) -> PastPaymentsWithSameOutcome {
+        let changes = InferredColumnChanges::infer_from_past_payments(
+            history,
+            outcome.to_rehearsal_outcome(),
+        );
         let all = history
             .operations
             .iter()
             .zip(charges.iter().copied().chain(std::iter::repeat(None)));
         let mut operations: Vec<CompletedPaymentExample> = all
-            .filter(|(operation, _)| operation.outcome == outcome.history_outcome())
+            .filter(|(operation, _)| operation.outcome == outcome.to_rehearsal_outcome())
             .map(|(operation, charge)| {
                 CompletedPaymentExample::new(
                     operation,
@@ -137,7 +150,7 @@ impl Inspector<'_> {
         if let Some(mapped) = found.mapped_payments_table() {
             if operations.iter().all(|one| one.payment.is_none()) {
                 let alone = self
-                    .rows_in_states(mapped, &[outcome.mapped_state_name()])
+                    .sample_rows_in_payment_states(mapped, &[outcome.payment_state_name()])
                     .await;
                 operations.extend(
                     alone
@@ -151,7 +164,7 @@ impl Inspector<'_> {
                 .collect();
             events = self.read_outbox_events(found, mapped.1, &payments).await;
         }
-        PaymentOutcomeExamples {
+        PastPaymentsWithSameOutcome {
             operations,
             events,
             changes,
@@ -161,7 +174,7 @@ impl Inspector<'_> {
     /// The outbox rows about these payments, each with its payment's id.
     async fn read_outbox_events(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         payment_roles: &ProposedTableMapping,
         payments: &[Row],
     ) -> Vec<(String, Row)> {
@@ -184,7 +197,7 @@ impl Inspector<'_> {
             .filter_map(|payment| row::column_text(payment, id))
             .collect();
         let events = self
-            .rows_with_column_values(outbox, &subject.written, &ids)
+            .fetch_rows_where_column_in(outbox, &subject.written, &ids)
             .await;
         events
             .into_iter()
@@ -192,14 +205,18 @@ impl Inspector<'_> {
             .collect()
     }
 
-    async fn rows_in_states(&self, mapped: TableWithMapping<'_>, states: &[&str]) -> Vec<Row> {
+    async fn sample_rows_in_payment_states(
+        &self,
+        mapped: TableWithMapping<'_>,
+        states: &[&str],
+    ) -> Vec<Row> {
         match mapped.1.sql_condition_for_states(mapped.0, states) {
             Some(condition) => self.newest_matching_rows(mapped, &condition, &[]).await,
             None => Vec::new(),
         }
     }
 
-    async fn rows_with_column_values(
+    async fn fetch_rows_where_column_in(
         &self,
         mapped: TableWithMapping<'_>,
         column: &str,
@@ -213,11 +230,11 @@ impl Inspector<'_> {
             .await
     }
 
-    /// The newest rows of any table.
+    /// Reads a sample of the newest rows of a table, which need not be one of the mapped tables.
     pub(super) async fn recent_rows(&self, table: &Table) -> Vec<Row> {
-        let mut relation = ProposedTableMapping::new(table, Certainty::Sure);
+        let mut relation = ProposedTableMapping::new(table, MappingGuessCertainty::Sure);
         relation.guess_unmapped_fields(table, &[&roles::CREATED_AT_COLUMN_RULES]);
-        self.read_rows((table, &relation), "true", &[], RECENT_ROW_COUNT)
+        self.read_rows((table, &relation), "true", &[], RECENT_ROW_SAMPLE_SIZE)
             .await
     }
 

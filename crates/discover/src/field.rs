@@ -1,7 +1,7 @@
 //! Values that belong to a row and may stand in another table: its currency, e-mail address and provider account.
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -10,13 +10,13 @@ use mapping::ColumnRoleSource;
 
 /// A column of a row, or of the row that one of its foreign keys refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct DirectOrJoinedColumn {
+pub(super) struct OwnOrParentTableColumn {
     name: String,
     written: String,
     hop: Option<ForeignKeyJoin>,
 }
 
-/// A foreign key of one column. All names are as SQL has to write them.
+/// A single-column foreign key. Its table and column names are quoted as needed for use in SQL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ForeignKeyJoin {
     pub(super) column: String,
@@ -39,8 +39,8 @@ impl ForeignKeyJoin {
     }
 }
 
-impl DirectOrJoinedColumn {
-    pub(super) fn from_own_column(column: &Column) -> Self {
+impl OwnOrParentTableColumn {
+    pub(super) fn from_column_without_join(column: &CatalogueColumn) -> Self {
         Self {
             name: column.name.clone(),
             written: column.written.clone(),
@@ -48,7 +48,7 @@ impl DirectOrJoinedColumn {
         }
     }
 
-    pub(super) fn sql(&self, alias: &str) -> String {
+    pub(super) fn value_sql_for_alias(&self, alias: &str) -> String {
         match &self.hop {
             Some(hop) => hop.subquery_sql(&format!("r.{}", self.written), "r", alias),
             None => format!("{alias}.{}", self.written),
@@ -57,7 +57,7 @@ impl DirectOrJoinedColumn {
 
     pub(super) fn to_mapped_source(&self) -> ColumnRoleSource {
         match self.hop {
-            Some(_) => ColumnRoleSource::Sql(self.sql("t")),
+            Some(_) => ColumnRoleSource::Sql(self.value_sql_for_alias("t")),
             None => ColumnRoleSource::One(self.name.clone()),
         }
     }
@@ -65,9 +65,9 @@ impl DirectOrJoinedColumn {
 
 /// A table that a foreign key refers to.
 pub(super) struct ParentTable<'t> {
-    pub(super) column: &'t Column,
+    pub(super) column: &'t CatalogueColumn,
     pub(super) table: &'t Table,
-    pub(super) target: &'t Column,
+    pub(super) target: &'t CatalogueColumn,
 }
 
 impl ParentTable<'_> {
@@ -79,21 +79,21 @@ impl ParentTable<'_> {
         }
     }
 
-    pub(super) fn joined_column(&self, column: &Column) -> DirectOrJoinedColumn {
-        DirectOrJoinedColumn {
+    pub(super) fn joined_column(&self, column: &CatalogueColumn) -> OwnOrParentTableColumn {
+        OwnOrParentTableColumn {
             hop: Some(self.foreign_key_join()),
-            ..DirectOrJoinedColumn::from_own_column(column)
+            ..OwnOrParentTableColumn::from_column_without_join(column)
         }
     }
 
-    fn name_has_meaning(&self, sense: S) -> bool {
+    fn table_or_foreign_key_name_means(&self, sense: S) -> bool {
         name_meanings(&self.table.name).last() == Some(&Some(sense))
             || name_meanings(&self.column.name).contains(&Some(sense))
     }
 }
 
-/// Returns the readable tables that a table's single-column foreign keys refer to. Those behind a NOT NULL column come
-/// first.
+/// Returns the readable tables that a table's single-column foreign keys refer to. Tables that are referenced by a NOT
+/// NULL column come first.
 pub(super) fn parent_tables<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<ParentTable<'t>> {
     let mut parents: Vec<ParentTable<'t>> = table
         .links
@@ -125,7 +125,7 @@ pub(super) fn parent_table_of_column<'t>(
         .find(|parent| parent.column.name == column)
 }
 
-fn is_text_or_enum(column: &Column) -> bool {
+fn is_text_or_enum(column: &CatalogueColumn) -> bool {
     matches!(column.kind(), ColumnTypeKind::Text | ColumnTypeKind::Enum)
 }
 
@@ -133,7 +133,7 @@ fn is_text_or_enum(column: &Column) -> bool {
 pub(super) fn find_text_column_by_name<'t>(
     table: &'t Table,
     wanted: &[&str],
-) -> Option<&'t Column> {
+) -> Option<&'t CatalogueColumn> {
     wanted.iter().find_map(|wanted| {
         table
             .columns
@@ -152,7 +152,7 @@ pub(super) fn find_text_column_by_name<'t>(
 pub(super) fn find_currency_field(
     table: &Table,
     tables: &[Table],
-) -> Option<(DirectOrJoinedColumn, Certainty)> {
+) -> Option<(OwnOrParentTableColumn, MappingGuessCertainty)> {
     if let Some((column, certainty)) =
         best_scoring_column(&roles::CURRENCY_COLUMN_RULES, table, &[])
     {
@@ -167,7 +167,7 @@ pub(super) fn find_currency_field(
             let (column, certainty) =
                 best_scoring_column(&roles::CURRENCY_COLUMN_RULES, parent.table, &[])?;
             // A customer's preferred currency need not be the one that was charged.
-            let certainty = if parent.name_has_meaning(S::Customer) {
+            let certainty = if parent.table_or_foreign_key_name_means(S::Customer) {
                 Unsure
             } else {
                 certainty
@@ -179,40 +179,42 @@ pub(super) fn find_currency_field(
     Some((field, if is_only_one { certainty } else { Unsure }))
 }
 
-/// The code that a currency column holds or refers to.
+/// Returns the column with the currency code, which is either `column` itself or a column of the table that `column`
+/// refers to.
 pub(super) fn resolve_currency_code_field(
     table: &Table,
-    column: &Column,
+    column: &CatalogueColumn,
     tables: &[Table],
-) -> Option<DirectOrJoinedColumn> {
+) -> Option<OwnOrParentTableColumn> {
     let in_parent = parent_table_of_column(table, &column.name, tables).and_then(|parent| {
         let code = find_text_column_by_name(parent.table, &["iso", "code", "currency", "name"])?;
         (code != parent.target).then(|| parent.joined_column(code))
     });
-    in_parent
-        .or_else(|| is_text_or_enum(column).then(|| DirectOrJoinedColumn::from_own_column(column)))
+    in_parent.or_else(|| {
+        is_text_or_enum(column).then(|| OwnOrParentTableColumn::from_column_without_join(column))
+    })
 }
 
 /// The customer's e-mail address, on the row itself or on its customer.
-pub(super) fn find_email_field(table: &Table, tables: &[Table]) -> Option<DirectOrJoinedColumn> {
+pub(super) fn find_email_field(table: &Table, tables: &[Table]) -> Option<OwnOrParentTableColumn> {
     let find = |table| find_text_column_by_name(table, &["email", "mail", "correo", "courriel"]);
     let on_customer = || {
         parent_tables(table, tables)
             .into_iter()
-            .filter(|parent| parent.name_has_meaning(S::Customer))
+            .filter(|parent| parent.table_or_foreign_key_name_means(S::Customer))
             .find_map(|parent| Some(parent.joined_column(find(parent.table)?)))
     };
     find(table)
-        .map(DirectOrJoinedColumn::from_own_column)
+        .map(OwnOrParentTableColumn::from_column_without_join)
         .or_else(on_customer)
 }
 
-/// The columns of a row and its parents that may hold a connected account's id.
+/// Returns the columns of a table and of its parent tables that may hold the id of a connected account at the provider.
 pub(super) fn connected_account_candidates(
     table: &Table,
     tables: &[Table],
-) -> Vec<DirectOrJoinedColumn> {
-    let may_be_account = |column: &&Column| {
+) -> Vec<OwnOrParentTableColumn> {
+    let may_be_account = |column: &&CatalogueColumn| {
         let name = name_meanings(&column.name);
         is_text_or_enum(column)
             && [S::Account, S::Provider, S::ProviderId]
@@ -220,8 +222,9 @@ pub(super) fn connected_account_candidates(
                 .any(|sense| name.contains(&Some(*sense)))
     };
     let own = table.columns.iter().filter(may_be_account);
-    let mut fields: Vec<DirectOrJoinedColumn> =
-        own.map(DirectOrJoinedColumn::from_own_column).collect();
+    let mut fields: Vec<OwnOrParentTableColumn> = own
+        .map(OwnOrParentTableColumn::from_column_without_join)
+        .collect();
     for parent in parent_tables(table, tables) {
         let columns = parent.table.columns.iter().filter(may_be_account);
         fields.extend(columns.map(|column| parent.joined_column(column)));
@@ -229,10 +232,13 @@ pub(super) fn connected_account_candidates(
     fields
 }
 
-/// Guesses when a row was created, for a table whose column names do not say so, from any time column or from seconds
-/// since 1970.
-pub(super) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource, Certainty)> {
-    let is_expiry = |column: &Column| name_meanings(&column.name).contains(&Some(S::Until));
+/// Guesses which column holds a row's creation time when no column name makes that clear. It considers timestamp and
+/// date columns, and integer columns that hold a Unix time.
+pub(super) fn fallback_creation_time(
+    table: &Table,
+) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+    let is_expiry =
+        |column: &CatalogueColumn| name_meanings(&column.name).contains(&Some(S::Until));
     let time = table
         .columns
         .iter()
@@ -254,7 +260,7 @@ pub(super) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource,
     });
     match (seconds, time) {
         // Some applications count milliseconds. No time in seconds is that large.
-        (Some(Column { written, .. }), _) => Some((
+        (Some(CatalogueColumn { written, .. }), _) => Some((
             ColumnRoleSource::Sql(format!(
                 "to_timestamp(CASE WHEN {written} > 1e11 THEN {written} / 1000 ELSE {written} END)"
             )),

@@ -7,17 +7,17 @@ mod template;
 
 use std::collections::BTreeMap;
 
-use payments::evidence::Observed;
+use payments::evidence::ObservedCharge;
 use payments::time::Instant;
 use rehearsal::changes::{
     ColumnChangeOnCompletion, InferredColumnChanges, is_version_counter_name,
 };
-use rehearsal::history::{self, OperationRowKind};
-use rehearsal::value::decoded_or_original;
+use rehearsal::history::{self, PaymentOperationRowKind};
+use rehearsal::value::decode_if_json_document;
 use serde_json::{Value, json};
 
-use super::Discovery;
-use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::DiscoveredDatabase;
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
@@ -25,7 +25,7 @@ use super::row::{self, Row};
 use super::states::{MappedPaymentState, state_implied_by_name};
 use mapping::ColumnRoleSource;
 pub use template::FILL_IN_MARKER;
-use template::{ExampleValue, ValueTemplateBuilder};
+use template::{ColumnValueTemplateBuilder, ExampleValue};
 
 /// The proposed writes of the resume steps that mark a payment as paid (`[finish.adopt]`) or as failed
 /// (`[finish.fail]`).
@@ -37,13 +37,13 @@ pub struct ProposedResumeWrites {
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ResumeStepWrites {
-    /// Whether any row that the service completed with this outcome was found as an example.
+    /// Whether at least one example row was found that the payment service itself completed with this step's outcome.
     pub has_example: bool,
-    pub record: Assignments,
-    pub payment: Assignments,
-    pub order: Assignments,
-    /// The row to insert into the outbox.
-    pub event: Assignments,
+    pub record: ColumnAssignments,
+    pub payment: ColumnAssignments,
+    pub order: ColumnAssignments,
+    /// The columns and values of the outbox row that this resume step inserts.
+    pub event: ColumnAssignments,
 }
 
 impl ProposedResumeWrites {
@@ -72,7 +72,7 @@ impl ResumeStepWrites {
             .flatten()
     }
 
-    /// The columns whose value a person has to supply.
+    /// Returns the columns whose value could not be inferred, so that the user has to fill it in.
     pub fn unknown_columns(&self) -> Vec<&str> {
         let unknown = self
             .assignments()
@@ -82,7 +82,7 @@ impl ResumeStepWrites {
 
     /// Sets the value of a column that [`Self::unknown_columns`] lists. With `None` the resume step does not write the
     /// column.
-    pub fn fill_in_unknown_column(&mut self, column: &str, value: Option<&Value>) {
+    pub fn set_undetermined_column_value(&mut self, column: &str, value: Option<&Value>) {
         for row in [
             &mut self.record,
             &mut self.payment,
@@ -98,14 +98,15 @@ impl ResumeStepWrites {
         }
     }
 
-    /// Whether the resume step is based on an example row and has a value for every column.
-    pub fn is_complete(&self) -> bool {
+    /// Whether the proposed resume step needs no manual completion: it was derived from a row that the service
+    /// finished, and every column that it writes has a value.
+    pub fn has_example_and_all_column_values(&self) -> bool {
         self.has_example && self.assignments().next().is_some() && self.unknown_columns().is_empty()
     }
 }
 
-/// Column names with their values, in the table's order.
-pub type Assignments = Vec<(String, Value)>;
+/// The values that a resume would write to one row, each with its column's name, in the order of the table's columns.
+pub type ColumnAssignments = Vec<(String, Value)>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ExamplePaymentOutcome {
@@ -115,22 +116,22 @@ pub(super) enum ExamplePaymentOutcome {
 
 impl ExamplePaymentOutcome {
     /// Returns the payment state for this outcome, as the table mapping names it.
-    pub(super) fn mapped_state_name(self) -> &'static str {
+    pub(super) fn payment_state_name(self) -> &'static str {
         match self {
             Self::Succeeded => "succeeded",
             Self::Failed => "failed",
         }
     }
 
-    pub(super) fn history_outcome(self) -> history::Outcome {
+    pub(super) fn to_rehearsal_outcome(self) -> history::SampledOperationOutcome {
         match self {
-            Self::Succeeded => history::Outcome::Paid,
-            Self::Failed => history::Outcome::Declined,
+            Self::Succeeded => history::SampledOperationOutcome::Paid,
+            Self::Failed => history::SampledOperationOutcome::Declined,
         }
     }
 
     /// Whether a name such as `paid_at` or `payment.failed` announces this outcome.
-    fn is_implied_by_name(self, name: &str) -> bool {
+    fn is_implied_by_column_or_event_name(self, name: &str) -> bool {
         let state = match self {
             Self::Succeeded => MappedPaymentState::Succeeded,
             Self::Failed => MappedPaymentState::Failed,
@@ -145,16 +146,16 @@ pub(super) struct CompletedPaymentExample {
     pub(super) record: Option<Row>,
     pub(super) payment: Option<Row>,
     order: Option<Row>,
-    /// What a resume would know about the operation's charge, keyed by placeholder name.
+    /// The values of the example's provider charge that a resume could use, keyed by placeholder name.
     charge: Option<Row>,
-    /// The time at which the operation was finished, and the seconds by which its local times are ahead of UTC.
+    /// The time at which the service finished this payment, and the UTC offset of its local timestamps in seconds.
     finished_at: Option<(Instant, i64)>,
 }
 
 impl CompletedPaymentExample {
     pub(super) fn new(
         operation: &history::SampledPaymentOperation,
-        charge: Option<&Observed>,
+        charge: Option<&ObservedCharge>,
         finished_at: Instant,
     ) -> Self {
         let stored = operation.detail.record.provider_ref.as_ref();
@@ -171,13 +172,13 @@ impl CompletedPaymentExample {
         };
         Self {
             record: operation
-                .row_showing_outcome(OperationRowKind::Record)
+                .row_as_written_for_outcome(PaymentOperationRowKind::Record)
                 .cloned(),
             payment: operation
-                .row_showing_outcome(OperationRowKind::Payment)
+                .row_as_written_for_outcome(PaymentOperationRowKind::Payment)
                 .cloned(),
             order: operation
-                .row_showing_outcome(OperationRowKind::Order)
+                .row_as_written_for_outcome(PaymentOperationRowKind::Order)
                 .cloned(),
             charge: facts.as_object().cloned(),
             finished_at: Some((finished_at, operation.utc_offset)),
@@ -198,7 +199,7 @@ impl CompletedPaymentExample {
 
 /// Recently completed payment operations that have the same outcome, newest first.
 #[derive(Default)]
-pub(super) struct PaymentOutcomeExamples {
+pub(super) struct PastPaymentsWithSameOutcome {
     pub(super) operations: Vec<CompletedPaymentExample>,
     /// Outbox rows, each with the id of its payment.
     pub(super) events: Vec<(String, Row)>,
@@ -206,14 +207,14 @@ pub(super) struct PaymentOutcomeExamples {
 }
 
 #[derive(Default)]
-pub(super) struct PaidAndFailedExamples {
-    pub(super) succeeded: PaymentOutcomeExamples,
-    pub(super) failed: PaymentOutcomeExamples,
+pub(super) struct PaidAndFailedPaymentExamples {
+    pub(super) succeeded: PastPaymentsWithSameOutcome,
+    pub(super) failed: PastPaymentsWithSameOutcome,
 }
 
 pub(super) fn propose_resume_writes(
-    found: &Discovery,
-    samples: &PaidAndFailedExamples,
+    found: &DiscoveredDatabase,
+    samples: &PaidAndFailedPaymentExamples,
 ) -> ProposedResumeWrites {
     ProposedResumeWrites {
         adopt: propose_resume_step_writes(found, samples, ExamplePaymentOutcome::Succeeded),
@@ -222,15 +223,15 @@ pub(super) fn propose_resume_writes(
 }
 
 fn propose_resume_step_writes(
-    found: &Discovery,
-    samples: &PaidAndFailedExamples,
+    found: &DiscoveredDatabase,
+    samples: &PaidAndFailedPaymentExamples,
     outcome: ExamplePaymentOutcome,
 ) -> ResumeStepWrites {
     let examples = match outcome {
         ExamplePaymentOutcome::Succeeded => &samples.succeeded,
         ExamplePaymentOutcome::Failed => &samples.failed,
     };
-    let templater = ValueTemplateBuilder::new(found, outcome, &examples.changes);
+    let templater = ColumnValueTemplateBuilder::new(found, outcome, &examples.changes);
     let mut step = ResumeStepWrites {
         has_example: !examples.operations.is_empty(),
         ..ResumeStepWrites::default()
@@ -239,15 +240,15 @@ fn propose_resume_step_writes(
     if let Some(mapped) = found.separate_idempotency_table() {
         let rows = operations().filter_map(|one| Some((one, one.record.as_ref()?)));
         let finished = CompletedExampleRows::new(&templater, mapped, rows);
-        step.record = finished.idempotency_record_assignments();
+        step.record = finished.infer_idempotency_record_writes();
     }
     if let Some(mapped) = found.mapped_payments_table() {
         let rows = operations().filter_map(|one| Some((one, one.payment.as_ref()?)));
         let finished = CompletedExampleRows::new(&templater, mapped, rows);
         step.payment = if found.proposal.inserts_payment_on_completion() {
-            finished.payment_insert_assignments()
+            finished.values_for_new_payment_row()
         } else {
-            finished.payment_update_assignments()
+            finished.infer_payment_row_writes()
         };
         if let Some(outbox) = found.mapped_outbox_table() {
             let rows = operations().filter_map(|one| {
@@ -257,7 +258,7 @@ fn propose_resume_step_writes(
                 ))
             });
             step.event =
-                CompletedExampleRows::new(&templater, outbox, rows).outbox_event_assignments();
+                CompletedExampleRows::new(&templater, outbox, rows).propose_outbox_column_values();
         }
     }
     // The order of a declined payment is left alone, because the customer may pay it in another way.
@@ -282,19 +283,19 @@ fn propose_resume_step_writes(
     step
 }
 
-/// The outbox row that announces an operation's outcome.
+/// Finds the sampled outbox row that belongs to a completed payment and announces its outcome, paid or failed.
 fn find_outcome_outbox_event<'e>(
     operation: &CompletedPaymentExample,
     payments: &ProposedTableMapping,
-    examples: &'e PaymentOutcomeExamples,
+    examples: &'e PastPaymentsWithSameOutcome,
     outcome: ExamplePaymentOutcome,
 ) -> Option<&'e Row> {
     let id = row::column_text(operation.payment.as_ref()?, payments.column("id")?)?;
     let announces = |(column, value): (&String, &Value)| {
         !name_meanings(column).contains(&Some(S::Status))
-            && value
-                .as_str()
-                .is_some_and(|text| !text.starts_with('{') && outcome.is_implied_by_name(text))
+            && value.as_str().is_some_and(|text| {
+                !text.starts_with('{') && outcome.is_implied_by_column_or_event_name(text)
+            })
     };
     examples
         .events
@@ -305,7 +306,7 @@ fn find_outcome_outbox_event<'e>(
 
 /// One table's rows of completed payments, limited to those with the most common status, response code and JSON keys.
 struct CompletedExampleRows<'a> {
-    templater: &'a ValueTemplateBuilder<'a>,
+    templater: &'a ColumnValueTemplateBuilder<'a>,
     table: &'a Table,
     roles: &'a ProposedTableMapping,
     rows: Vec<(&'a CompletedPaymentExample, &'a Row)>,
@@ -313,14 +314,14 @@ struct CompletedExampleRows<'a> {
 
 impl<'a> CompletedExampleRows<'a> {
     fn new(
-        templater: &'a ValueTemplateBuilder<'a>,
+        templater: &'a ColumnValueTemplateBuilder<'a>,
         (table, roles): (&'a Table, &'a ProposedTableMapping),
         rows: impl Iterator<Item = (&'a CompletedPaymentExample, &'a Row)>,
     ) -> Self {
         let mut by_shape: BTreeMap<String, Vec<(&CompletedPaymentExample, &Row)>> = BTreeMap::new();
         for (operation, row) in rows {
             by_shape
-                .entry(row_grouping_key(roles, row))
+                .entry(status_and_json_shape_key(roles, row))
                 .or_default()
                 .push((operation, row));
         }
@@ -333,10 +334,10 @@ impl<'a> CompletedExampleRows<'a> {
         }
     }
 
-    fn build_assignments(
+    fn build_column_assignments(
         &self,
-        value: impl Fn(&Column, Option<&str>) -> Option<Value>,
-    ) -> Assignments {
+        value: impl Fn(&CatalogueColumn, Option<&str>) -> Option<Value>,
+    ) -> ColumnAssignments {
         self.table
             .columns
             .iter()
@@ -348,15 +349,15 @@ impl<'a> CompletedExampleRows<'a> {
             .collect()
     }
 
-    fn idempotency_record_assignments(&self) -> Assignments {
-        self.build_assignments(|column, role| match role {
+    fn infer_idempotency_record_writes(&self) -> ColumnAssignments {
+        self.build_column_assignments(|column, role| match role {
             Some("status") => Some(self.final_status_value(column, self.final_idempotency_state())),
             Some("recovery_point" | "response_code") => Some(
                 self.first_row_value(column)
                     .cloned()
                     .unwrap_or(FILL_IN_MARKER.into()),
             ),
-            Some("response_body") => Some(self.value_template(column)),
+            Some("response_body") => Some(self.infer_template_for_column(column)),
             Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
             Some("payment_id") if self.templater.has_payments_table() => {
                 self.placeholder_unless_always_null(column, "{payment}")
@@ -364,31 +365,37 @@ impl<'a> CompletedExampleRows<'a> {
             Some("payment_id") => self.placeholder_unless_always_null(column, FILL_IN_MARKER),
             Some("updated_at") => Some("{now}".into()),
             _ if self.roles.column("expires_at") == Some(&column.name)
-                && self.is_always_set(column) =>
+                && self.has_value_in_every_row(column) =>
             {
-                Some(self.value_template(column))
+                Some(self.infer_template_for_column(column))
             }
             Some("lease_until" | "locked_at" | "lease_holder") if self.is_always_null(column) => {
                 Some("{null}".into())
             }
             Some("attempt") => None,
-            Some(_) | None => self.value_written_on_completion(OperationRowKind::Record, column),
+            Some(_) | None => {
+                self.value_written_on_completion(PaymentOperationRowKind::Record, column)
+            }
         })
     }
 
-    /// Returns the state that a completed idempotency record gets. A declined request is `done` unless the service has
-    /// a failed status for such records.
+    /// Returns the state to give an idempotency record when it is completed. The record of a declined payment gets
+    /// `done`, unless the service has a failed status for such records.
     fn final_idempotency_state(&self) -> &'static str {
         match self.templater.outcome {
-            ExamplePaymentOutcome::Failed if self.roles.get("failed").is_some() => "failed",
+            ExamplePaymentOutcome::Failed
+                if self.roles.field_mapping_for_role("failed").is_some() =>
+            {
+                "failed"
+            }
             ExamplePaymentOutcome::Failed | ExamplePaymentOutcome::Succeeded => "done",
         }
     }
 
-    fn payment_update_assignments(&self) -> Assignments {
-        self.build_assignments(|column, role| match role {
+    fn infer_payment_row_writes(&self) -> ColumnAssignments {
+        self.build_column_assignments(|column, role| match role {
             Some("status") => {
-                Some(self.final_status_value(column, self.templater.outcome.mapped_state_name()))
+                Some(self.final_status_value(column, self.templater.outcome.payment_state_name()))
             }
             // `{ref}` is the id of the charge, and must not replace that of its Checkout Session.
             _ if self.holds_checkout_session_ids(column) => None,
@@ -402,20 +409,22 @@ impl<'a> CompletedExampleRows<'a> {
                 self.placeholder_unless_always_null(column, "{ref}")
             }
             Some("updated_at") => Some("{now}".into()),
-            Some(_) | None => self.value_written_on_completion(OperationRowKind::Payment, column),
+            Some(_) | None => {
+                self.value_written_on_completion(PaymentOperationRowKind::Payment, column)
+            }
         })
     }
 
-    fn order_assignments(&self) -> Assignments {
+    fn order_assignments(&self) -> ColumnAssignments {
         if self.rows.is_empty() {
             return Vec::new();
         }
-        self.build_assignments(|column, role| {
+        self.build_column_assignments(|column, role| {
             let is_changed = self
                 .templater
                 .changes
-                .for_column(OperationRowKind::Order, &column.name)
-                .is_confirmed_by_sampled_rows();
+                .for_column(PaymentOperationRowKind::Order, &column.name)
+                .is_known_to_be_written();
             let name = name_meanings(&column.name);
             if role == Some("status") || (is_changed && name.last() == Some(&Some(S::Status))) {
                 self.paid_order_status(column)
@@ -427,14 +436,14 @@ impl<'a> CompletedExampleRows<'a> {
             {
                 Some("{now}".into())
             } else {
-                self.value_written_on_completion(OperationRowKind::Order, column)
+                self.value_written_on_completion(PaymentOperationRowKind::Order, column)
             }
         })
     }
 
-    /// Returns the status that an order gets when it is paid. Paid orders move on, as to `shipped`, so this is a status
-    /// whose name says paid, or else that of the newest order.
-    fn paid_order_status(&self, column: &Column) -> Option<Value> {
+    /// Returns the status that an order gets when it is paid. Paid orders later change status, for example to
+    /// `shipped`, so a status whose name means paid is preferred, and the status of the newest order is the fallback.
+    fn paid_order_status(&self, column: &CatalogueColumn) -> Option<Value> {
         let mapped = self.roles.mapped_values("paid");
         let is_mapped = |word: &&str| {
             self.roles.column("status") != Some(&column.name)
@@ -463,32 +472,35 @@ impl<'a> CompletedExampleRows<'a> {
 
     /// Returns the values of a new payment row, except for the order, amount, currency, link and creation time, which
     /// the console fills in itself.
-    fn payment_insert_assignments(&self) -> Assignments {
-        let is_link = |column: &Column| match self.roles.get("record").map(|link| &link.source) {
+    fn values_for_new_payment_row(&self) -> ColumnAssignments {
+        let is_link = |column: &CatalogueColumn| match self
+            .roles
+            .field_mapping_for_role("record")
+            .map(|link| &link.source)
+        {
             Some(ColumnRoleSource::Parts(parts)) => parts
                 .iter()
                 .any(|(role, columns)| role != "payment_id" && columns.contains(&column.name)),
             _ => false,
         };
-        self.build_assignments(|column, role| match role {
+        self.build_column_assignments(|column, role| match role {
             Some("status") => {
-                Some(self.final_status_value(column, self.templater.outcome.mapped_state_name()))
+                Some(self.final_status_value(column, self.templater.outcome.payment_state_name()))
             }
             Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
             Some("order_id" | "amount" | "currency" | "created_at") => None,
             _ if is_link(column) || column.default.is_some() => None,
             Some("id") => Some(new_id_placeholder(column)),
-            _ => {
-                (column.required || self.is_always_set(column)).then(|| self.value_template(column))
-            }
+            _ => (column.required || self.has_value_in_every_row(column))
+                .then(|| self.infer_template_for_column(column)),
         })
     }
 
-    fn outbox_event_assignments(&self) -> Assignments {
+    fn propose_outbox_column_values(&self) -> ColumnAssignments {
         if self.rows.is_empty() {
             return Vec::new();
         }
-        self.build_assignments(|column, role| {
+        self.build_column_assignments(|column, role| {
             let must_be_named = column.required && column.default.is_none();
             // The example has been sent since it was written, so these columns no longer show their first values.
             let tracks_delivery = name_meanings(&column.name).iter().flatten().any(|sense| {
@@ -503,8 +515,8 @@ impl<'a> CompletedExampleRows<'a> {
                 _ if tracks_delivery => must_be_named.then(|| FILL_IN_MARKER.into()),
                 _ if column.default.is_some() && !has_content => None,
                 _ => self
-                    .is_always_set(column)
-                    .then(|| self.value_template(column)),
+                    .has_value_in_every_row(column)
+                    .then(|| self.infer_template_for_column(column)),
             }
         })
     }
@@ -512,8 +524,8 @@ impl<'a> CompletedExampleRows<'a> {
     /// Returns the value to write to a column, if the service sets that column when it completes a payment.
     fn value_written_on_completion(
         &self,
-        part: OperationRowKind,
-        column: &Column,
+        part: PaymentOperationRowKind,
+        column: &CatalogueColumn,
     ) -> Option<Value> {
         let outcome = self.templater.outcome;
         let name = name_meanings(&column.name);
@@ -521,7 +533,7 @@ impl<'a> CompletedExampleRows<'a> {
             column.kind(),
             ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
         );
-        let name_says_so = outcome.is_implied_by_name(&column.name)
+        let name_says_so = outcome.is_implied_by_column_or_event_name(&column.name)
             || is_time && name.contains(&Some(S::Processed))
             || name.contains(&Some(S::Response))
             || outcome == ExamplePaymentOutcome::Failed && name.contains(&Some(S::Reason));
@@ -535,15 +547,15 @@ impl<'a> CompletedExampleRows<'a> {
                 )))
             }
             ColumnChangeOnCompletion::Set { .. } | ColumnChangeOnCompletion::Moved { .. } => {
-                Some(self.value_template(column))
+                Some(self.infer_template_for_column(column))
             }
             ColumnChangeOnCompletion::Keys(keys) => {
-                let changed = self.templater.template_for_changed_keys(
+                let changed = self.templater.template_for_changed_json_keys(
                     &[&column.name],
                     keys,
                     &self.column_samples(column),
                 );
-                Some(if self.is_merged_json_column(part, column) {
+                Some(if self.is_json_column_updated_in_part(part, column) {
                     changed
                 } else {
                     sql::sql_expression_value(&format!(
@@ -553,24 +565,30 @@ impl<'a> CompletedExampleRows<'a> {
                     ))
                 })
             }
-            ColumnChangeOnCompletion::Unclear => {
-                (name_says_so && self.is_always_set(column)).then(|| self.value_template(column))
-            }
+            ColumnChangeOnCompletion::Unclear => (name_says_so
+                && self.has_value_in_every_row(column))
+            .then(|| self.infer_template_for_column(column)),
             ColumnChangeOnCompletion::Kept => None,
         }
     }
 
-    /// Whether a resume sets only some keys of the JSON document in this column, and keeps the others.
-    fn is_merged_json_column(&self, part: OperationRowKind, column: &Column) -> bool {
+    /// Whether resuming a payment merges some keys into the JSON document in this column, instead of replacing the
+    /// whole document.
+    fn is_json_column_updated_in_part(
+        &self,
+        part: PaymentOperationRowKind,
+        column: &CatalogueColumn,
+    ) -> bool {
         let is_read_in_part = self.roles.entries.iter().any(
             |entry| matches!(&entry.source, ColumnRoleSource::Sql(sql) if sql.contains(&column.written)),
         );
         is_read_in_part
-            || (part != OperationRowKind::Record && column.kind() == ColumnTypeKind::Json)
+            || (part != PaymentOperationRowKind::Record && column.kind() == ColumnTypeKind::Json)
     }
 
-    /// Returns the status of the example rows or, without examples, the only status value that is mapped to the state.
-    fn final_status_value(&self, column: &Column, state: &str) -> Value {
+    /// Returns the value that the completed example rows have in the status column. Without examples, it returns the
+    /// status value that is mapped to `state`, if there is exactly one.
+    fn final_status_value(&self, column: &CatalogueColumn, state: &str) -> Value {
         match (
             self.first_row_value(column),
             self.roles.mapped_values(state),
@@ -581,7 +599,7 @@ impl<'a> CompletedExampleRows<'a> {
         }
     }
 
-    fn holds_checkout_session_ids(&self, column: &Column) -> bool {
+    fn holds_checkout_session_ids(&self, column: &CatalogueColumn) -> bool {
         let mut places = self.table.ids.iter();
         places.any(|place| {
             place.is_whole_column()
@@ -590,26 +608,30 @@ impl<'a> CompletedExampleRows<'a> {
         })
     }
 
-    fn first_row_value(&self, column: &Column) -> Option<&Value> {
+    fn first_row_value(&self, column: &CatalogueColumn) -> Option<&Value> {
         let (_, row) = self.rows.first()?;
         row.get(&column.name).filter(|value| !value.is_null())
     }
 
-    fn is_always_null(&self, column: &Column) -> bool {
+    fn is_always_null(&self, column: &CatalogueColumn) -> bool {
         let mut rows = self.rows.iter();
         !self.rows.is_empty() && rows.all(|(_, row)| row::is_column_null(row, &column.name))
     }
 
-    fn is_always_set(&self, column: &Column) -> bool {
+    fn has_value_in_every_row(&self, column: &CatalogueColumn) -> bool {
         let mut rows = self.rows.iter();
         !self.rows.is_empty() && rows.all(|(_, row)| !row::is_column_null(row, &column.name))
     }
 
-    fn placeholder_unless_always_null(&self, column: &Column, placeholder: &str) -> Option<Value> {
+    fn placeholder_unless_always_null(
+        &self,
+        column: &CatalogueColumn,
+        placeholder: &str,
+    ) -> Option<Value> {
         (!self.is_always_null(column)).then(|| placeholder.into())
     }
 
-    fn column_samples(&self, column: &Column) -> Vec<ExampleValue<'a>> {
+    fn column_samples(&self, column: &CatalogueColumn) -> Vec<ExampleValue<'a>> {
         let sample = |(operation, row): &(&'a CompletedPaymentExample, &'a Row)| ExampleValue {
             operation,
             value: row.get(&column.name).cloned().unwrap_or_default(),
@@ -617,24 +639,24 @@ impl<'a> CompletedExampleRows<'a> {
         self.rows.iter().map(sample).collect()
     }
 
-    fn value_template(&self, column: &Column) -> Value {
+    fn infer_template_for_column(&self, column: &CatalogueColumn) -> Value {
         self.templater
             .template_for_column(column, &self.column_samples(column))
     }
 }
 
 /// Returns a key that groups rows with the same status, response code and JSON keys.
-fn row_grouping_key(roles: &ProposedTableMapping, row: &Row) -> String {
+fn status_and_json_shape_key(roles: &ProposedTableMapping, row: &Row) -> String {
     let words = ["status", "recovery_point", "response_code"]
         .map(|role| roles.column(role).and_then(|column| row.get(column)));
     let keys: Vec<_> = row
         .values()
-        .flat_map(|value| row::json_leaf_paths(&decoded_or_original(value)))
+        .flat_map(|value| row::json_leaf_paths(&decode_if_json_document(value)))
         .collect();
     format!("{words:?} {keys:?}")
 }
 
-fn new_id_placeholder(column: &Column) -> Value {
+fn new_id_placeholder(column: &CatalogueColumn) -> Value {
     if column.kind() == ColumnTypeKind::Uuid {
         "{uuid}".into()
     } else {

@@ -1,6 +1,6 @@
 //! Recognises the columns that name a row for people and for other systems: public ids and order codes.
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::evidence::{ColumnProperty, column_properties};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -40,14 +40,14 @@ pub(super) fn is_order_table(table: &Table) -> bool {
     name.last() == Some(&Some(S::Order)) && !name.contains(&Some(S::Payment))
 }
 
-/// Whether a word is another one or its plural.
+/// Whether `word` equals `singular`, or is its plural with the ending `s` or `es`.
 pub(super) fn is_same_word_or_plural(singular: &str, word: &str) -> bool {
     word.strip_prefix(singular)
         .is_some_and(|ending| ["", "s", "es"].contains(&ending))
 }
 
 /// Whether the name says that the column identifies the table's own rows: `uuid`, `public_id`, `attempt_id` of `attempts`.
-pub(super) fn is_named_as_row_id(table: &Table, column: &Column) -> bool {
+pub(super) fn is_named_as_row_id(table: &Table, column: &CatalogueColumn) -> bool {
     let table_words = split_name_into_words(&table.name);
     let is_in_table = |word: &String| {
         table_words
@@ -66,8 +66,9 @@ pub(super) fn is_named_as_row_id(table: &Table, column: &Column) -> bool {
     !public.is_empty() && names_table && !table.is_foreign_key_column(column)
 }
 
-/// The id that the application uses, where the primary key is only a row number.
-pub(super) fn find_public_id_column(table: &Table) -> Option<&Column> {
+/// Returns the column with the id by which the application refers to a row, if the table's primary key is only a row
+/// number.
+pub(super) fn find_public_id_column(table: &Table) -> Option<&CatalogueColumn> {
     if table.primary_key_column()?.kind() != ColumnTypeKind::Whole {
         return None;
     }
@@ -84,7 +85,7 @@ pub(super) fn find_public_id_column(table: &Table) -> Option<&Column> {
 }
 
 /// The column of an order with the code that customers quote.
-pub(super) fn find_order_code_column(table: &Table) -> Option<&Column> {
+pub(super) fn find_order_code_column(table: &Table) -> Option<&CatalogueColumn> {
     let table_words = split_name_into_words(&table.name);
     let names_order = |word: &String| {
         name_meanings(word) == [Some(S::Order)]
@@ -92,7 +93,7 @@ pub(super) fn find_order_code_column(table: &Table) -> Option<&Column> {
                 .iter()
                 .any(|own| is_same_word_or_plural(word, own))
     };
-    let rank = |column: &Column| {
+    let rank = |column: &CatalogueColumn| {
         let (own, rest): (Vec<String>, Vec<String>) = split_name_into_words(&column.name)
             .into_iter()
             .partition(names_order);
@@ -118,8 +119,9 @@ pub(super) fn find_order_code_column(table: &Table) -> Option<&Column> {
         .map(|(_, column)| column)
 }
 
-/// Whether a column could be a token that names one row. A customer's id or name can also differ in every sampled row.
-pub(super) fn may_be_row_identifier(table: &Table, column: &Column) -> bool {
+/// Whether a column could hold an id that identifies one row. Its name is checked too, because a customer's id or name
+/// can also differ in every sampled row.
+pub(super) fn may_be_row_identifier(table: &Table, column: &CatalogueColumn) -> bool {
     let name = name_meanings(&column.name);
     let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
     let is_unique = column_properties(table, column).contains(&ColumnProperty::Unique);

@@ -4,17 +4,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
 use super::proposal::IDEMPOTENCY_KEY_SQL_FIELD;
 use super::values::SampledRowValues;
-use super::{Certainty, Discovery, Inspector};
+use super::{DatabaseInspector, DiscoveredDatabase, MappingGuessCertainty};
 use mapping::ColumnRoleSource;
 
 /// The number of recent payments whose idempotency keys are compared with those of the idempotency records.
 const COMPARED_PAYMENT_COUNT: usize = 50;
 
-/// The number of recent idempotency records that are compared with the payments. Other routes of the service write such
-/// records too.
+/// The number of recent idempotency records whose keys are compared with those of the payments. The service's other
+/// endpoints write such records too.
 const COMPARED_IDEMPOTENCY_KEY_COUNT: usize = 5_000;
 
 /// The minimum length of a value that counts as part of an idempotency key. A shorter one may occur in a key by chance.
@@ -23,17 +23,18 @@ const MIN_KEY_PART_LENGTH: usize = 3;
 /// The result of comparing the payments' idempotency keys with the keys of the records.
 #[derive(Debug, PartialEq, Eq)]
 enum IdempotencyKeyMatch {
-    /// The payments and the idempotency records have equal keys, or there are no rows to compare.
+    /// The proposed link by idempotency key stands, because payments and idempotency records store equal keys or
+    /// because there are no rows to compare.
     AsProposed,
-    /// This SQL expression over the payment row gives the idempotency record's key.
+    /// The idempotency record's key is derived from the payment row by this SQL expression.
     Built(String),
     Nothing,
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// Checks the proposed link from payments to idempotency records against the rows. Corrects it, or marks it as
     /// unsure if it matches no row, and returns whether it matches.
-    pub(super) async fn verify_idempotency_key_link(&self, found: &mut Discovery) -> bool {
+    pub(super) async fn verify_idempotency_key_link(&self, found: &mut DiscoveredDatabase) -> bool {
         let result = self.compare_idempotency_keys(found).await;
         let Some(payments) = &mut found.proposal.payments else {
             return true;
@@ -41,16 +42,20 @@ impl Inspector<'_> {
         match result.unwrap_or(IdempotencyKeyMatch::AsProposed) {
             IdempotencyKeyMatch::AsProposed => {}
             IdempotencyKeyMatch::Built(sql) => {
-                payments.set(
+                payments.set_field_mapping(
                     IDEMPOTENCY_KEY_SQL_FIELD,
                     ColumnRoleSource::Sql(sql),
-                    Certainty::Sure,
+                    MappingGuessCertainty::Sure,
                 );
                 payments.mark_field_certain("record");
             }
             IdempotencyKeyMatch::Nothing => {
-                if let Some(link) = payments.remove("record") {
-                    payments.set("record", link.source, Certainty::Unsure);
+                if let Some(link) = payments.remove_field_mapping("record") {
+                    payments.set_field_mapping(
+                        "record",
+                        link.source,
+                        MappingGuessCertainty::Unsure,
+                    );
                 }
                 return false;
             }
@@ -58,13 +63,21 @@ impl Inspector<'_> {
         true
     }
 
-    async fn compare_idempotency_keys(&self, found: &Discovery) -> Option<IdempotencyKeyMatch> {
+    async fn compare_idempotency_keys(
+        &self,
+        found: &DiscoveredDatabase,
+    ) -> Option<IdempotencyKeyMatch> {
         let (table, payments) = found.mapped_payments_table()?;
         let (record_table, records) = found.separate_idempotency_table()?;
-        let own = table.column(payments.get("record")?.named_part("key")?.first()?)?;
+        let own = table.column(
+            payments
+                .field_mapping_for_role("record")?
+                .composite_field_part("key")?
+                .first()?,
+        )?;
         let stored = [records.mapped_field_sql(record_table, "key")?];
         let stored = self
-            .read_expression_values(
+            .evaluate_sql_on_newest_rows(
                 record_table,
                 &stored,
                 "true",
@@ -75,18 +88,18 @@ impl Inspector<'_> {
         let parts = key_part_expressions(table, own);
         let has_key = format!("{} <> ''", own.text_sql());
         let rows = self
-            .read_expression_values(table, &parts, &has_key, COMPARED_PAYMENT_COUNT)
+            .evaluate_sql_on_newest_rows(table, &parts, &has_key, COMPARED_PAYMENT_COUNT)
             .await;
         Some(infer_key_expression(&parts, &rows, &stored))
     }
 }
 
-/// The number of [`key_part_expressions`] that are the payment's idempotency key or a hash of it. The first is the key
-/// itself.
-const PLAIN_AND_HASHED_KEY_COUNT: usize = 3;
+/// The number of leading [`key_part_expressions`] that yield the payment's idempotency key or a hash of it. The first
+/// expression is the unhashed key.
+const PLAIN_OR_HASHED_KEY_EXPRESSION_COUNT: usize = 3;
 
 /// Returns the SQL expressions over a payment from which an idempotency record's key may be built.
-fn key_part_expressions(table: &Table, key: &Column) -> Vec<String> {
+fn key_part_expressions(table: &Table, key: &CatalogueColumn) -> Vec<String> {
     let text = key.text_sql();
     let others = table.columns.iter().filter(|column| {
         column.name != key.name
@@ -95,14 +108,14 @@ fn key_part_expressions(table: &Table, key: &Column) -> Vec<String> {
                 ColumnTypeKind::Text | ColumnTypeKind::Whole | ColumnTypeKind::Uuid
             )
     });
-    let forms: [String; PLAIN_AND_HASHED_KEY_COUNT] = [
+    let forms: [String; PLAIN_OR_HASHED_KEY_EXPRESSION_COUNT] = [
         text.clone(),
         format!("encode(sha256(convert_to({text}, 'UTF8')), 'hex')"),
         format!("md5({text})"),
     ];
     forms
         .into_iter()
-        .chain(others.map(Column::text_sql))
+        .chain(others.map(CatalogueColumn::text_sql))
         .collect()
 }
 
@@ -119,7 +132,7 @@ fn infer_key_expression(
     for row in payments {
         let own: BTreeSet<String> = stored
             .iter()
-            .flat_map(|key| expressions_giving_stored_key(parts, row, key))
+            .flat_map(|key| sql_expressions_for_stored_key(parts, row, key))
             .collect();
         for sql in own {
             *votes.entry(sql).or_default() += 1;
@@ -138,14 +151,19 @@ fn infer_key_expression(
     }
 }
 
-/// Returns the SQL expressions that produce this stored idempotency key from one payment's values.
-fn expressions_giving_stored_key(
+/// Returns the candidate SQL expressions that build `stored`, the key of an idempotency record, from the column values
+/// of one payment.
+fn sql_expressions_for_stored_key(
     parts: &[String],
     row: &SampledRowValues,
     stored: &str,
 ) -> Vec<String> {
     let mut found = Vec::new();
-    for (nth, form) in parts.iter().enumerate().take(PLAIN_AND_HASHED_KEY_COUNT) {
+    for (nth, form) in parts
+        .iter()
+        .enumerate()
+        .take(PLAIN_OR_HASHED_KEY_EXPRESSION_COUNT)
+    {
         let Some(value) = row.get(nth) else { continue };
         for (position, _) in stored.match_indices(value) {
             let (before, rest) = stored.split_at(position);
@@ -171,13 +189,13 @@ fn literal_key_parts(text: &str) -> Vec<String> {
     Vec::from_iter((!text.is_empty()).then(|| quote_sql_literal(text)))
 }
 
-/// Splits a text into SQL parts, replacing the longest of the payment's values that it contains, such as the tenant,
-/// with that value's column.
+/// Splits part of a stored idempotency key into SQL literals and column references. The longest payment value that
+/// occurs in the text, such as the tenant, is replaced by its column, and the rest is split in the same way.
 fn key_parts_using_columns(text: &str, parts: &[String], row: &SampledRowValues) -> Vec<String> {
     let places = parts
         .iter()
         .enumerate()
-        .skip(PLAIN_AND_HASHED_KEY_COUNT)
+        .skip(PLAIN_OR_HASHED_KEY_EXPRESSION_COUNT)
         .filter_map(|(nth, sql)| {
             let value = row.get(nth)?;
             let (before, after) = text.split_once(value)?;
@@ -200,7 +218,7 @@ fn key_parts_using_columns(text: &str, parts: &[String], row: &SampledRowValues)
 mod tests {
     use super::*;
 
-    fn learned(stored: &[&str]) -> IdempotencyKeyMatch {
+    fn infer_key_match_for_stored_keys(stored: &[&str]) -> IdempotencyKeyMatch {
         let parts = ["key", "sha", "md5", "tenant"].map(str::to_owned);
         let rows = [
             ["k1", "aaa1", "bbb1", "7"],
@@ -212,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn the_record_s_key_is_built_from_constants_columns_and_hashes() {
+    fn stored_idempotency_key_format_is_inferred_from_constants_columns_and_hashes() {
         for (stored, sql) in [
             (
                 ["POST:/pay:k1", "POST:/pay:k2", "PUT:/x:k9"],
@@ -224,17 +242,26 @@ mod tests {
             ),
             (["idem:aaa1", "idem:aaa2", "idem:aaa3"], "'idem:' || sha"),
         ] {
-            assert_eq!(learned(&stored), IdempotencyKeyMatch::Built(sql.to_owned()));
+            assert_eq!(
+                infer_key_match_for_stored_keys(&stored),
+                IdempotencyKeyMatch::Built(sql.to_owned())
+            );
         }
     }
 
     #[test]
-    fn keys_that_share_no_rule_are_no_link() {
-        assert_eq!(learned(&["k1", "other"]), IdempotencyKeyMatch::AsProposed);
+    fn no_link_is_inferred_from_keys_without_a_common_pattern() {
         assert_eq!(
-            learned(&["ann:k1", "bob:k2", "cy:k3"]),
+            infer_key_match_for_stored_keys(&["k1", "other"]),
+            IdempotencyKeyMatch::AsProposed
+        );
+        assert_eq!(
+            infer_key_match_for_stored_keys(&["ann:k1", "bob:k2", "cy:k3"]),
             IdempotencyKeyMatch::Nothing
         );
-        assert_eq!(learned(&["x", "y"]), IdempotencyKeyMatch::Nothing);
+        assert_eq!(
+            infer_key_match_for_stored_keys(&["x", "y"]),
+            IdempotencyKeyMatch::Nothing
+        );
     }
 }

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Discovery;
-use super::Inspector;
+use super::DatabaseInspector;
+use super::DiscoveredDatabase;
 use super::catalogue::quote_sql_literal;
-use super::evidence::Certainty;
-use super::proposal::Proposal;
+use super::evidence::MappingGuessCertainty;
+use super::proposal::ProposedDatabaseMapping;
 use super::provider_ids::is_provider_id;
 use mapping::ColumnRoleSource;
 
@@ -34,8 +34,8 @@ pub const KNOWN_PROVIDERS: &[(&str, &str)] = &[
     ("momo", "momo"),
 ];
 
-/// A name that contains one of these belongs to another provider, whatever else it contains. MTN's wallet is also
-/// called MoMo.
+/// A provider name that contains one of these words means another provider than those in `KNOWN_PROVIDERS`, whatever
+/// else it contains. For example, MTN's wallet is also called MoMo.
 const EXCLUDED_PROVIDER_NAMES: &[&str] = &["stripe", "adyen", "braintree", "mtn", "squarespace"];
 
 fn adapter_for_provider_name(name: &str) -> Option<&'static str> {
@@ -75,7 +75,7 @@ fn adapter_for_id_format(id: &str) -> Option<&'static str> {
     }
 }
 
-/// The provider of most of these ids.
+/// Returns the name of the provider adapter whose id format matches more than half of these ids.
 fn adapter_for_majority_of_ids(ids: &[String]) -> Option<&'static str> {
     let found: Vec<&str> = ids
         .iter()
@@ -86,8 +86,8 @@ fn adapter_for_majority_of_ids(ids: &[String]) -> Option<&'static str> {
     adapters.find(|adapter| count(adapter).saturating_mul(2) > ids.len())
 }
 
-/// The provider of the rows that have this method and these ids. The ids decide, because `paypal`
-/// may be a method at another provider.
+/// Recognises the provider from a payment method's name and the provider ids of its rows. The ids take precedence,
+/// because `paypal` may be a payment method at another provider.
 pub(super) fn recognise_provider(name: &str, ids: &[String]) -> Option<&'static str> {
     if ids.iter().any(|id| is_provider_id(id)) {
         return None;
@@ -100,14 +100,17 @@ pub(super) fn recognise_provider(name: &str, ids: &[String]) -> Option<&'static 
         .or(by_form)
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// Recognises the provider of a table that has no provider column.
-    pub(super) async fn detect_sole_provider(&self, found: &Discovery) -> Option<&'static str> {
+    pub(super) async fn detect_sole_provider(
+        &self,
+        found: &DiscoveredDatabase,
+    ) -> Option<&'static str> {
         let (table, payments) = found.mapped_payments_table()?;
         let id = payments.mapped_field_sql(table, "provider_ref")?;
         let has_value = format!("({id})::text <> ''");
         let rows = self
-            .read_expression_values(table, &[id], &has_value, SAMPLED_ID_COUNT)
+            .evaluate_sql_on_newest_rows(table, &[id], &has_value, SAMPLED_ID_COUNT)
             .await;
         let ids = rows.iter().filter_map(|row| row.get(0).map(str::to_owned));
         let column = payments.column("provider_ref").unwrap_or_default();
@@ -115,7 +118,7 @@ impl Inspector<'_> {
     }
 }
 
-impl Discovery {
+impl DiscoveredDatabase {
     /// The built-in adapters, other than Stripe's, of the providers that the payments seem to go to.
     pub fn detected_provider_adapters(&self) -> BTreeSet<&'static str> {
         let methods = self.related.methods.iter();
@@ -130,7 +133,7 @@ impl Discovery {
     /// the section for an adapter and a method's name.
     pub fn assign_provider_section_names(
         &self,
-        mapping: &mut Proposal,
+        mapping: &mut ProposedDatabaseMapping,
         main: Option<&str>,
         section: impl Fn(&'static str, &str) -> String,
     ) {
@@ -151,7 +154,10 @@ impl Discovery {
             }
         }
         let name = methods.name_sql();
-        let otherwise = match payments.get("provider").map(|entry| &entry.source) {
+        let otherwise = match payments
+            .field_mapping_for_role("provider")
+            .map(|entry| &entry.source)
+        {
             Some(ColumnRoleSource::Sql(sql)) => sql.as_str(),
             // The column may be a foreign key, in which case its own values name nothing.
             Some(ColumnRoleSource::One(_))
@@ -173,7 +179,11 @@ impl Discovery {
             "" => otherwise.to_owned(),
             branches => format!("CASE {branches} ELSE {otherwise} END"),
         };
-        payments.set("provider", ColumnRoleSource::Sql(sql), Certainty::Sure);
+        payments.set_field_mapping(
+            "provider",
+            ColumnRoleSource::Sql(sql),
+            MappingGuessCertainty::Sure,
+        );
     }
 }
 
@@ -182,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_decide_before_names_and_plain_ids_decide_nothing() {
+    fn provider_is_recognised_by_id_format_before_name() {
         for (name, id, expected) in [
             ("VNPAY_QR", "14836001", Some("vnpay")),
             ("Zalo Pay", "230512000007001", Some("zalopay")),

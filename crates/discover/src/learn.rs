@@ -2,49 +2,50 @@
 
 use std::collections::BTreeSet;
 
-use payments::calibration::detect_field_holding_our_id;
-use payments::evidence::{Mode, Observed};
+use payments::calibration::find_charge_field_matching_column;
+use payments::evidence::{LiveOrTestMode, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::links::{ChargeLinkColumn, ChargeMetadataFields, LinkedIdKind, Links};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, LinkedIdKind};
 use payments::money::Money;
 
-use super::Inspector;
-use super::catalogue::Column;
-use super::evidence::Certainty::{Sure, Unsure};
-use super::field::{self, DirectOrJoinedColumn};
+use super::DatabaseInspector;
+use super::catalogue::CatalogueColumn;
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
+use super::field::{self, OwnOrParentTableColumn};
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
 use super::order::PaymentJoinPolicy;
 use super::provider_ids::is_provider_id;
 use super::values::SampledRowValues;
-use super::{Discovery, identity};
+use super::{DiscoveredDatabase, identity};
 use mapping::ColumnRoleSource;
 
 /// The number of paid rows that are read. The provider is asked about only a few of them.
-const PAID_ROWS_TO_READ: usize = 200;
+const PAID_PAYMENT_SAMPLE_SIZE: usize = 200;
 const MAX_PROVIDER_LOOKUPS: usize = 5;
 
 /// The position of the provider's charge id in a sampled row. The amount, the order id and the link candidates follow
 /// it.
-const PROVIDER_REF_POSITION: usize = 0;
-const AMOUNT_POSITION: usize = 1;
-const ORDER_POSITION: usize = 2;
-const FIRST_LINK_CANDIDATE_POSITION: usize = 3;
+const CHARGE_ID_COLUMN_INDEX: usize = 0;
+const AMOUNT_INDEX_IN_SAMPLED_ROW: usize = 1;
+const ORDER_ID_COLUMN_INDEX: usize = 2;
+const FIRST_LINK_CANDIDATE_COLUMN_INDEX: usize = 3;
 
 /// A value of a payment or its order that the provider may know.
 enum ChargeLinkCandidate {
     /// A column that is already in the table mapping.
     Mapped(ChargeLinkColumn),
-    /// A column of the payment that would be mapped as `reference`.
-    PaymentToken(Column),
-    /// A column of the order that would be mapped as the order's code or id.
-    OrderToken(Column),
-    /// A value that would be mapped as `provider_account`.
+    /// A column of the payments table that would be mapped as `reference`, the value by which the application names the
+    /// payment to the provider.
+    PaymentToken(CatalogueColumn),
+    /// The candidate is a column of the order's row, which would be mapped as the order's code or id.
+    OrderToken(CatalogueColumn),
+    /// The value may name the account at the provider, and would then be mapped as `provider_account`.
     Account(ColumnRoleSource),
 }
 
 impl ChargeLinkCandidate {
-    fn link_target(&self) -> Option<LinkedIdKind> {
+    fn kind_of_linked_id(&self) -> Option<LinkedIdKind> {
         match self {
             Self::Mapped(column) => Some(column.linked_id_kind()),
             Self::PaymentToken(_) => Some(LinkedIdKind::Payment),
@@ -54,23 +55,24 @@ impl ChargeLinkCandidate {
     }
 }
 
-/// Recent paid payments of different orders. Their values do not leave `discover`, except for the provider's own ids.
+/// A sample of recent paid payments, each from a different order. Except for the provider's own ids, the sampled values
+/// never leave the `discover` crate.
 #[derive(Default)]
-pub struct PaidSample {
+pub struct PaidPaymentSample {
     candidates: Vec<ChargeLinkCandidate>,
     rows: Vec<SampledRowValues>,
 }
 
-/// One payment to ask the provider about.
-pub struct PaidPayment {
+/// A sampled paid payment, with the ids that are needed to look its charge up at the provider.
+pub struct SampledPaidPayment {
     pub provider_ref: ProviderRef,
-    /// The connected accounts that the row or its parents name.
+    /// The connected accounts at the provider whose ids appear in the payment row or its parent rows.
     pub accounts: Vec<ProviderAccount>,
 }
 
 /// The provider's charge for a sampled payment.
 pub struct FoundCharge {
-    pub charge: Observed,
+    pub charge: ObservedCharge,
     pub fields: ChargeMetadataFields,
     /// The connected account on which the charge was found.
     pub account: Option<ProviderAccount>,
@@ -79,23 +81,23 @@ pub struct FoundCharge {
 /// What comparing paid payment rows with the provider's charges showed. Column mappings that follow from it are set in
 /// the proposal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ChargeComparisonFindings {
-    pub links: Links,
-    pub mode: Option<Mode>,
+pub struct SettingsInferredFromCharges {
+    pub links: ChargeFieldLinks,
+    pub mode: Option<LiveOrTestMode>,
     /// The unit, minor or major, in which the stored amounts equal those of the provider's charges.
     pub amount_unit: Option<&'static str>,
 }
 
-impl PaidSample {
-    pub fn payments_to_look_up(&self) -> Vec<PaidPayment> {
+impl PaidPaymentSample {
+    pub fn payments_to_look_up(&self) -> Vec<SampledPaidPayment> {
         let payment = |row: &SampledRowValues| {
             let accounts = self
                 .indexed_link_candidates()
-                .filter(|(_, candidate)| candidate.link_target().is_none())
+                .filter(|(_, candidate)| candidate.kind_of_linked_id().is_none())
                 .filter_map(|(position, _)| row.get(position))
                 .filter(|value| value.starts_with("acct_"));
-            PaidPayment {
-                provider_ref: ProviderRef::new(row.get(PROVIDER_REF_POSITION).unwrap_or_default()),
+            SampledPaidPayment {
+                provider_ref: ProviderRef::new(row.get(CHARGE_ID_COLUMN_INDEX).unwrap_or_default()),
                 accounts: accounts
                     .collect::<BTreeSet<_>>()
                     .into_iter()
@@ -108,20 +110,20 @@ impl PaidSample {
 
     /// Returns each value that may link a payment to its charge, with its position in a sampled row.
     fn indexed_link_candidates(&self) -> impl Iterator<Item = (usize, &ChargeLinkCandidate)> {
-        (FIRST_LINK_CANDIDATE_POSITION..).zip(&self.candidates)
+        (FIRST_LINK_CANDIDATE_COLUMN_INDEX..).zip(&self.candidates)
     }
 }
 
-impl Inspector<'_> {
-    pub async fn sample_paid_payments(&self, found: &Discovery) -> PaidSample {
+impl DatabaseInspector<'_> {
+    pub async fn sample_paid_payments(&self, found: &DiscoveredDatabase) -> PaidPaymentSample {
         let Some((table, payments)) = found.mapped_payments_table() else {
-            return PaidSample::default();
+            return PaidPaymentSample::default();
         };
         let (Some(provider_ref), Some(is_paid)) = (
             payments.mapped_field_sql(table, "provider_ref"),
             payments.sql_condition_for_states(table, &["succeeded"]),
         ) else {
-            return PaidSample::default();
+            return PaidPaymentSample::default();
         };
         let mut expressions: Vec<String> = ["provider_ref", "amount", "order_id"]
             .map(|role| {
@@ -135,15 +137,15 @@ impl Inspector<'_> {
         expressions.extend(their_sql);
         let condition = format!("({is_paid}) AND ({provider_ref})::text <> ''");
         let mut rows = self
-            .read_expression_values(table, &expressions, &condition, PAID_ROWS_TO_READ)
+            .evaluate_sql_on_newest_rows(table, &expressions, &condition, PAID_PAYMENT_SAMPLE_SIZE)
             .await;
         let mut orders = BTreeSet::new();
         rows.retain(|row| {
             let is_providers = !found.related.has_stripe_ids
-                || row.get(PROVIDER_REF_POSITION).is_some_and(is_provider_id);
+                || row.get(CHARGE_ID_COLUMN_INDEX).is_some_and(is_provider_id);
             is_providers
                 && row
-                    .get(ORDER_POSITION)
+                    .get(ORDER_ID_COLUMN_INDEX)
                     .is_none_or(|order| orders.insert(order.to_owned()))
         });
         // A column without a role is a token only if no two of the recent orders share a value.
@@ -151,7 +153,7 @@ impl Inspector<'_> {
             let values: Vec<&str> = rows.iter().filter_map(|row| row.get(position)).collect();
             values.iter().collect::<BTreeSet<_>>().len() == values.len()
         };
-        let repeated: Vec<usize> = (FIRST_LINK_CANDIDATE_POSITION..)
+        let repeated: Vec<usize> = (FIRST_LINK_CANDIDATE_COLUMN_INDEX..)
             .zip(&candidates)
             .filter(|(_, candidate)| {
                 matches!(
@@ -168,15 +170,15 @@ impl Inspector<'_> {
                 row.clear_value(*position);
             }
         }
-        PaidSample { candidates, rows }
+        PaidPaymentSample { candidates, rows }
     }
 }
 
 type RowWithCharge<'a> = (&'a SampledRowValues, &'a FoundCharge);
 
-impl Discovery {
-    /// Returns the values that may link a payment to its charge, with their SQL. Those that are already mapped come
-    /// first.
+impl DiscoveredDatabase {
+    /// Returns the payment's fields that may identify its charge at the provider, each with its SQL expression. Fields
+    /// that are already mapped come first.
     fn charge_link_candidates(&self) -> Vec<(ChargeLinkCandidate, String)> {
         let Some((table, payments)) = self.mapped_payments_table() else {
             return Vec::new();
@@ -190,7 +192,9 @@ impl Discovery {
         let mut candidates = Vec::new();
         if let Some(order) = &self.related.order {
             let sql = |column| {
-                order.order_field_sql_for_payment(&DirectOrJoinedColumn::from_own_column(column))
+                order.order_field_sql_for_payment(
+                    &OwnOrParentTableColumn::from_column_without_join(column),
+                )
             };
             // A code is rarely equal by chance, while a row number may also be that of another shop on the account.
             let code = order.code.iter().filter(|code| **code != order.key);
@@ -243,19 +247,19 @@ impl Discovery {
         candidates.extend(accounts.map(|account| {
             (
                 ChargeLinkCandidate::Account(account.to_mapped_source()),
-                account.sql("t"),
+                account.value_sql_for_alias("t"),
             )
         }));
         candidates
     }
 
-    /// Infers the charge links, the test or live mode and the amount unit from the sampled payments' charges, which are
-    /// given in the sample's order.
+    /// Compares sampled payments with their charges to infer which charge fields hold our ids, the test or live mode,
+    /// and the unit of amounts. `charges` must be in the same order as the sample's rows.
     pub fn compare_payments_with_charges(
         &mut self,
-        sample: &PaidSample,
+        sample: &PaidPaymentSample,
         charges: &[Option<FoundCharge>],
-    ) -> ChargeComparisonFindings {
+    ) -> SettingsInferredFromCharges {
         let pairs: Vec<RowWithCharge<'_>> = sample
             .rows
             .iter()
@@ -263,37 +267,49 @@ impl Discovery {
             .filter_map(|(row, charge)| Some((row, charge.as_ref()?)))
             .collect();
         if pairs.is_empty() {
-            return ChargeComparisonFindings::default();
+            return SettingsInferredFromCharges::default();
         }
-        let learned = ChargeComparisonFindings {
+        let learned = SettingsInferredFromCharges {
             links: self.infer_charge_links(sample, &pairs),
-            mode: unanimous_value(pairs.iter().filter_map(|(_, found)| found.charge.mode)),
-            amount_unit: unanimous_value(pairs.iter().filter_map(|pair| infer_amount_unit(pair))),
+            mode: common_value_if_all_equal(
+                pairs.iter().filter_map(|(_, found)| found.charge.mode),
+            ),
+            amount_unit: common_value_if_all_equal(
+                pairs.iter().filter_map(|pair| infer_amount_unit(pair)),
+            ),
         };
-        let currency = unanimous_value(
+        let currency = common_value_if_all_equal(
             pairs
                 .iter()
                 .map(|(_, found)| found.charge.money.currency.to_uppercase()),
         );
-        let currency = currency.filter(|_| self.currency_source().is_none());
+        let currency = currency.filter(|_| self.currency_column_or_expression().is_none());
         if let Some(payments) = &mut self.proposal.payments {
             payments.mark_field_certain("provider_ref");
             if let Some(unit) = learned.amount_unit {
                 payments.mark_field_certain("amount");
-                payments.set("amount_unit", ColumnRoleSource::One(unit.to_owned()), Sure);
+                payments.set_field_mapping(
+                    "amount_unit",
+                    ColumnRoleSource::One(unit.to_owned()),
+                    Sure,
+                );
             }
             if let Some(currency) = currency {
-                payments.set("currency", ColumnRoleSource::Value(currency), Unsure);
+                payments.set_field_mapping("currency", ColumnRoleSource::Value(currency), Unsure);
             }
             if let Some(account) = find_connected_account_column(sample, &pairs) {
-                payments.set("provider_account", account, Sure);
+                payments.set_field_mapping("provider_account", account, Sure);
             }
         }
         learned
     }
 
-    fn infer_charge_links(&mut self, sample: &PaidSample, pairs: &[RowWithCharge<'_>]) -> Links {
-        let mut links = Links::default();
+    fn infer_charge_links(
+        &mut self,
+        sample: &PaidPaymentSample,
+        pairs: &[RowWithCharge<'_>],
+    ) -> ChargeFieldLinks {
+        let mut links = ChargeFieldLinks::default();
         for target in [
             LinkedIdKind::Order,
             LinkedIdKind::Payment,
@@ -301,18 +317,18 @@ impl Discovery {
         ] {
             let fields: Vec<ChargeMetadataFields> = pairs
                 .iter()
-                .map(|pair| linkable_charge_fields(target, sample, pair))
+                .map(|pair| charge_fields_that_may_hold_id(target, sample, pair))
                 .collect();
             let candidates = sample
                 .indexed_link_candidates()
-                .filter(|(_, candidate)| candidate.link_target() == Some(target));
+                .filter(|(_, candidate)| candidate.kind_of_linked_id() == Some(target));
             for (position, candidate) in candidates {
                 let values = pairs
                     .iter()
                     .map(|(row, _)| row.get(position).unwrap_or_default());
                 let samples: Vec<(&ChargeMetadataFields, &str)> =
                     fields.iter().zip(values).collect();
-                if let Some(field) = detect_field_holding_our_id(&samples)
+                if let Some(field) = find_charge_field_matching_column(&samples)
                     && let Some(column) = self.map_charge_link_column(candidate)
                 {
                     links.set(column, field);
@@ -339,7 +355,7 @@ impl Discovery {
             ChargeLinkCandidate::Mapped(column) => Some(*column),
             ChargeLinkCandidate::PaymentToken(column) => {
                 let payments = self.proposal.payments.as_mut()?;
-                payments.set(
+                payments.set_field_mapping(
                     "reference",
                     ColumnRoleSource::One(column.name.clone()),
                     Sure,
@@ -365,16 +381,16 @@ impl Discovery {
 /// The charge's fields that may be a link to `target`.
 ///
 /// Where each order has one payment, their row numbers are often equal, and only the field's name tells which is meant.
-fn linkable_charge_fields(
+fn charge_fields_that_may_hold_id(
     target: LinkedIdKind,
-    sample: &PaidSample,
+    sample: &PaidPaymentSample,
     (row, found): &RowWithCharge<'_>,
 ) -> ChargeMetadataFields {
     let is_value_of = |owner: LinkedIdKind, value: &str| {
         sample
             .indexed_link_candidates()
             .any(|(position, candidate)| {
-                candidate.link_target() == Some(owner) && row.get(position) == Some(value)
+                candidate.kind_of_linked_id() == Some(owner) && row.get(position) == Some(value)
             })
     };
     let mut fields = found.fields.clone();
@@ -400,7 +416,7 @@ fn linkable_charge_fields(
 /// Returns the unit, minor or major, in which a row's amount equals its charge's. A currency without decimals fits both
 /// and gives `None`.
 fn infer_amount_unit((row, found): &RowWithCharge<'_>) -> Option<&'static str> {
-    let amount = row.get(AMOUNT_POSITION)?;
+    let amount = row.get(AMOUNT_INDEX_IN_SAMPLED_ROW)?;
     let charged = found.charge.money();
     let whole = amount
         .split_once('.')
@@ -416,9 +432,10 @@ fn infer_amount_unit((row, found): &RowWithCharge<'_>) -> Option<&'static str> {
     }
 }
 
-/// The column that has the account of every charge, if any was found on a connected account.
+/// Finds the column that holds the provider account of every sampled charge. Returns `None` unless at least one charge
+/// was found on a connected account.
 fn find_connected_account_column(
-    sample: &PaidSample,
+    sample: &PaidPaymentSample,
     pairs: &[RowWithCharge<'_>],
 ) -> Option<ColumnRoleSource> {
     pairs.iter().find(|(_, found)| found.account.is_some())?;
@@ -435,8 +452,8 @@ fn find_connected_account_column(
         })
 }
 
-/// The value that all items have, if there is any item.
-fn unanimous_value<T: PartialEq>(mut items: impl Iterator<Item = T>) -> Option<T> {
+/// Returns the value that all items share, or `None` if they differ or there are no items.
+fn common_value_if_all_equal<T: PartialEq>(mut items: impl Iterator<Item = T>) -> Option<T> {
     let first = items.next()?;
     items.all(|item| item == first).then_some(first)
 }

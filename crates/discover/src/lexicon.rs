@@ -6,20 +6,20 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// What a word of a name can mean.
+/// The meaning of one word in a table or column name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum WordMeaning {
     Account,
     Amount,
-    /// Links two words and says nothing.
+    /// The word only joins two other words, as "and" does, and has no meaning of its own.
     And,
     Api,
     ApiKey,
     At,
     Attempt,
     Balance,
-    /// What is bought, before or beside an order.
+    /// The word names the goods being bought, such as a shopping basket, which exists before or beside an order.
     Basket,
     Body,
     Card,
@@ -43,7 +43,7 @@ pub enum WordMeaning {
     Method,
     /// The smallest unit of a currency.
     Minor,
-    /// Money that goes somewhere, without being called a payment.
+    /// The word names a movement of money but is no synonym of payment, such as `transaction`, `transfer` or `payout`.
     Movement,
     Name,
     Net,
@@ -54,9 +54,9 @@ pub enum WordMeaning {
     Price,
     Processed,
     Provider,
-    /// Of the provider itself, or of the payment at the provider.
+    /// The word refers to an id of the payment provider itself, or to the provider's id for a payment.
     ProviderId,
-    /// What only a provider gives: a transaction's hash, a retrieval reference number.
+    /// The word names a value that only a provider issues, such as a transaction hash or a retrieval reference number.
     ProviderRef,
     Reason,
     Received,
@@ -65,7 +65,7 @@ pub enum WordMeaning {
     Request,
     RequestId,
     Response,
-    /// An HTTP status.
+    /// The word refers to an HTTP status code.
     ResponseCode,
     Sent,
     Status,
@@ -81,7 +81,8 @@ pub enum WordMeaning {
     Worker,
 }
 
-/// The text of the lexicon: each line has a meaning and its words. If a word appears twice, the first line counts.
+/// The word list by which table and column names are interpreted. Each line has a meaning and the words for it, and if
+/// a word appears twice, the first line counts.
 const LEXICON_TEXT: &str = include_str!("lexicon.txt");
 
 fn parse_lexicon_lines() -> impl Iterator<Item = (WordMeaning, &'static str)> {
@@ -92,13 +93,13 @@ fn parse_lexicon_lines() -> impl Iterator<Item = (WordMeaning, &'static str)> {
     LEXICON_TEXT.lines().filter_map(read)
 }
 
-struct Lexicon {
+struct WordMeaningDictionary {
     whole: HashMap<&'static str, WordMeaning>,
     stems: Vec<(&'static str, WordMeaning)>,
 }
 
-static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
-    let mut lexicon = Lexicon {
+static LEXICON: LazyLock<WordMeaningDictionary> = LazyLock::new(|| {
+    let mut lexicon = WordMeaningDictionary {
         whole: HashMap::new(),
         stems: Vec::new(),
     };
@@ -118,13 +119,13 @@ static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
 /// Returns the meaning of a word in lower case and without accents, or of each part of a compound word. `None` stands
 /// for an unknown word.
 pub fn word_meanings(word: &str) -> Vec<Option<WordMeaning>> {
-    single_word_meaning(word)
+    look_up_word_in_lexicon(word)
         .map(|sense| vec![Some(sense)])
         .or_else(|| compound_word_meanings(word))
         .unwrap_or_else(|| vec![None])
 }
 
-fn single_word_meaning(word: &str) -> Option<WordMeaning> {
+fn look_up_word_in_lexicon(word: &str) -> Option<WordMeaning> {
     let whole = |word: &str| LEXICON.whole.get(word).copied();
     let stem = || {
         LEXICON
@@ -160,7 +161,7 @@ fn compound_word_meanings(word: &str) -> Option<Vec<Option<WordMeaning>>> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn every_line_of_the_lexicon_is_read() {
+    fn every_lexicon_line_is_parsed() {
         assert_eq!(
             super::parse_lexicon_lines().count(),
             super::LEXICON_TEXT.lines().count()

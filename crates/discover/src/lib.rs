@@ -50,29 +50,29 @@ mod zone;
 
 use std::time::Duration;
 
-pub use catalogue::{Column, Table};
-pub use evidence::Certainty;
-pub use finish::{Assignments, FILL_IN_MARKER, ProposedResumeWrites, ResumeStepWrites};
+pub use catalogue::{CatalogueColumn, Table};
+pub use evidence::MappingGuessCertainty;
+pub use finish::{ColumnAssignments, FILL_IN_MARKER, ProposedResumeWrites, ResumeStepWrites};
 pub use known_providers::KNOWN_PROVIDERS;
-pub use learn::{ChargeComparisonFindings, FoundCharge, PaidPayment, PaidSample};
+pub use learn::{FoundCharge, PaidPaymentSample, SampledPaidPayment, SettingsInferredFromCharges};
 pub use methods::{PaymentMethodColumn, STRIPE};
 pub use order::DiscoveredOrderTable;
 pub use proposal::{
-    ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, Proposal, ProposedFieldMapping,
-    ProposedTableMapping,
+    ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, ProposedDatabaseMapping,
+    ProposedFieldMapping, ProposedTableMapping,
 };
 pub use read::MAX_DETAILED_TABLES;
-pub use related::{RelatedPaymentData, UnpaidOrders};
+pub use related::{DiscoveredPaymentRelations, UnpaidOrders};
 pub use sample::PaidOrderCounts;
 
-use ::payments::evidence::Observed;
+use ::payments::evidence::ObservedCharge;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
 use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
-use rehearsal::history::{OperationRowKind, Outcome, PaymentHistorySample};
+use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome};
 use store::postgres::PgStore;
 
-/// The timeout for reading the catalogue. One with 10,000 tables takes a few seconds.
+/// The timeout for reading the database catalogue. Reading a catalogue with 10,000 tables takes a few seconds.
 const CATALOGUE_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The timeout for sampling one table. Anything not read in that time stays unknown.
@@ -82,19 +82,19 @@ const DISCOVERY_QUERY_LABEL: &str = "looking for payments";
 
 /// The result of inspecting a database: its tables and the proposed mapping.
 #[derive(Debug, Clone)]
-pub struct Discovery {
+pub struct DiscoveredDatabase {
     pub database: String,
     /// The number of tables and views that the database user may read.
     pub all: usize,
     /// The tables that were inspected in detail.
     pub tables: Vec<Table>,
-    pub proposal: Proposal,
-    /// What a sample of paid payments showed about their orders.
+    pub proposal: ProposedDatabaseMapping,
+    /// The number of orders with a paid payment, and with more than one, in a sample of paid payments.
     pub orders: PaidOrderCounts,
-    pub related: RelatedPaymentData,
+    pub related: DiscoveredPaymentRelations,
 }
 
-impl Discovery {
+impl DiscoveredDatabase {
     /// Returns the catalogue description of the table that a proposed table mapping reads from.
     pub fn table_for_mapping(&self, relation: &ProposedTableMapping) -> Option<&Table> {
         self.tables
@@ -102,8 +102,9 @@ impl Discovery {
             .find(|table| table.written == relation.from)
     }
 
-    /// Returns the mapped payment columns and statuses on which the discovered order table and charge links depend.
-    pub fn identifying_payment_mappings(&self) -> Vec<Option<ColumnRoleSource>> {
+    /// Returns the parts of the proposed payments mapping, such as its ids and paid statuses, on which the discovery of
+    /// the orders table and of the charges' id fields depends.
+    pub fn payment_fields_used_for_links(&self) -> Vec<Option<ColumnRoleSource>> {
         let payments = self.proposal.payments.as_ref();
         [
             "id",
@@ -114,7 +115,7 @@ impl Discovery {
             "record",
         ]
         .into_iter()
-        .map(|role| Some(payments?.get(role)?.source.clone()))
+        .map(|role| Some(payments?.field_mapping_for_role(role)?.source.clone()))
         .collect()
     }
 
@@ -123,7 +124,7 @@ impl Discovery {
     }
 
     fn separate_idempotency_table(&self) -> Option<(&Table, &ProposedTableMapping)> {
-        self.pair_mapping_with_table(self.proposal.separate_idempotency_mapping()?)
+        self.pair_mapping_with_table(self.proposal.idempotency_table_if_separate()?)
     }
 
     fn mapped_outbox_table(&self) -> Option<(&Table, &ProposedTableMapping)> {
@@ -142,12 +143,12 @@ impl Discovery {
         let has_link = proposal
             .payments
             .as_ref()
-            .is_some_and(|payments| payments.get("record").is_some());
-        let has_key = proposal.is_key_on_payment_row()
+            .is_some_and(|payments| payments.field_mapping_for_role("record").is_some());
+        let has_key = proposal.is_idempotency_key_on_payment_row()
             && proposal
                 .records
                 .as_ref()
-                .is_some_and(|records| records.certainty == Certainty::Sure);
+                .is_some_and(|records| records.certainty == MappingGuessCertainty::Sure);
         if has_link || has_key {
             order::PaymentJoinPolicy::Avoided
         } else {
@@ -155,25 +156,26 @@ impl Discovery {
         }
     }
 
-    /// Maps the idempotency records' expiry column as their lease too, if it is near while they are open and far off
-    /// once they are done.
-    pub fn map_expiry_as_lease(&mut self, history: &PaymentHistorySample) {
-        let changes = InferredColumnChanges::infer_from_past_payments(history, Outcome::Paid);
+    /// Maps the expiry column of the idempotency records as their lease column too, if the expiry is near while a
+    /// record is open and moves far ahead once the record is completed.
+    pub fn map_expiry_column_as_lease_end(&mut self, history: &PaymentHistorySample) {
+        let changes =
+            InferredColumnChanges::infer_from_past_payments(history, SampledOperationOutcome::Paid);
         if let Some(records) = &mut self.proposal.records
             && records
-                .get("lease_until")
-                .or(records.get("locked_at"))
+                .field_mapping_for_role("lease_until")
+                .or(records.field_mapping_for_role("locked_at"))
                 .is_none()
             && let Some(column) = records.column("expires_at").map(str::to_owned)
             && matches!(
-                changes.for_column(OperationRowKind::Record, &column),
+                changes.for_column(PaymentOperationRowKind::Record, &column),
                 ColumnChangeOnCompletion::Moved { .. }
             )
         {
-            records.set(
+            records.set_field_mapping(
                 "lease_until",
                 ColumnRoleSource::One(column),
-                Certainty::Sure,
+                MappingGuessCertainty::Sure,
             );
         }
     }
@@ -198,10 +200,10 @@ impl Discovery {
                 .unnamed
                 .retain(|word| status.seen.iter().any(|seen| seen.word == *word));
             if !relation.unnamed.is_empty() {
-                relation.set(
+                relation.set_field_mapping(
                     "not_named",
                     ColumnRoleSource::Many(relation.unnamed.clone()),
-                    Certainty::Sure,
+                    MappingGuessCertainty::Sure,
                 );
             }
         }
@@ -209,11 +211,11 @@ impl Discovery {
 }
 
 /// Reads a database's catalogue and samples its rows.
-pub struct Inspector<'s> {
+pub struct DatabaseInspector<'s> {
     store: &'s PgStore,
 }
 
-impl<'s> Inspector<'s> {
+impl<'s> DatabaseInspector<'s> {
     pub fn new(store: &'s PgStore) -> Self {
         Self { store }
     }
@@ -222,7 +224,7 @@ impl<'s> Inspector<'s> {
     ///
     /// # Errors
     /// No connection, or no answer in time.
-    pub async fn discover(&self) -> Result<Discovery, StoreError> {
+    pub async fn discover(&self) -> Result<DiscoveredDatabase, StoreError> {
         let mut found = self
             .store
             .run_interactive_read(
@@ -237,7 +239,7 @@ impl<'s> Inspector<'s> {
 
     /// Proposes the table mapping from the catalogue and a sample of rows. `payments` names the payments table if a
     /// person chose it.
-    pub async fn propose_mapping(&self, found: &mut Discovery, payments: Option<&str>) {
+    pub async fn propose_mapping(&self, found: &mut DiscoveredDatabase, payments: Option<&str>) {
         self.find_provider_ids(&mut found.tables, payments).await;
         // The first proposal says which columns to sample. Their words then decide which state is which.
         let first = propose_mapping_from_tables(&found.tables, payments);
@@ -264,7 +266,7 @@ impl<'s> Inspector<'s> {
             }
         }
         found.proposal = propose_mapping_from_tables(&found.tables, payments);
-        self.unmap_null_idempotency_keys(found).await;
+        self.unmap_always_null_key_columns(found).await;
         self.find_json_idempotency_store(found).await;
         let proposal = &mut found.proposal;
         for relation in proposal.payments.iter_mut().chain(&mut proposal.records) {
@@ -293,23 +295,23 @@ impl<'s> Inspector<'s> {
             found.orders = sample_or_log_error(asked.await).unwrap_or_default();
         }
         if let Some(payments) = &mut found.proposal.payments {
-            payments::propose_double_payment_setting(payments, found.orders);
-            if payments.get("order_id").is_none() {
+            payments::propose_one_payment_per_order_rule(payments, found.orders);
+            if payments.field_mapping_for_role("order_id").is_none() {
                 found.orders = PaidOrderCounts::default();
             }
         }
-        self.find_ids_in_child_tables(found).await;
+        self.find_provider_ids_in_child_tables(found).await;
         self.map_payment_method_column(found).await;
         self.discover_linked_orders(found).await;
     }
 
-    /// Proposes what a resume should write, from rows that the service completed itself. `charges` has the provider's
-    /// charge for each operation of `history`.
-    pub async fn infer_resume_writes(
+    /// Proposes what a resume should write, based on payments that the service completed itself. `charges` holds the
+    /// provider's charge, if any, for each sampled payment in `history`.
+    pub async fn infer_what_resume_should_write(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         history: &PaymentHistorySample,
-        charges: &[Option<&Observed>],
+        charges: &[Option<&ObservedCharge>],
     ) -> ProposedResumeWrites {
         finish::propose_resume_writes(
             found,
@@ -320,7 +322,8 @@ impl<'s> Inspector<'s> {
     }
 }
 
-/// Treats a failed sample as missing data, because the catalogue alone is enough for a proposal.
+/// Returns the sampled rows, or logs the error and returns `None`. Sampling may fail, because the database catalogue
+/// alone is enough to propose a table mapping.
 fn sample_or_log_error<T>(looked: Result<T, StoreError>) -> Option<T> {
     looked
         .inspect_err(|error| tracing::info!(%error, "the rows could not be sampled"))
@@ -328,9 +331,12 @@ fn sample_or_log_error<T>(looked: Result<T, StoreError>) -> Option<T> {
 }
 
 /// Whether idempotency records or outbox events refer to a payment by its row number, which then has to stay its id.
-fn refers_to_payment_row_numbers(proposal: &Proposal, tables: &[Table]) -> bool {
+fn is_payment_referenced_by_integer_id(
+    proposal: &ProposedDatabaseMapping,
+    tables: &[Table],
+) -> bool {
     let mut relations = proposal
-        .separate_idempotency_mapping()
+        .idempotency_table_if_separate()
         .into_iter()
         .chain(&proposal.outbox);
     relations.any(|relation| {
@@ -342,31 +348,34 @@ fn refers_to_payment_row_numbers(proposal: &Proposal, tables: &[Table]) -> bool 
 
 /// Proposes which of these tables hold the payments, the idempotency records and the outbox, and what their columns
 /// mean.
-fn propose_mapping_from_tables(tables: &[Table], payments: Option<&str>) -> Proposal {
+fn propose_mapping_from_tables(
+    tables: &[Table],
+    payments: Option<&str>,
+) -> ProposedDatabaseMapping {
     let payments = payments::find_and_map_payments_table(tables, payments);
     let records = records::find_idempotency_records(tables, payments.as_ref());
-    let mut proposal = Proposal {
+    let mut proposal = ProposedDatabaseMapping {
         outbox: outbox::find_outbox(tables),
         records,
         payments,
         orders: None,
         events: None,
     };
-    if !refers_to_payment_row_numbers(&proposal, tables)
+    if !is_payment_referenced_by_integer_id(&proposal, tables)
         && let Some(payments) = &mut proposal.payments
         && let Some(table) = tables.iter().find(|table| table.written == payments.from)
     {
-        payments::map_public_id(payments, table);
+        payments::map_public_payment_id(payments, table);
     }
     if let Some((mut records, mut payments)) = proposal.idempotency_and_payment_tables(tables) {
         link::map_key_link_from_catalogue(&mut records, &mut payments);
     }
-    if proposal.separate_idempotency_mapping().is_some()
+    if proposal.idempotency_table_if_separate().is_some()
         && !proposal.has_unfinished_payments()
         && let Some(records) = &mut proposal.records
         && let Some(table) = tables.iter().find(|table| table.written == records.from)
     {
-        recovery::map_unknown_idempotency_state(records, table);
+        recovery::map_unknown_outcome_state(records, table);
     }
     proposal
 }

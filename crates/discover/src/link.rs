@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -15,10 +15,11 @@ use super::roles;
 use super::row::{self, Row};
 use mapping::ColumnRoleSource;
 
-/// An id this long, such as a UUID, does not equal another by chance.
+/// The minimum length at which an id, such as a UUID, is assumed never to equal another id by chance.
 const MIN_DISTINCTIVE_ID_LENGTH: usize = 16;
 
-/// The payments table or the idempotency table, with its proposed column mapping.
+/// One side of the link between idempotency records and payments: either of the two tables, with its proposed column
+/// mapping.
 pub(super) struct LinkedTableMapping<'a> {
     pub(super) table: &'a Table,
     pub(super) relation: &'a mut ProposedTableMapping,
@@ -29,7 +30,7 @@ pub(super) fn map_key_link_from_catalogue(
     records: &mut LinkedTableMapping<'_>,
     payments: &mut LinkedTableMapping<'_>,
 ) {
-    map_shared_provider_ref(records, payments);
+    map_charge_id_column_on_records(records, payments);
     let candidates = [
         find_link_by_idempotency_row_id(records, payments),
         find_link_by_idempotency_key(records, payments),
@@ -42,26 +43,28 @@ pub(super) fn map_key_link_from_catalogue(
         .flatten()
         .min_by_key(|(_, certainty)| std::cmp::Reverse(*certainty));
     if let Some((link, certainty)) = found {
-        payments.relation.set("record", link, certainty);
+        payments
+            .relation
+            .set_field_mapping("record", link, certainty);
     }
     let is_by_id = payments
         .relation
-        .get("record")
-        .is_some_and(|link| link.named_part("id").is_some());
+        .field_mapping_for_role("record")
+        .is_some_and(|link| link.composite_field_part("id").is_some());
     if let Some(id) = records.table.primary_key_column().filter(|_| is_by_id) {
         records
             .relation
-            .set("id", ColumnRoleSource::One(id.name.clone()), Sure);
+            .set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Sure);
     }
 }
 
 /// Maps an idempotency record's column as `provider_ref` if it has the same name as the payment's provider id, such as
 /// `charge_id`. Such a column is not the payment's own id.
-fn map_shared_provider_ref(
+fn map_charge_id_column_on_records(
     records: &mut LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
 ) {
-    let Some(entry) = payments.relation.get("provider_ref") else {
+    let Some(entry) = payments.relation.field_mapping_for_role("provider_ref") else {
         return;
     };
     let column = payments.relation.column("provider_ref");
@@ -76,10 +79,10 @@ fn map_shared_provider_ref(
     records.relation.unmap_column(&column.name);
     records
         .relation
-        .set("provider_ref", entry.source.clone(), entry.certainty);
+        .set_field_mapping("provider_ref", entry.source.clone(), entry.certainty);
 }
 
-fn single_column_link(role: &str, column: &str) -> ColumnRoleSource {
+fn link_via_single_column(role: &str, column: &str) -> ColumnRoleSource {
     ColumnRoleSource::Parts([(role.to_owned(), vec![column.to_owned()])].into())
 }
 
@@ -87,7 +90,7 @@ fn single_column_link(role: &str, column: &str) -> ColumnRoleSource {
 fn find_link_by_idempotency_row_id(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Certainty)> {
+) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
     let id = records.table.primary_key_column()?;
     if records.relation.column("key") == Some(&id.name) {
         return None;
@@ -104,22 +107,23 @@ fn find_link_by_idempotency_row_id(
     let (column, certainty) = declared
         .map(|column| (column, Sure))
         .or(named.map(|column| (column, Unsure)))?;
-    Some((single_column_link("id", &column.name), certainty))
+    Some((link_via_single_column("id", &column.name), certainty))
 }
 
 /// Finds a link in which the payment stores the idempotency record's key, and its scope if it has one.
 fn find_link_by_idempotency_key(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Certainty)> {
+) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
     let key = records.relation.column("key")?;
     let columns = || payments.table.columns.iter();
     let declared = |name: &str| {
         columns()
             .find(|column| payments.table.referenced_column(column, records.table) == Some(name))
     };
-    let is_client_key =
-        |column: &&Column| mentions_idempotency(column) && !is_provider_idempotency_key(column);
+    let is_client_key = |column: &&CatalogueColumn| {
+        mentions_idempotency(column) && !is_provider_idempotency_key(column)
+    };
     let same_name = payments
         .table
         .column(key)
@@ -152,7 +156,7 @@ fn find_link_by_idempotency_key(
 }
 
 /// Whether a column's name says that it holds the idempotency key that was sent to the provider.
-pub(super) fn is_provider_idempotency_key(column: &Column) -> bool {
+pub(super) fn is_provider_idempotency_key(column: &CatalogueColumn) -> bool {
     let name = name_meanings(&column.name);
     column.kind() != ColumnTypeKind::Whole
         && matches!(
@@ -165,7 +169,7 @@ pub(super) fn is_provider_idempotency_key(column: &Column) -> bool {
 fn find_link_by_payment_id(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Certainty)> {
+) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
     let column = records
         .table
         .column(records.relation.column("payment_id")?)?;
@@ -177,21 +181,27 @@ fn find_link_by_payment_id(
     } else {
         return None;
     };
-    Some((single_column_link("payment_id", &id.name), certainty))
+    Some((link_via_single_column("payment_id", &id.name), certainty))
 }
 
 /// Finds a link in which both the idempotency record and the payment store the provider's id of the charge.
 fn find_link_by_provider_ref(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Certainty)> {
-    let on_record = records.relation.get("provider_ref")?.certainty;
-    let on_payment = payments.relation.get("provider_ref")?.certainty;
+) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+    let on_record = records
+        .relation
+        .field_mapping_for_role("provider_ref")?
+        .certainty;
+    let on_payment = payments
+        .relation
+        .field_mapping_for_role("provider_ref")?
+        .certainty;
     let column = payments.relation.column("provider_ref")?;
     // Under different names they may be the ids of two providers. Only rows can show that they are the same.
     (records.relation.column("provider_ref") == Some(column)).then(|| {
         (
-            single_column_link("provider_ref", column),
+            link_via_single_column("provider_ref", column),
             on_record.min(on_payment),
         )
     })
@@ -215,7 +225,7 @@ impl PaymentIdCandidate {
         self.path.last().unwrap_or(&self.column)
     }
 
-    fn to_mapped_source(&self, table: &Table) -> Option<ColumnRoleSource> {
+    fn to_column_role_source(&self, table: &Table) -> Option<ColumnRoleSource> {
         let Some((last, parents)) = self.path.split_last() else {
             return Some(ColumnRoleSource::One(self.column.clone()));
         };
@@ -278,9 +288,9 @@ fn name_suggests_payment_id(name: &str) -> bool {
     ]) && !has(&[S::Order, S::Basket, S::Customer, S::Tenant, S::Account])
 }
 
-/// Maps the link between idempotency records and payments that the completed rows confirm. A link that is certain is
-/// preferred.
-pub(super) fn map_key_link_from_rows(
+/// Finds the columns that link idempotency records to payments by comparing the values of completed rows, and adds that
+/// link to the proposed table mapping. A certain link is preferred to an uncertain one.
+pub(super) fn infer_idempotency_payment_link(
     records: &mut LinkedTableMapping<'_>,
     payments: &mut LinkedTableMapping<'_>,
     finished: &[Row],
@@ -306,19 +316,21 @@ pub(super) fn map_key_link_from_rows(
     let Some((certainty, role, column, candidate)) = best else {
         return;
     };
-    let Some(source) = candidate.to_mapped_source(records.table) else {
+    let Some(source) = candidate.to_column_role_source(records.table) else {
         return;
     };
-    let link = single_column_link(role, column);
+    let link = link_via_single_column(role, column);
     if candidate.path.is_empty() {
         records.relation.unmap_column(&candidate.column);
     }
-    records.relation.set(role, source, certainty);
-    payments.relation.set("record", link, certainty);
+    records.relation.set_field_mapping(role, source, certainty);
+    payments
+        .relation
+        .set_field_mapping("record", link, certainty);
 }
 
-/// Pairs each idempotency record with the payment that it names. Returns `None` unless the values are distinct and nine
-/// in ten name a payment.
+/// Pairs each idempotency record with the payment whose id it stores. Returns `None` unless the stored ids are distinct
+/// and at least 90% of them match a payment.
 fn pair_records_with_payments<'r>(
     candidate: &PaymentIdCandidate,
     column: &str,
@@ -343,14 +355,14 @@ fn pair_records_with_payments<'r>(
     (mostly_found && !pairs.is_empty()).then_some(pairs)
 }
 
-/// Returns how certain a link between idempotency records and payments is. Small numbers match by chance, because every
-/// serial column counts from 1, so they need a second value that agrees.
+/// Returns how certain a proposed link between idempotency records and payments is. Small numeric ids can match by
+/// chance, because every serial column counts from 1, so such a link needs a second value that agrees.
 fn link_certainty(
     candidate: &PaymentIdCandidate,
     payment_role: &str,
     payments: &ProposedTableMapping,
     pairs: &[(&Row, &Row)],
-) -> Option<Certainty> {
+) -> Option<MappingGuessCertainty> {
     let is_unmistakable = |(record, _): &(&Row, &Row)| {
         candidate
             .value_in_idempotency_record(record)

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Inspector;
-use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
+use super::DatabaseInspector;
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
 use super::field;
 use super::known_providers::{SAMPLED_ID_COUNT, recognise_provider};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
-use super::provider_ids::{is_provider_id, provider_id_condition};
+use super::provider_ids::{is_provider_id, looks_like_provider_id_sql};
 use super::values::SampledRowValues;
 use mapping::ColumnRoleSource;
 
-/// The provider whose ids are recognised by their values.
+/// The name of the provider Stripe, whose ids are recognised by their format.
 pub const STRIPE: &str = "stripe";
 
 /// A column with more distinct values than this is not treated as a payment method column.
@@ -30,27 +30,28 @@ const EXTRA_METHOD_COLUMN_WORDS: &[&str] = &[
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PaymentMethodColumn {
     pub column: String,
-    /// The SQL of the payment method's name. For a foreign key it reads the other table.
+    /// The SQL expression that gives the payment method's name. If the column is a foreign key, the expression reads
+    /// the referenced table.
     name_sql: String,
     /// Each known payment method name, and how many sampled rows with it have a provider id.
     names: BTreeMap<String, usize>,
     /// A few sampled provider ids for each payment method name.
     sampled_ids: BTreeMap<String, Vec<String>>,
-    /// The column's value in the newest row that has a provider id.
+    /// The payment method of the newest payment row that stores a provider's id.
     usual_value: Option<String>,
     ids: ProviderIdEvidence,
 }
 
-/// What shows that a row went to the provider.
+/// The kind of id that shows that a payment row was sent to the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ProviderIdEvidence {
-    /// The row's id has the provider's format.
+    /// The payment row stores an id in the provider's format, which shows that the payment went to that provider.
     Recognised,
-    /// The row has some id, which may also be that of another provider or a bank.
+    /// The payment row stores an id of any format, which may also come from another provider or a bank.
     Any,
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     pub(super) async fn find_payment_method_column(
         &self,
         table: &Table,
@@ -63,7 +64,7 @@ impl Inspector<'_> {
         } else {
             ProviderIdEvidence::Any
         };
-        let columns = method_column_candidates(table, payments);
+        let columns = possible_payment_method_columns(table, payments);
         let names: Vec<String> = columns
             .iter()
             .map(|column| method_name_sql(table, column, tables))
@@ -77,7 +78,7 @@ impl Inspector<'_> {
             return None;
         }
         let rows = self
-            .read_expression_values(table, &expressions, "true", SAMPLE_ROW_COUNT)
+            .evaluate_sql_on_newest_rows(table, &expressions, "true", SAMPLE_ROW_COUNT)
             .await;
         let found = columns.iter().zip(names).zip((1..).step_by(2));
         found
@@ -91,22 +92,24 @@ impl Inspector<'_> {
                     .is_some_and(|column| name_meanings(&column.name).contains(&Some(S::Method)));
                 payments.column("provider") == Some(&methods.column)
                     || methods.mentions_provider(STRIPE)
-                        && (payments.get("provider").is_none() || methods.usual_value.is_some())
+                        && (payments.field_mapping_for_role("provider").is_none()
+                            || methods.usual_value.is_some())
                     || says_method
                         && ids == ProviderIdEvidence::Recognised
                         && methods.usual_value.is_some()
-                    || payments.get("provider").is_none() && methods.distinguishes_known_providers()
+                    || payments.field_mapping_for_role("provider").is_none()
+                        && methods.distinguishes_known_providers()
             })
             .min_by_key(|methods| !methods.mentions_provider(STRIPE))
     }
 }
 
 /// Returns the column that is proposed as `provider`, and then others whose names suggest a payment method.
-fn method_column_candidates<'t>(
+fn possible_payment_method_columns<'t>(
     table: &'t Table,
     payments: &ProposedTableMapping,
-) -> Vec<&'t Column> {
-    let names_method = |column: &Column| {
+) -> Vec<&'t CatalogueColumn> {
+    let names_method = |column: &CatalogueColumn| {
         let name = name_meanings(&column.name);
         let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
         let has_other_name = split_name_into_words(&column.name)
@@ -124,7 +127,7 @@ fn method_column_candidates<'t>(
             ])
             && (!is_id || table.is_foreign_key_column(column))
     };
-    let mut columns: Vec<&Column> = table
+    let mut columns: Vec<&CatalogueColumn> = table
         .columns
         .iter()
         .filter(
@@ -147,19 +150,20 @@ fn method_column_candidates<'t>(
     columns
 }
 
-fn method_name_sql(table: &Table, column: &Column, tables: &[Table]) -> String {
+fn method_name_sql(table: &Table, column: &CatalogueColumn, tables: &[Table]) -> String {
     let in_parent = field::parent_table_of_column(table, &column.name, tables).and_then(|parent| {
         let name = field::find_text_column_by_name(parent.table, &["code", "name", "type"])?;
-        (name != parent.target).then(|| parent.joined_column(name).sql("t") + "::text")
+        (name != parent.target)
+            .then(|| parent.joined_column(name).value_sql_for_alias("t") + "::text")
     });
     in_parent.unwrap_or_else(|| column.text_sql())
 }
 
 impl PaymentMethodColumn {
-    /// Counts the sampled rows of each payment method. The provider's id is the first value of a row, the method's name
-    /// is at `position`, and the column's value follows it.
+    /// Counts the sampled payment rows for each payment method. In each of `rows`, the provider's id comes first, the
+    /// method's name is at index `position`, and the raw value of the method column follows the name.
     fn from_sampled_rows(
-        column: &Column,
+        column: &CatalogueColumn,
         name_sql: String,
         ids: ProviderIdEvidence,
         rows: &[SampledRowValues],
@@ -206,7 +210,8 @@ impl PaymentMethodColumn {
             .any(|name| contains_ignoring_case(name, provider))
     }
 
-    /// Returns each payment method whose provider has a built-in adapter other than Stripe's, with that adapter.
+    /// Returns each payment method that belongs to a provider with a built-in adapter, together with that adapter's
+    /// name. Stripe's methods are left out.
     pub(super) fn methods_with_adapters(&self) -> impl Iterator<Item = (&str, &'static str)> {
         self.names.keys().filter_map(|name| {
             let ids = self.sampled_ids.get(name).map(Vec::as_slice);
@@ -217,8 +222,8 @@ impl PaymentMethodColumn {
         })
     }
 
-    /// Whether the payment method names tell providers apart: one names a known provider, and no other method has
-    /// provider ids.
+    /// Whether the column's payment method names identify providers. That requires one name of a known provider, and no
+    /// unrecognised method whose rows store provider ids.
     fn distinguishes_known_providers(&self) -> bool {
         let mut with_ids = self.sampled_ids.iter().filter(|(_, ids)| !ids.is_empty());
         self.names
@@ -268,7 +273,7 @@ impl PaymentMethodColumn {
     }
 
     /// Returns the names of the payment methods that do not go to this provider.
-    pub fn methods_outside_provider(&self, provider: &str) -> Vec<&str> {
+    pub fn methods_not_handled_by_provider(&self, provider: &str) -> Vec<&str> {
         let ours = self.methods_of_provider(provider);
         let names = self.names.keys().map(String::as_str);
         names
@@ -308,7 +313,7 @@ impl PaymentMethodColumn {
             if let (ProviderIdEvidence::Recognised, Some(id)) =
                 (self.ids, payments.quoted_column(table, "provider_ref"))
             {
-                conditions.push(provider_id_condition(&id));
+                conditions.push(looks_like_provider_id_sql(&id));
             }
         }
         // Many applications store the method only once the customer has paid.

@@ -79,7 +79,7 @@ const PHRASE_MEANINGS: &[(&[WordMeaning], WordMeaning)] = &[
     ),
 ];
 
-/// What the words of a name mean; `None` is a word that is not known.
+/// Returns the meaning of each word in a table or column name, with `None` for a word that is not in the lexicon.
 pub fn name_meanings(name: &str) -> Vec<Option<WordMeaning>> {
     let mut senses: Vec<Option<WordMeaning>> = split_name_into_words(name)
         .iter()
@@ -99,7 +99,10 @@ pub fn name_meanings(name: &str) -> Vec<Option<WordMeaning>> {
 }
 
 /// Sums the weights of the listed word meanings that occur in a table or column name, counting each once.
-pub fn sum_meaning_weights(weights: &[(WordMeaning, i32)], senses: &[Option<WordMeaning>]) -> i32 {
+pub fn score_name_by_word_meanings(
+    weights: &[(WordMeaning, i32)],
+    senses: &[Option<WordMeaning>],
+) -> i32 {
     weights
         .iter()
         .filter(|(sense, _)| senses.contains(&Some(*sense)))
@@ -107,8 +110,8 @@ pub fn sum_meaning_weights(weights: &[(WordMeaning, i32)], senses: &[Option<Word
         .sum()
 }
 
-/// Returns the meanings of a comment's first words, up to the first punctuation mark.
-pub fn comment_meanings(comment: &str) -> Vec<Option<WordMeaning>> {
+/// Returns the meanings of the first words of a comment in the database catalogue, up to the first punctuation mark.
+pub fn meanings_of_first_comment_words(comment: &str) -> Vec<Option<WordMeaning>> {
     let sentence = comment
         .split([',', ':', ';', '.', '(', '=', '\n'])
         .next()
@@ -119,7 +122,7 @@ pub fn comment_meanings(comment: &str) -> Vec<Option<WordMeaning>> {
     senses
 }
 
-/// The words of a name in lower case and without accents, however they are put together.
+/// Splits a table or column name, in camel case or with any separator, into lower-case words without accents.
 pub fn split_name_into_words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut before = ' ';
@@ -171,7 +174,7 @@ mod tests {
     use crate::lexicon::WordMeaning as S;
 
     #[test]
-    fn a_name_is_split_however_it_is_put_together() {
+    fn snake_and_camel_case_names_split_into_the_same_words() {
         for name in [
             "provider_transaction_id",
             "providerTransactionId",
@@ -187,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn words_mean_the_same_in_any_form_and_language() {
+    fn compound_and_foreign_column_names_are_recognised() {
         let known = |name: &str| {
             name_meanings(name)
                 .into_iter()

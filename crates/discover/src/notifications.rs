@@ -1,8 +1,8 @@
 //! Finds a table of Adyen's notifications. Adyen has no look-up, so they are the only evidence
 //! about its charges.
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::{Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::proposal::ProposedTableMapping;
 use mapping::ColumnRoleSource;
 
@@ -10,20 +10,20 @@ use mapping::ColumnRoleSource;
 /// none.
 const CAPTURE_SEARCH_ROW_LIMIT: usize = 5_000;
 
-/// The columns of a table that keeps the fields of a notification under Adyen's own names.
+/// A table that stores Adyen's webhook notifications, with the columns that are named after Adyen's own fields.
 struct AdyenNotificationTable<'t> {
     table: &'t Table,
-    id: &'t Column,
-    psp_reference: &'t Column,
-    event_code: &'t Column,
-    success: &'t Column,
-    verified: &'t Column,
-    received_at: &'t Column,
+    id: &'t CatalogueColumn,
+    psp_reference: &'t CatalogueColumn,
+    event_code: &'t CatalogueColumn,
+    success: &'t CatalogueColumn,
+    verified: &'t CatalogueColumn,
+    received_at: &'t CatalogueColumn,
 }
 
 /// Returns the first column with one of these names, ignoring case and underscores.
-fn find_column_by_names<'t>(table: &'t Table, names: &[&str]) -> Option<&'t Column> {
-    let letters = |column: &Column| column.name.to_lowercase().replace('_', "");
+fn find_column_by_names<'t>(table: &'t Table, names: &[&str]) -> Option<&'t CatalogueColumn> {
+    let letters = |column: &CatalogueColumn| column.name.to_lowercase().replace('_', "");
     let mut names = names.iter();
     names.find_map(|name| table.columns.iter().find(|column| letters(column) == *name))
 }
@@ -32,8 +32,8 @@ impl<'t> AdyenNotificationTable<'t> {
     /// Recognises a table of Adyen's notifications. It needs a column for the signature check too, because an
     /// unverified notification proves nothing.
     fn recognise_table(table: &'t Table) -> Option<Self> {
-        let is_flag = |column: &&Column| column.kind() == ColumnTypeKind::Bool;
-        let is_signature_check = |column: &&Column| {
+        let is_flag = |column: &&CatalogueColumn| column.kind() == ColumnTypeKind::Bool;
+        let is_signature_check = |column: &&CatalogueColumn| {
             let name = column.name.to_lowercase();
             ["hmac", "signature", "verified"]
                 .iter()
@@ -69,24 +69,24 @@ impl<'t> AdyenNotificationTable<'t> {
             }
             None => ColumnRoleSource::One(self.psp_reference.name.clone()),
         };
-        let one = |column: &Column| ColumnRoleSource::One(column.name.clone());
+        let one = |column: &CatalogueColumn| ColumnRoleSource::One(column.name.clone());
         let applied_at = find_column_by_names(table, &["processedat", "appliedat", "handledat"]);
         let mut events = ProposedTableMapping::new(table, Sure);
-        events.set("id", one(self.id), Sure);
-        events.set(
+        events.set_field_mapping("id", one(self.id), Sure);
+        events.set_field_mapping(
             "event_id",
             ColumnRoleSource::Sql(format!("{psp} || ':' || {code}")),
             Sure,
         );
-        events.set("type", ColumnRoleSource::Sql(kind), Unsure);
-        events.set("provider_ref", charge, Sure);
-        events.set(
+        events.set_field_mapping("type", ColumnRoleSource::Sql(kind), Unsure);
+        events.set_field_mapping("provider_ref", charge, Sure);
+        events.set_field_mapping(
             "verified",
             ColumnRoleSource::Where(self.verified.written.clone()),
             Sure,
         );
-        events.set("received_at", one(self.received_at), Sure);
-        events.set(
+        events.set_field_mapping("received_at", one(self.received_at), Sure);
+        events.set_field_mapping(
             "applied_at",
             one(applied_at.unwrap_or(self.received_at)),
             Sure,
@@ -103,14 +103,14 @@ impl<'t> AdyenNotificationTable<'t> {
         ];
         for (role, column) in optional {
             if let Some(column) = column {
-                events.set(role, one(column), Sure);
+                events.set_field_mapping(role, one(column), Sure);
             }
         }
         events
     }
 
-    /// Maps a payment's provider id to its only successful authorisation, because the payment row may store no PSP
-    /// reference, or that of a refused attempt.
+    /// Maps `provider_ref` to the PSP reference of the payment's only successful authorisation in Adyen's
+    /// notifications. The payment row itself may store no PSP reference, or that of a refused attempt.
     fn map_provider_ref_to_authorisation(
         &self,
         payments: &mut ProposedTableMapping,
@@ -128,7 +128,7 @@ impl<'t> AdyenNotificationTable<'t> {
             self.success.written,
             self.verified.written
         );
-        payments.set("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
+        payments.set_field_mapping("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
         Some(())
     }
 }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::Inspector;
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::{self, Sure};
+use super::DatabaseInspector;
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::{self, Sure};
 use super::evidence::{ColumnProperty, best_scoring_column, column_properties};
-use super::field::{self, DirectOrJoinedColumn, ForeignKeyJoin, ParentTable};
+use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn, ParentTable};
 use super::identity::{self, is_same_word_or_plural};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -18,13 +18,16 @@ use mapping::ColumnRoleSource;
 
 const SAMPLE_ROW_COUNT: usize = 2_000;
 
-/// How many payments are compared with a table that no foreign key refers to.
+/// The number of payments that are sampled to test whether a column refers to another table, when no foreign key says
+/// so.
 const COMPARED_PAYMENT_COUNT: usize = 50;
 
-/// An unfamiliar order status counts as paid if it has this many paid orders for each unpaid one.
+/// An unrecognised order status counts as paid only if its paid orders outnumber its unpaid ones by more than this
+/// factor.
 const MIN_PAID_TO_UNPAID_RATIO: usize = 20;
 
-/// To count as paid, an unfamiliar status needs this many paid orders, or half of all paid orders.
+/// An order status with an unfamiliar name is treated as paid only if it has at least this many orders with a paid
+/// payment, or half of all such orders.
 const MIN_PAID_ORDER_COUNT: usize = 5;
 
 /// The orders that the payments belong to. They may be the payments' own rows.
@@ -33,18 +36,18 @@ pub struct DiscoveredOrderTable {
     pub table: Table,
     /// The foreign key from a payment to its order, or `None` where one row is both.
     pub(super) hop: Option<ForeignKeyJoin>,
-    /// The order's column that a payment's foreign key refers to.
-    pub(super) target: Column,
-    /// The column that becomes `order_id`. It is the one that payments refer to, unless the provider knows the order by
-    /// another one.
-    pub(super) key: Column,
+    /// The column of the orders table that the payments' foreign key references.
+    pub(super) target: CatalogueColumn,
+    /// The column of the orders table that is mapped as `order_id`. It is the column that payments refer to, unless the
+    /// provider identifies the order by another column.
+    pub(super) key: CatalogueColumn,
     /// The column with the order code that customers quote.
-    pub code: Option<Column>,
-    /// The SQL of the order's code, where the code is a key of a JSON column.
+    pub code: Option<CatalogueColumn>,
+    /// The SQL expression for the order number that customers quote, if that number is stored inside a JSON column.
     code_in_document: Option<String>,
-    pub(super) currency: Option<(DirectOrJoinedColumn, Certainty)>,
-    pub(super) email: Option<DirectOrJoinedColumn>,
-    pub(super) status: Option<Column>,
+    pub(super) currency: Option<(OwnOrParentTableColumn, MappingGuessCertainty)>,
+    pub(super) email: Option<OwnOrParentTableColumn>,
+    pub(super) status: Option<CatalogueColumn>,
     pub(super) paid: Option<ColumnRoleSource>,
     /// The statuses of orders that were cancelled or have expired.
     pub(super) ended: Vec<String>,
@@ -52,15 +55,15 @@ pub struct DiscoveredOrderTable {
     pub(super) without_payment: usize,
 }
 
-/// Whether the payments may be mapped as a SELECT with joins. A service with idempotency keys keeps its plain table, so
-/// that a resume can write to it.
+/// Whether the payments may be mapped as a SELECT with joins. For a service with idempotency keys the plain table is
+/// mapped instead, so that a resume can write to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PaymentJoinPolicy {
     Allowed,
     Avoided,
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     pub(super) async fn find_order_table(
         &self,
         (table, payments): (&Table, &ProposedTableMapping),
@@ -72,7 +75,7 @@ impl Inspector<'_> {
             });
         if is_own_row {
             let id = table.column(payments.column("id")?)?;
-            return Some(self.use_payment_rows_as_orders(table, id).await);
+            return Some(self.describe_payments_table_as_orders(table, id).await);
         }
         let column = table.column(payments.column("order_id")?)?;
         let parent = match field::parent_table_of_column(table, &column.name, tables) {
@@ -103,7 +106,7 @@ impl Inspector<'_> {
     async fn find_parent_without_foreign_key<'t>(
         &self,
         table: &Table,
-        column: &'t Column,
+        column: &'t CatalogueColumn,
         tables: &'t [Table],
     ) -> Option<ParentTable<'t>> {
         let name = split_name_into_words(&column.name);
@@ -126,7 +129,12 @@ impl Inspector<'_> {
                 );
                 let has_value = format!("{} IS NOT NULL", column.written);
                 let rows = self
-                    .read_expression_values(table, &[exists], &has_value, COMPARED_PAYMENT_COUNT)
+                    .evaluate_sql_on_newest_rows(
+                        table,
+                        &[exists],
+                        &has_value,
+                        COMPARED_PAYMENT_COUNT,
+                    )
                     .await;
                 let matched = rows.iter().filter(|row| row.is_true(0)).count();
                 let is_mostly_found =
@@ -146,7 +154,11 @@ impl Inspector<'_> {
 
     /// Describes orders that are their own payment rows. They are identified by their code, unless that is unique only
     /// within a shop and would merge orders.
-    async fn use_payment_rows_as_orders(&self, table: &Table, id: &Column) -> DiscoveredOrderTable {
+    async fn describe_payments_table_as_orders(
+        &self,
+        table: &Table,
+        id: &CatalogueColumn,
+    ) -> DiscoveredOrderTable {
         let mut order = DiscoveredOrderTable::new(table, id, None);
         if let Some(code) = &order.code
             && self.is_unique_column(table, code).await
@@ -158,7 +170,7 @@ impl Inspector<'_> {
 
     /// Whether a column's values are unique: by its constraints, or else by the sampled rows unless a constraint says
     /// otherwise.
-    async fn is_unique_column(&self, table: &Table, column: &Column) -> bool {
+    async fn is_unique_column(&self, table: &Table, column: &CatalogueColumn) -> bool {
         let facts = column_properties(table, column);
         let is_declared =
             facts.contains(&ColumnProperty::Primary) || facts.contains(&ColumnProperty::Unique);
@@ -195,11 +207,11 @@ impl Inspector<'_> {
             has_payment(is_paid.as_deref().unwrap_or("false")),
         ];
         let rows = self
-            .read_expression_values(&order.table, &expressions, "true", SAMPLE_ROW_COUNT)
+            .evaluate_sql_on_newest_rows(&order.table, &expressions, "true", SAMPLE_ROW_COUNT)
             .await;
         order.without_payment = rows.iter().filter(|row| !row.is_true(1)).count();
         let (paid, ended) = classify_order_statuses(status.as_ref(), &rows);
-        order.paid = paid_flag_condition(&order.table)
+        order.paid = order_is_paid_condition(&order.table)
             .or((!paid.is_empty()).then_some(ColumnRoleSource::Many(paid)));
         order.ended = ended;
         order.status = status;
@@ -207,7 +219,7 @@ impl Inspector<'_> {
 }
 
 impl DiscoveredOrderTable {
-    fn new(table: &Table, target: &Column, hop: Option<ForeignKeyJoin>) -> Self {
+    fn new(table: &Table, target: &CatalogueColumn, hop: Option<ForeignKeyJoin>) -> Self {
         Self {
             table: table.clone(),
             hop,
@@ -224,37 +236,37 @@ impl DiscoveredOrderTable {
         }
     }
 
-    /// The SQL of a field of the order, for the payment with the alias `t`.
-    pub(super) fn order_field_sql_for_payment(&self, field: &DirectOrJoinedColumn) -> String {
+    /// Returns the SQL expression that reads a field of a payment's order. The payment's table must have the alias `t`.
+    pub(super) fn order_field_sql_for_payment(&self, field: &OwnOrParentTableColumn) -> String {
         match &self.hop {
-            Some(hop) => hop.subquery_sql(&field.sql("o"), "o", "t"),
-            None => field.sql("t"),
+            Some(hop) => hop.subquery_sql(&field.value_sql_for_alias("o"), "o", "t"),
+            None => field.value_sql_for_alias("t"),
         }
     }
 
     /// Returns the `orders` section of the table mapping, or `None` if it would add nothing.
     pub(super) fn orders_table_mapping(&self) -> Option<ProposedTableMapping> {
-        let one = |column: &Column| ColumnRoleSource::One(column.name.clone());
+        let one = |column: &CatalogueColumn| ColumnRoleSource::One(column.name.clone());
         let mut relation = ProposedTableMapping::new(&self.table, Sure);
         if let Some(code) = self.code.as_ref().filter(|code| **code != self.key) {
-            relation.set("code", one(code), Sure);
+            relation.set_field_mapping("code", one(code), Sure);
         } else if let Some(sql) = &self.code_in_document {
-            relation.set("code", ColumnRoleSource::Sql(sql.clone()), Sure);
+            relation.set_field_mapping("code", ColumnRoleSource::Sql(sql.clone()), Sure);
         }
         if let Some((currency, certainty)) = &self.currency {
-            relation.set("currency", currency.to_mapped_source(), *certainty);
+            relation.set_field_mapping("currency", currency.to_mapped_source(), *certainty);
         }
         if let Some(email) = &self.email {
-            relation.set("email", email.to_mapped_source(), Sure);
+            relation.set_field_mapping("email", email.to_mapped_source(), Sure);
         }
         if let Some(paid) = &self.paid {
             if let (ColumnRoleSource::Many(_), Some(status)) = (paid, &self.status) {
-                relation.set("status", one(status), Sure);
+                relation.set_field_mapping("status", one(status), Sure);
             }
-            relation.set("paid", paid.clone(), Sure);
+            relation.set_field_mapping("paid", paid.clone(), Sure);
         }
         let adds_something = !relation.entries.is_empty();
-        relation.set("id", one(&self.key), Sure);
+        relation.set_field_mapping("id", one(&self.key), Sure);
         adds_something.then_some(relation)
     }
 }
@@ -269,10 +281,12 @@ struct PaidAndUnpaidOrderCount {
 /// Returns the statuses of paid orders and those of cancelled or expired ones. Each service has its own order statuses,
 /// so the orders' payments show what they mean.
 fn classify_order_statuses(
-    status: Option<&Column>,
+    status: Option<&CatalogueColumn>,
     rows: &[SampledRowValues],
 ) -> (Vec<String>, Vec<String>) {
-    let declared = status.map(Column::known_values).unwrap_or_default();
+    let declared = status
+        .map(CatalogueColumn::known_values)
+        .unwrap_or_default();
     let mut counts: BTreeMap<String, PaidAndUnpaidOrderCount> = declared
         .into_iter()
         .map(|word| (word, PaidAndUnpaidOrderCount::default()))
@@ -317,8 +331,8 @@ fn classify_order_statuses(
     (paid, ended)
 }
 
-/// Whether an order status says that the order is not paid. If the only orders with that status have paid payments,
-/// they are stuck.
+/// Whether the name of an order status, such as `cart` or `awaiting_payment`, says that the order is not paid. Orders
+/// with such a status and a paid payment are stuck, even if the status has no other orders.
 fn is_unpaid_order_status(status: &str) -> bool {
     let parts = split_name_into_words(status);
     let has = |names: &[&str]| parts.iter().any(|part| names.contains(&part.as_str()));
@@ -327,8 +341,8 @@ fn is_unpaid_order_status(status: &str) -> bool {
 }
 
 /// Returns the SQL condition that an order is paid, from a column such as `paid` or `paid_at`.
-fn paid_flag_condition(table: &Table) -> Option<ColumnRoleSource> {
-    let says_paid = |column: &&Column| {
+fn order_is_paid_condition(table: &Table) -> Option<ColumnRoleSource> {
+    let says_paid = |column: &&CatalogueColumn| {
         let mut name = split_name_into_words(&column.name);
         name.retain(|word| word != "is" && name_meanings(word) != [Some(S::At)]);
         let is_about_money = name
@@ -356,7 +370,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_stuck_order_does_not_make_its_status_paid() {
+    fn single_stuck_order_does_not_classify_status_as_paid() {
         let order = |status: &str| SampledRowValues::from_texts(&[status, "true", "true"]);
         let mut rows: Vec<SampledRowValues> = (0..30).map(|_| order("verschickt")).collect();
         rows.push(order("reserviert"));

@@ -1,7 +1,7 @@
 //! Finds the table of events that are waiting to be sent.
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::{Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
 use super::proposal::ProposedTableMapping;
@@ -24,7 +24,7 @@ pub fn find_outbox(tables: &[Table]) -> Option<ProposedTableMapping> {
 
 fn map_outbox_table(table: &Table) -> Option<ProposedTableMapping> {
     let mut relation = ProposedTableMapping::new(table, Sure);
-    let unsent = table.columns.iter().find_map(unsent_condition)?;
+    let unsent = table.columns.iter().find_map(unsent_event_sql_condition)?;
     relation.guess_unmapped_fields(
         table,
         &[
@@ -34,13 +34,13 @@ fn map_outbox_table(table: &Table) -> Option<ProposedTableMapping> {
         ],
     );
     // Without a time nobody can say how long an event has waited.
-    relation.get("created_at")?;
-    relation.set("unsent", ColumnRoleSource::Where(unsent), Sure);
+    relation.field_mapping_for_role("created_at")?;
+    relation.set_field_mapping("unsent", ColumnRoleSource::Where(unsent), Sure);
     Some(relation)
 }
 
 /// Returns the SQL condition under which an event is still unsent, if this column shows that.
-fn unsent_condition(column: &Column) -> Option<String> {
+fn unsent_event_sql_condition(column: &CatalogueColumn) -> Option<String> {
     let means = name_meanings(&column.name);
     let over = means.contains(&Some(S::Sent)) || means.contains(&Some(S::Processed));
     let kind = column.kind();

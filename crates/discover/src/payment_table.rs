@@ -1,13 +1,16 @@
 //! Chooses the table that holds the payments.
 
 use super::catalogue::Table;
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::{ScoreThresholds, highest_scoring_guess};
 use super::lexicon::WordMeaning as S;
-use super::names::{comment_meanings, name_meanings, split_name_into_words, sum_meaning_weights};
+use super::names::{
+    meanings_of_first_comment_words, name_meanings, score_name_by_word_meanings,
+    split_name_into_words,
+};
 use super::payments;
 
-/// The scores of the words in a table's name.
+/// The score that each word in a table's name adds to the likelihood that the table holds the payments.
 const TABLE_NAME_SCORES: &[(S, i32)] = &[
     (S::Payment, 6),
     (S::Movement, 4),
@@ -53,10 +56,10 @@ const TABLE_SCORE_THRESHOLDS: ScoreThresholds = ScoreThresholds {
 /// The score that a table gets if its rows hold provider ids.
 const PROVIDER_IDS_SCORE: i32 = 6;
 
-/// The score from which a table's rows are worth sampling.
+/// The minimum score that a candidate for the payments table needs for its rows to be sampled.
 const MIN_CANDIDATE_SCORE: i32 = 3;
 
-pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, Certainty)> {
+pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, MappingGuessCertainty)> {
     let (best, certainty) = highest_scoring_guess(
         tables
             .iter()
@@ -123,9 +126,9 @@ fn holds_payment_attempts(table: &Table, parent: &Table) -> bool {
         return false;
     }
     let own = payments::guess_payment_columns(table, Sure);
-    let has_role = |role| own.get(role).is_some();
+    let has_role = |role| own.field_mapping_for_role(role).is_some();
     let parent_has_id = payments::guess_payment_columns(parent, Sure)
-        .get("provider_ref")
+        .field_mapping_for_role("provider_ref")
         .is_some();
     // A table that has the provider's id itself only logs its calls in the other one.
     let is_charged = if is_payment_intent_table(parent) {
@@ -139,18 +142,22 @@ fn holds_payment_attempts(table: &Table, parent: &Table) -> bool {
 
 /// Scores a table as the payments table, by its name or the start of its comment, and by its columns.
 fn score_payments_table(table: &Table) -> i32 {
-    let name = sum_meaning_weights(TABLE_NAME_SCORES, &name_meanings(&table.name));
+    let name = score_name_by_word_meanings(TABLE_NAME_SCORES, &name_meanings(&table.name));
     let comment = table.comment.as_deref().map_or(0, |comment| {
-        sum_meaning_weights(TABLE_NAME_SCORES, &comment_meanings(comment))
+        score_name_by_word_meanings(TABLE_NAME_SCORES, &meanings_of_first_comment_words(comment))
     });
     let found = payments::guess_payment_columns(table, Sure);
     let columns: i32 = PAYMENT_COLUMN_SCORES
         .iter()
-        .filter(|(name, _)| found.get(name).is_some())
+        .filter(|(name, _)| found.field_mapping_for_role(name).is_some())
         .map(|(_, weight)| *weight)
         .sum();
     // A status alone can be anything's.
-    let nothing_to_pay = if found.get("amount").is_none() { -1 } else { 0 };
+    let nothing_to_pay = if found.field_mapping_for_role("amount").is_none() {
+        -1
+    } else {
+        0
+    };
     name.saturating_add(if name == 0 { comment } else { 0 })
         .saturating_add(columns)
         .saturating_add(nothing_to_pay)

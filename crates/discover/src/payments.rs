@@ -1,7 +1,7 @@
 //! Gives the columns of the payments their roles.
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -16,8 +16,9 @@ use super::states::{
 use super::{field, identity, payment_table};
 use mapping::ColumnRoleSource;
 
-/// The number of orders with several payments from which this is no longer considered a coincidence.
-const MIN_MULTI_PAYMENT_ORDERS: i64 = 3;
+/// The minimum number of orders with several payments at which a guessed order id column is suspected to be something
+/// else, such as a product or an account.
+const MIN_ORDERS_WITH_SEVERAL_PAYMENTS: i64 = 3;
 
 /// The name of each payment state in the table mapping, in the order in which the states are written.
 pub const MAPPED_STATE_NAMES: &[(MappedPaymentState, &str)] = &[
@@ -40,7 +41,10 @@ pub fn find_and_map_payments_table(
     Some(map_payments_table(table, certainty))
 }
 
-pub(super) fn guess_payment_columns(table: &Table, certainty: Certainty) -> ProposedTableMapping {
+pub(super) fn guess_payment_columns(
+    table: &Table,
+    certainty: MappingGuessCertainty,
+) -> ProposedTableMapping {
     let mut relation = ProposedTableMapping::new(table, certainty);
     // The key is the client's: no other role may take it.
     if let Some(key) = table
@@ -48,13 +52,13 @@ pub(super) fn guess_payment_columns(table: &Table, certainty: Certainty) -> Prop
         .iter()
         .find(|column| mentions_idempotency(column))
     {
-        relation.set("key", ColumnRoleSource::One(key.name.clone()), certainty);
+        relation.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), certainty);
     }
     relation.guess_unmapped_fields(table, &[&roles::ID_COLUMN_RULES]);
     if let Some(code) =
         identity::find_order_code_column(table).filter(|_| identity::is_order_table(table))
     {
-        relation.set("order_id", ColumnRoleSource::One(code.name.clone()), Sure);
+        relation.set_field_mapping("order_id", ColumnRoleSource::One(code.name.clone()), Sure);
     }
     let is_own_id = |place: &&ProviderIdLocation| {
         let column = table
@@ -70,8 +74,8 @@ pub(super) fn guess_payment_columns(table: &Table, certainty: Certainty) -> Prop
     } else {
         table.ids.iter().collect()
     };
-    if let Some(source) = provider_ids::combine_provider_id_locations(table, &by_value) {
-        relation.set("provider_ref", source, Sure);
+    if let Some(source) = provider_ids::provider_id_mapping_with_fallbacks(table, &by_value) {
+        relation.set_field_mapping("provider_ref", source, Sure);
     }
     relation.guess_unmapped_fields(
         table,
@@ -87,23 +91,23 @@ pub(super) fn guess_payment_columns(table: &Table, certainty: Certainty) -> Prop
             &roles::CUSTOMER_ID_COLUMN_RULES,
         ],
     );
-    prefer_provider_named_column(&mut relation, table);
+    prefer_explicit_provider_ref_column(&mut relation, table);
     // A service may give its own rows ids that look like the provider's, so these count only if nothing else does.
     let has_sure_id = relation
-        .get("provider_ref")
+        .field_mapping_for_role("provider_ref")
         .is_some_and(|entry| entry.certainty == Sure);
     if let Some(source) =
-        provider_ids::combine_provider_id_locations(table, &own_ids).filter(|_| !has_sure_id)
+        provider_ids::provider_id_mapping_with_fallbacks(table, &own_ids).filter(|_| !has_sure_id)
     {
-        relation.set("provider_ref", source, Unsure);
+        relation.set_field_mapping("provider_ref", source, Unsure);
     }
-    relation.remove("key");
+    relation.remove_field_mapping("key");
     relation
 }
 
-/// Prefers a column such as `provider_reference` for `provider_ref`. Next to it, a plain `reference` or `external_id`
-/// is the id that we send.
-fn prefer_provider_named_column(payments: &mut ProposedTableMapping, table: &Table) {
+/// Maps `provider_ref` to a column that names the provider, such as `provider_reference`, in place of a plain
+/// `reference` or `external_id`. If a table has both, the plain column holds the id that we send to the provider.
+fn prefer_explicit_provider_ref_column(payments: &mut ProposedTableMapping, table: &Table) {
     let Some(plain) = payments.column("provider_ref").map(str::to_owned) else {
         return;
     };
@@ -114,7 +118,7 @@ fn prefer_provider_named_column(payments: &mut ProposedTableMapping, table: &Tab
     if has_ids || !name_meanings(&plain).iter().all(is_plain) {
         return;
     }
-    let is_ruled_out = |column: &&Column| {
+    let is_ruled_out = |column: &&CatalogueColumn| {
         let name = name_meanings(&column.name);
         payments.field_mapped_to_column(&column.name).is_some()
             || !name.contains(&Some(S::Provider))
@@ -125,7 +129,7 @@ fn prefer_provider_named_column(payments: &mut ProposedTableMapping, table: &Tab
     if let Some((column, certainty)) =
         best_scoring_column(&roles::PROVIDER_REF_COLUMN_RULES, table, &taken)
     {
-        payments.set(
+        payments.set_field_mapping(
             "provider_ref",
             ColumnRoleSource::One(column.name.clone()),
             certainty,
@@ -133,8 +137,9 @@ fn prefer_provider_named_column(payments: &mut ProposedTableMapping, table: &Tab
     }
 }
 
-/// Maps the id that the application shows and sends as the payment's id, in place of its row number.
-pub(super) fn map_public_id(payments: &mut ProposedTableMapping, table: &Table) {
+/// Maps the payment id to the column with the public id that the application shows and sends, instead of to the row
+/// number.
+pub(super) fn map_public_payment_id(payments: &mut ProposedTableMapping, table: &Table) {
     let Some(id) =
         identity::find_public_id_column(table).filter(|id| !table.holds_provider_ids(id))
     else {
@@ -148,12 +153,13 @@ pub(super) fn map_public_id(payments: &mut ProposedTableMapping, table: &Table) 
         return;
     }
     payments.unmap_column(&id.name);
-    payments.set("id", ColumnRoleSource::One(id.name.clone()), Sure);
+    payments.set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Sure);
     payments.guess_unmapped_fields(table, &[&roles::PROVIDER_REF_COLUMN_RULES]);
 }
 
-/// Corrects the guess for `order_id`. An attempt's order is its payment intent, unless it names the order itself, and a
-/// row that is an order belongs to no other order.
+/// Corrects the guess of which column is a payment's `order_id`. For a table of payment attempts, the payment intent
+/// serves as the order unless a column names the order itself, and a row that is itself an order belongs to no other
+/// order.
 fn correct_order_id_guess(payments: &mut ProposedTableMapping, table: &Table) {
     let names_order = payments
         .column("order_id")
@@ -163,7 +169,7 @@ fn correct_order_id_guess(payments: &mut ProposedTableMapping, table: &Table) {
     }
     if identity::is_order_table(table) {
         if identity::find_order_code_column(table).is_none() {
-            payments.remove("order_id");
+            payments.remove_field_mapping("order_id");
         }
         return;
     }
@@ -185,19 +191,19 @@ fn correct_order_id_guess(payments: &mut ProposedTableMapping, table: &Table) {
     });
     if let Some(intent) = intent {
         payments.unmap_column(&intent.name);
-        payments.set("order_id", ColumnRoleSource::One(intent.name.clone()), Sure);
+        payments.set_field_mapping("order_id", ColumnRoleSource::One(intent.name.clone()), Sure);
         payments.guess_unmapped_fields(table, &[&roles::PROVIDER_REF_COLUMN_RULES]);
     }
 }
 
-fn map_payments_table(table: &Table, certainty: Certainty) -> ProposedTableMapping {
+fn map_payments_table(table: &Table, certainty: MappingGuessCertainty) -> ProposedTableMapping {
     let mut relation = guess_payment_columns(table, certainty);
     relation.guess_provider_key_column(table);
     correct_order_id_guess(&mut relation, table);
-    if let Some((source, certainty)) =
-        field::fallback_creation_time(table).filter(|_| relation.get("created_at").is_none())
+    if let Some((source, certainty)) = field::fallback_creation_time(table)
+        .filter(|_| relation.field_mapping_for_role("created_at").is_none())
     {
-        relation.set("created_at", source, certainty);
+        relation.set_field_mapping("created_at", source, certainty);
     }
     let column = |name: Option<&str>| table.column(name?);
     if let Some(amount) = column(relation.column("amount")) {
@@ -213,23 +219,23 @@ fn map_payments_table(table: &Table, certainty: Certainty) -> ProposedTableMappi
     relation
 }
 
-/// Orders that were paid twice may be renewals or the very incident that the console is for, and rows cannot tell which.
-/// So the proposal keeps the double-payment rule on and leaves the choice to a person.
-pub(super) fn propose_double_payment_setting(
+/// Proposes the rule that an order is paid only once, marked as unsure for a person to decide, if some orders were paid
+/// several times. The rows cannot show whether those are renewals or the very double charges that the console is for.
+pub(super) fn propose_one_payment_per_order_rule(
     payments: &mut ProposedTableMapping,
     orders: PaidOrderCounts,
 ) {
     // A guessed column that most payments share is a product or an account, and would make them all double payments.
     let is_guess = payments
-        .get("order_id")
+        .field_mapping_for_role("order_id")
         .is_some_and(|entry| entry.certainty == Unsure);
     if is_guess
-        && orders.several >= MIN_MULTI_PAYMENT_ORDERS
+        && orders.several >= MIN_ORDERS_WITH_SEVERAL_PAYMENTS
         && orders.several.saturating_mul(2) > orders.paid
     {
-        payments.remove("order_id");
+        payments.remove_field_mapping("order_id");
     } else if orders.several > 0 {
-        payments.set(
+        payments.set_field_mapping(
             "order_paid",
             ColumnRoleSource::One("once".to_owned()),
             Unsure,
@@ -237,9 +243,9 @@ pub(super) fn propose_double_payment_setting(
     }
 }
 
-pub(super) fn set_amount_unit(payments: &mut ProposedTableMapping, amount: &Column) {
+pub(super) fn set_amount_unit(payments: &mut ProposedTableMapping, amount: &CatalogueColumn) {
     let (unit, certainty) = guess_amount_unit(amount);
-    payments.set(
+    payments.set_field_mapping(
         "amount_unit",
         ColumnRoleSource::One(unit.to_owned()),
         certainty,
@@ -248,7 +254,7 @@ pub(super) fn set_amount_unit(payments: &mut ProposedTableMapping, amount: &Colu
 
 /// Guesses whether an amount column is in minor or major units. An integer column is certainly in minor units if its
 /// name or comment says so.
-fn guess_amount_unit(amount: &Column) -> (&'static str, Certainty) {
+fn guess_amount_unit(amount: &CatalogueColumn) -> (&'static str, MappingGuessCertainty) {
     let says_minor = name_meanings(&amount.name).contains(&Some(S::Minor))
         || amount
             .comment
@@ -262,13 +268,13 @@ fn guess_amount_unit(amount: &Column) -> (&'static str, Certainty) {
 }
 
 /// Maps the values of the status column to payment states.
-fn map_payment_statuses(relation: &mut ProposedTableMapping, status: &Column) {
+fn map_payment_statuses(relation: &mut ProposedTableMapping, status: &CatalogueColumn) {
     let words = StatusValues::from_column(status);
     relation.unnamed = words.unmapped_values();
     for (state, name) in MAPPED_STATE_NAMES {
-        let mine = words.values_in_states(&[*state]);
+        let mine = words.values_mapped_to_states(&[*state]);
         if !mine.is_empty() {
-            relation.set(name, ColumnRoleSource::Many(mine), words.certainty);
+            relation.set_field_mapping(name, ColumnRoleSource::Many(mine), words.certainty);
         }
     }
 }
@@ -311,15 +317,15 @@ fn map_states_as_conditions(relation: &mut ProposedTableMapping, table: &Table) 
             .iter()
             .filter(|column| state_implied_by_name(&column.name) == Some(*state));
         if let Some((is_set, is_not_set)) = marks.find_map(set_and_unset_conditions) {
-            relation.set(name, ColumnRoleSource::Where(is_set), Unsure);
+            relation.set_field_mapping(name, ColumnRoleSource::Where(is_set), Unsure);
             open.push(is_not_set);
         }
     }
-    if relation.get("succeeded").is_some() {
-        relation.set("open", ColumnRoleSource::Where(open.join(" AND ")), Unsure);
+    if relation.field_mapping_for_role("succeeded").is_some() {
+        relation.set_field_mapping("open", ColumnRoleSource::Where(open.join(" AND ")), Unsure);
     } else {
         // A row is written when the money has moved, or the state is elsewhere.
-        relation.set(
+        relation.set_field_mapping(
             "succeeded",
             ColumnRoleSource::Where("true".to_owned()),
             Unsure,
@@ -328,7 +334,7 @@ fn map_states_as_conditions(relation: &mut ProposedTableMapping, table: &Table) 
 }
 
 /// Returns the SQL conditions that a timestamp or flag column is set, and that it is not.
-fn set_and_unset_conditions(column: &Column) -> Option<(String, String)> {
+fn set_and_unset_conditions(column: &CatalogueColumn) -> Option<(String, String)> {
     let name = &column.written;
     let is_time = matches!(
         column.kind(),

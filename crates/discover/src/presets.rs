@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use declared::{Section, TomlFileError, TomlReader};
-use payments::links::{ChargeLinkColumn, Links};
+use declared::{TomlFileError, TomlReader, TomlSection};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 
 const PRESET_FILES: &[&str] = &[
     include_str!("presets/pretix.toml"),
@@ -29,7 +29,7 @@ pub struct Preset {
     pub name: String,
     /// The version of the application that the preset was made from.
     pub version: String,
-    pub links: Links,
+    pub links: ChargeFieldLinks,
     columns: ColumnNamesByTable,
     mapping: &'static str,
 }
@@ -37,12 +37,14 @@ pub struct Preset {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PresetMatch {
     Exact,
-    /// The database is probably this application in another version. It lacks these columns.
+    /// The database probably belongs to another version of the preset's application. The value lists the expected
+    /// columns that it lacks.
     Close(Vec<String>),
     None,
 }
 
-/// Every preset. A test checks that each file can be read.
+/// Returns every preset, which is the ready-made table mapping of a known application. A test checks that each preset
+/// file can be parsed.
 pub fn all_presets() -> Vec<Preset> {
     PRESET_FILES
         .iter()
@@ -77,8 +79,8 @@ fn parse_preset(text: &'static str) -> Result<Preset, Vec<TomlFileError>> {
     mistakes.is_empty().then_some(preset).ok_or(mistakes)
 }
 
-fn parse_links_section(mut section: Section<'_>) -> Links {
-    let mut links = Links::default();
+fn parse_links_section(mut section: TomlSection<'_>) -> ChargeFieldLinks {
+    let mut links = ChargeFieldLinks::default();
     for (name, field) in
         section.read_remaining_values("a text", |value| value.as_str().map(str::to_owned))
     {
@@ -90,7 +92,7 @@ fn parse_links_section(mut section: Section<'_>) -> Links {
     links
 }
 
-fn parse_columns_section(mut section: Section<'_>) -> ColumnNamesByTable {
+fn parse_columns_section(mut section: TomlSection<'_>) -> ColumnNamesByTable {
     let tables = section.read_remaining_values("a list of columns", |value| {
         let names = value.as_array()?.iter();
         names
@@ -108,8 +110,9 @@ impl Preset {
         self.columns.keys().map(String::as_str)
     }
 
-    /// Compares a database with this preset. The match is close if the database has at least four fifths of the
-    /// columns; fewer can be a shop's own `order` and `payment`.
+    /// Compares a database's tables with those that this preset expects. The match is close if the database has at
+    /// least four fifths of the preset's columns; with fewer, they may be a shop's own tables that happen to be named
+    /// `order` and `payment`.
     pub fn match_database(&self, database: &ColumnNamesByTable) -> PresetMatch {
         let mut missing = Vec::new();
         let mut needed = 0_usize;
@@ -144,7 +147,8 @@ impl Preset {
         self.name.to_lowercase().replace(' ', "")
     }
 
-    /// The sections of `[schemas.NAME]`, with the provider's rows under the name `provider`.
+    /// Returns the preset's `[schemas.NAME]` sections as TOML, with `provider` filled in as the name of the provider's
+    /// rows.
     pub fn schema_sections_toml(&self, provider: &str) -> String {
         let heading = format!("\n[schemas.{}.", self.schema_name());
         let literal = format!("'{}'", provider.replace('\'', "''"));
@@ -163,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_preset_can_be_read_and_has_links_and_a_step() {
+    fn every_preset_parses_and_has_links_and_a_finish_section() {
         for text in PRESET_FILES {
             let preset = parse_preset(text).unwrap();
             assert!(!preset.links.is_empty(), "{}", preset.name);
@@ -174,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn no_preset_resembles_another() {
+    fn no_preset_matches_the_tables_of_another_preset() {
         for one in all_presets() {
             for other in all_presets().iter().filter(|other| other.name != one.name) {
                 assert_eq!(one.match_database(&other.columns), PresetMatch::None);

@@ -1,18 +1,19 @@
 //! A proposed mapping: relations, their columns and their states, each with a confidence.
 
 use super::catalogue::Table;
-use super::evidence::{Certainty, ColumnScoringRules, best_scoring_column};
+use super::evidence::{ColumnScoringRules, MappingGuessCertainty, best_scoring_column};
 use super::link::{LinkedTableMapping, is_provider_idempotency_key};
 use mapping::ColumnRoleSource;
 
 /// The states of a payment whose outcome is not stored yet.
 pub(super) const UNFINISHED_STATES: &[&str] = &["created", "open", "unknown"];
 
-/// The lease duration that is configured unless a person names one. One that is too long only delays a resume.
+/// The lease duration that is written to the configuration unless the user gives one. A duration that is too long is
+/// harmless, because it only delays a resume.
 pub const ASSUMED_LEASE_DURATION: &str = "15m";
 
-/// The mapping field for an SQL expression that replaces the column of `record.key`, where the payment and its
-/// idempotency record store the key differently.
+/// The name of the table mapping field that holds an SQL expression instead of a column for `record.key`. It is used
+/// when a payment and its idempotency record store the key in different forms.
 pub const IDEMPOTENCY_KEY_SQL_FIELD: &str = "record.key";
 
 /// The fields of a table mapping whose values are status values or settings, and not the names of columns.
@@ -36,13 +37,13 @@ const NON_COLUMN_MAPPING_FIELDS: &[&str] = &[
 pub struct ProposedFieldMapping {
     pub role: &'static str,
     pub source: ColumnRoleSource,
-    pub certainty: Certainty,
+    pub certainty: MappingGuessCertainty,
 }
 
 impl ProposedFieldMapping {
     /// Returns one named part of a composite mapping field, such as the idempotency `record` link or the recovery
     /// `points`.
-    pub fn named_part(&self, name: &str) -> Option<&[String]> {
+    pub fn composite_field_part(&self, name: &str) -> Option<&[String]> {
         let ColumnRoleSource::Parts(parts) = &self.source else {
             return None;
         };
@@ -55,9 +56,9 @@ impl ProposedFieldMapping {
 pub struct ProposedTableMapping {
     /// The table's schema and name, quoted for SQL.
     pub from: String,
-    /// The planner's estimate of the number of rows.
+    /// PostgreSQL's planner estimate of the number of rows in this table.
     pub rows: f64,
-    pub certainty: Certainty,
+    pub certainty: MappingGuessCertainty,
     pub entries: Vec<ProposedFieldMapping>,
     /// The status values whose meaning is unclear, and which are mapped to no state.
     pub unnamed: Vec<String>,
@@ -65,71 +66,77 @@ pub struct ProposedTableMapping {
 
 /// The proposed mapping of a database: which tables hold the payments, the idempotency keys and the outbox.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Proposal {
+pub struct ProposedDatabaseMapping {
     pub payments: Option<ProposedTableMapping>,
-    /// The idempotency keys; their table may be that of the payments.
+    /// The proposed mapping of the idempotency records. They may be stored in the payments table itself.
     pub records: Option<ProposedTableMapping>,
     pub outbox: Option<ProposedTableMapping>,
-    /// The orders table. It is set only in the final mapping that is written to the configuration.
+    /// The proposed mapping of the orders table. It is `None` until the final mapping is assembled for the
+    /// configuration file.
     pub orders: Option<ProposedTableMapping>,
-    /// The table of Adyen's notifications. It is set only in the final mapping that is written to the configuration.
+    /// The proposed mapping of the table that stores Adyen's webhook notifications. It is `None` until the final
+    /// mapping is assembled for the configuration file.
     pub events: Option<ProposedTableMapping>,
 }
 
-impl Proposal {
+impl ProposedDatabaseMapping {
     /// Whether the idempotency key is stored on the payment row itself.
-    pub fn is_key_on_payment_row(&self) -> bool {
+    pub fn is_idempotency_key_on_payment_row(&self) -> bool {
         self.records
             .as_ref()
             .zip(self.payments.as_ref())
             .is_some_and(|(records, payments)| records.from == payments.from)
     }
 
-    /// The idempotency keys, if they have a table of their own.
-    pub fn separate_idempotency_mapping(&self) -> Option<&ProposedTableMapping> {
+    /// Returns the proposed mapping of the idempotency records if they have a table of their own, and `None` if the key
+    /// is stored on the payment row.
+    pub fn idempotency_table_if_separate(&self) -> Option<&ProposedTableMapping> {
         self.records
             .as_ref()
-            .filter(|_| !self.is_key_on_payment_row())
+            .filter(|_| !self.is_idempotency_key_on_payment_row())
     }
 
     pub(super) fn has_unfinished_payments(&self) -> bool {
         self.payments.as_ref().is_some_and(|payments| {
             UNFINISHED_STATES
                 .iter()
-                .any(|state| payments.get(state).is_some())
+                .any(|state| payments.field_mapping_for_role(state).is_some())
         })
     }
 
     /// Whether the service seems to insert its payment row only when it completes the request.
     pub fn inserts_payment_on_completion(&self) -> bool {
-        self.has_payment_and_idempotency_tables() && !self.has_unfinished_payments()
+        self.has_separate_key_and_payment_tables() && !self.has_unfinished_payments()
     }
 
     pub fn lacks_idempotency_link(&self) -> bool {
-        let link = self.payments.as_ref().and_then(|found| found.get("record"));
-        self.has_payment_and_idempotency_tables() && link.is_none()
+        let link = self
+            .payments
+            .as_ref()
+            .and_then(|found| found.field_mapping_for_role("record"));
+        self.has_separate_key_and_payment_tables() && link.is_none()
     }
 
-    fn has_payment_and_idempotency_tables(&self) -> bool {
-        self.payments.is_some() && self.separate_idempotency_mapping().is_some()
+    fn has_separate_key_and_payment_tables(&self) -> bool {
+        self.payments.is_some() && self.idempotency_table_if_separate().is_some()
     }
 
     /// Whether the idempotency records say when a lease began, but nothing says how long it lasts.
     pub fn needs_lease_duration(&self) -> bool {
-        self.separate_idempotency_mapping().is_some_and(|records| {
-            let has = |role| records.get(role).is_some();
+        self.idempotency_table_if_separate().is_some_and(|records| {
+            let has = |role| records.field_mapping_for_role(role).is_some();
             has("locked_at") && !has("lease_until") && !has("lease")
         })
     }
 
     /// Sets a long lease duration for the idempotency records if none is known, and returns it.
-    pub fn assume_lease_duration(&mut self) -> Option<&'static str> {
+    pub fn set_assumed_lease_if_missing(&mut self) -> Option<&'static str> {
         let is_needed = self.needs_lease_duration();
         let records = self.records.as_mut().filter(|_| is_needed)?;
-        records.set(
+        records.set_field_mapping(
             "lease",
             ColumnRoleSource::One(ASSUMED_LEASE_DURATION.to_owned()),
-            Certainty::Sure,
+            MappingGuessCertainty::Sure,
         );
         Some(ASSUMED_LEASE_DURATION)
     }
@@ -142,22 +149,22 @@ impl Proposal {
             .is_some_and(ProposedTableMapping::is_select)
     }
 
-    pub fn has_provider_idempotency_key(&self) -> bool {
+    pub fn maps_provider_idempotency_key(&self) -> bool {
         let mut relations = self.payments.iter().chain(&self.records);
-        relations.any(|relation| relation.get("provider_key").is_some())
+        relations.any(|relation| relation.field_mapping_for_role("provider_key").is_some())
     }
 
     /// Removes the link between payments and idempotency records, and unmaps the records' column that was guessed only
     /// for that link.
     pub fn remove_idempotency_link(&mut self) {
         let link = self.payments.as_mut().and_then(|payments| {
-            payments.remove(IDEMPOTENCY_KEY_SQL_FIELD);
-            payments.remove("record")
+            payments.remove_field_mapping(IDEMPOTENCY_KEY_SQL_FIELD);
+            payments.remove_field_mapping("record")
         });
         if let Some((link, records)) = link.zip(self.records.as_mut()) {
             for role in ["id", "payment_id"] {
-                if link.named_part(role).is_some() {
-                    records.remove(role);
+                if link.composite_field_part(role).is_some() {
+                    records.remove_field_mapping(role);
                 }
             }
         }
@@ -168,7 +175,7 @@ impl Proposal {
         &'a mut self,
         tables: &'a [Table],
     ) -> Option<(LinkedTableMapping<'a>, LinkedTableMapping<'a>)> {
-        if self.is_key_on_payment_row() {
+        if self.is_idempotency_key_on_payment_row() {
             return None;
         }
         let side = |relation: &'a mut ProposedTableMapping| {
@@ -180,7 +187,7 @@ impl Proposal {
 }
 
 impl ProposedTableMapping {
-    pub fn new(table: &Table, certainty: Certainty) -> Self {
+    pub fn new(table: &Table, certainty: MappingGuessCertainty) -> Self {
         Self {
             from: table.written.clone(),
             rows: table.rows,
@@ -190,13 +197,13 @@ impl ProposedTableMapping {
         }
     }
 
-    pub fn get(&self, role: &str) -> Option<&ProposedFieldMapping> {
+    pub fn field_mapping_for_role(&self, role: &str) -> Option<&ProposedFieldMapping> {
         self.entries.iter().find(|entry| entry.role == role)
     }
 
     /// Returns the column that is mapped to a field such as `amount`.
     pub fn column(&self, role: &str) -> Option<&str> {
-        let ColumnRoleSource::One(column) = &self.get(role)?.source else {
+        let ColumnRoleSource::One(column) = &self.field_mapping_for_role(role)?.source else {
             return None;
         };
         Some(column)
@@ -204,24 +211,26 @@ impl ProposedTableMapping {
 
     /// Returns the columns or status values that are mapped to a field, or none if the field is not mapped.
     pub fn mapped_values(&self, role: &str) -> &[String] {
-        self.get(role)
+        self.field_mapping_for_role(role)
             .map_or(&[], |entry| entry.source.column_names_or_status_values())
     }
 
-    /// Returns the column that is mapped to a field, quoted for SQL.
+    /// Returns the SQL-quoted name of the column that the table mapping's field `role` is mapped to.
     pub(super) fn quoted_column(&self, table: &Table, role: &str) -> Option<String> {
         Some(table.column(self.column(role)?)?.written.clone())
     }
 
-    /// Returns the column or SQL expression that is mapped to a field. In an expression the table has the alias `t`.
+    /// Returns the column or SQL expression that is mapped to the column role `role`. In an expression the table has
+    /// the alias `t`.
     pub(super) fn mapped_field_sql(&self, table: &Table, role: &str) -> Option<String> {
-        if let ColumnRoleSource::Sql(sql) = &self.get(role)?.source {
+        if let ColumnRoleSource::Sql(sql) = &self.field_mapping_for_role(role)?.source {
             return Some(sql.clone());
         }
         self.quoted_column(table, role)
     }
 
-    /// Whether `from` is a SELECT, which nothing can write to.
+    /// Whether the mapping's source, `from`, is a SELECT statement instead of a table. Nothing can be written to such a
+    /// source.
     pub fn is_select(&self) -> bool {
         self.from.starts_with("SELECT ")
     }
@@ -229,7 +238,7 @@ impl ProposedTableMapping {
     /// Marks the proposed mapping of a field as certain.
     pub fn mark_field_certain(&mut self, role: &str) {
         if let Some(entry) = self.entries.iter_mut().find(|entry| entry.role == role) {
-            entry.certainty = Certainty::Sure;
+            entry.certainty = MappingGuessCertainty::Sure;
         }
     }
 
@@ -247,11 +256,15 @@ impl ProposedTableMapping {
             .map(|entry| entry.role)
     }
 
-    /// The condition under which a row is in one of these states.
+    /// Returns an SQL condition that holds for the rows in any of these payment states, or `None` if the proposal maps
+    /// none of them.
     pub fn sql_condition_for_states(&self, table: &Table, states: &[&str]) -> Option<String> {
         let mut words = Vec::new();
         let mut conditions = Vec::new();
-        for entry in states.iter().filter_map(|state| self.get(state)) {
+        for entry in states
+            .iter()
+            .filter_map(|state| self.field_mapping_for_role(state))
+        {
             words.extend_from_slice(entry.source.column_names_or_status_values());
             if let ColumnRoleSource::Where(condition) = &entry.source {
                 conditions.push(condition.clone());
@@ -268,8 +281,13 @@ impl ProposedTableMapping {
     }
 
     /// Proposes the mapping of a field, replacing any earlier proposal for it.
-    pub fn set(&mut self, role: &'static str, source: ColumnRoleSource, certainty: Certainty) {
-        self.remove(role);
+    pub fn set_field_mapping(
+        &mut self,
+        role: &'static str,
+        source: ColumnRoleSource,
+        certainty: MappingGuessCertainty,
+    ) {
+        self.remove_field_mapping(role);
         self.entries.push(ProposedFieldMapping {
             role,
             source,
@@ -277,21 +295,22 @@ impl ProposedTableMapping {
         });
     }
 
-    /// Proposes the status values that mean a state. With no values, the state is removed from the table mapping.
+    /// Proposes the values of the status column that stand for `state`. If `words` is empty, the state is removed from
+    /// the table mapping.
     pub fn set_status_values(
         &mut self,
         state: &'static str,
         words: Vec<String>,
-        certainty: Certainty,
+        certainty: MappingGuessCertainty,
     ) {
         if words.is_empty() {
-            self.remove(state);
+            self.remove_field_mapping(state);
         } else {
-            self.set(state, ColumnRoleSource::Many(words), certainty);
+            self.set_field_mapping(state, ColumnRoleSource::Many(words), certainty);
         }
     }
 
-    pub fn remove(&mut self, role: &str) -> Option<ProposedFieldMapping> {
+    pub fn remove_field_mapping(&mut self, role: &str) -> Option<ProposedFieldMapping> {
         let position = self.entries.iter().position(|entry| entry.role == role)?;
         Some(self.entries.remove(position))
     }
@@ -299,7 +318,7 @@ impl ProposedTableMapping {
     /// Removes a column from the table mapping, so that it can be mapped to another field.
     pub(super) fn unmap_column(&mut self, column: &str) {
         if let Some(role) = self.field_mapped_to_column(column) {
-            self.remove(role);
+            self.remove_field_mapping(role);
         }
     }
 
@@ -312,11 +331,11 @@ impl ProposedTableMapping {
         if let Some(column) = column {
             // `gateway_key` may just as well name the gateway.
             let certainty = if super::records::mentions_idempotency(column) {
-                Certainty::Sure
+                MappingGuessCertainty::Sure
             } else {
-                Certainty::Unsure
+                MappingGuessCertainty::Unsure
             };
-            self.set(
+            self.set_field_mapping(
                 "provider_key",
                 ColumnRoleSource::One(column.name.clone()),
                 certainty,
@@ -327,7 +346,7 @@ impl ProposedTableMapping {
     /// Guesses the column for each of these fields that is not mapped yet. A column is mapped to at most one field.
     pub(super) fn guess_unmapped_fields(&mut self, table: &Table, roles: &[&ColumnScoringRules]) {
         for role in roles {
-            if self.get(role.name).is_some() {
+            if self.field_mapping_for_role(role.name).is_some() {
                 continue;
             }
             let mut taken: Vec<&str> = self
@@ -340,7 +359,7 @@ impl ProposedTableMapping {
                 taken.extend(table.ids.iter().map(|place| place.column.as_str()));
             }
             if let Some((column, certainty)) = best_scoring_column(role, table, &taken) {
-                self.set(
+                self.set_field_mapping(
                     role.name,
                     ColumnRoleSource::One(column.name.clone()),
                     certainty,

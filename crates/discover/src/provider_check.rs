@@ -1,21 +1,25 @@
 //! Asks the configured provider about a few recent paid payments, so that the proposal can be checked against its charges.
 
-use crate::{ChargeComparisonFindings, Discovery, FoundCharge, Inspector, PaidPayment};
+use crate::{
+    DatabaseInspector, DiscoveredDatabase, FoundCharge, SampledPaidPayment,
+    SettingsInferredFromCharges,
+};
 use pgconnect::EnvVarReader;
 use provider::{Adapter, HttpProvider, ProviderRequestLimits};
 
-/// The findings from comparing payments with the provider's charges, and the lines that report them.
+/// What was learned from comparing sampled payments with the provider's charges, and the lines of text that report it
+/// to the user.
 #[derive(Debug, Clone, Default)]
 pub struct ProviderCheckReport {
-    pub learned: ChargeComparisonFindings,
+    pub learned: SettingsInferredFromCharges,
     pub lines: Vec<String>,
 }
 
 /// Checks the proposed table mapping against the provider's charges. If the provider cannot be asked, that is reported
 /// and the mapping is written unchecked.
 pub async fn check_mapping_with_provider(
-    inspector: &Inspector<'_>,
-    found: &mut Discovery,
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
     adapter: &Adapter,
     variable: EnvVarReader<'_>,
 ) -> ProviderCheckReport {
@@ -70,7 +74,7 @@ pub async fn check_mapping_with_provider(
 /// Looks a payment's charge up on the API key's own account, and then on each connected account that the row names.
 async fn find_charge(
     provider: &HttpProvider,
-    payment: &PaidPayment,
+    payment: &SampledPaidPayment,
 ) -> Result<Option<FoundCharge>, String> {
     let connected = payment.accounts.iter().map(Some);
     for account in std::iter::once(None).chain(connected) {
@@ -88,7 +92,7 @@ async fn find_charge(
     Ok(None)
 }
 
-fn describe_charge_comparison(learned: &ChargeComparisonFindings) -> Vec<String> {
+fn describe_charge_comparison(learned: &SettingsInferredFromCharges) -> Vec<String> {
     let mut lines = Vec::new();
     if learned.links.is_empty() {
         lines.push(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::row::{self, Row};
 use mapping::ColumnRoleSource;
 
@@ -24,15 +24,17 @@ const MAX_ID_LOCATIONS: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProviderIdLocation {
     pub column: String,
-    /// The JSON keys that lead to the field. The list is empty for the column itself.
+    /// The path of JSON keys to the field that holds the provider ids. It is empty if the whole column holds them.
     path: Vec<String>,
-    /// The prefixes of the ids that were found here, as positions in [`STRIPE_ID_PREFIXES`].
+    /// The prefixes of the provider ids that were found in this column or JSON field, as indexes into
+    /// [`STRIPE_ID_PREFIXES`].
     prefixes: BTreeSet<usize>,
     /// The indexes of the sampled rows that have a provider id in this column or JSON field.
     rows: BTreeSet<usize>,
 }
 
-/// The position of an id's prefix in [`STRIPE_ID_PREFIXES`]. A word such as `in_progress` and a client secret are no ids.
+/// Returns the index of a Stripe id's prefix in [`STRIPE_ID_PREFIXES`], or `None` if the value is not such an id. A
+/// word such as `in_progress` and a client secret do not count as ids.
 fn id_prefix_position(value: &str) -> Option<usize> {
     let (prefix, rest) = value.split_once('_')?;
     let is_id = rest.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -50,7 +52,7 @@ pub(super) fn is_provider_id(value: &str) -> bool {
 }
 
 /// The SQL condition that a text is a provider id.
-pub(super) fn provider_id_condition(expression: &str) -> String {
+pub(super) fn looks_like_provider_id_sql(expression: &str) -> String {
     format!("{expression} ~ '^({})_'", STRIPE_ID_PREFIXES.join("|"))
 }
 
@@ -74,7 +76,7 @@ pub(super) fn find_provider_id_locations(table: &Table, rows: &[Row]) -> Vec<Pro
     places
 }
 
-fn id_locations_in_column(column: &Column, rows: &[Row]) -> Vec<ProviderIdLocation> {
+fn id_locations_in_column(column: &CatalogueColumn, rows: &[Row]) -> Vec<ProviderIdLocation> {
     let mut by_path: BTreeMap<Vec<String>, Vec<(usize, String)>> = BTreeMap::new();
     for (number, row) in rows.iter().enumerate() {
         let Some(stored) = row.get(&column.name) else {
@@ -123,9 +125,9 @@ fn are_mostly_distinct(ids: &[(usize, String)]) -> bool {
     distinct.len().saturating_mul(3) > ids.len()
 }
 
-/// Builds the mapping of the provider id from the best column or JSON field, falling back to those that have an id in
-/// rows where it has none.
-pub(super) fn combine_provider_id_locations(
+/// Builds the mapping that reads a payment's provider id from the best column or JSON field. Other columns or fields
+/// are added as fallbacks if they hold an id in rows where the best one has none.
+pub(super) fn provider_id_mapping_with_fallbacks(
     table: &Table,
     places: &[&ProviderIdLocation],
 ) -> Option<ColumnRoleSource> {
@@ -164,11 +166,11 @@ impl ProviderIdLocation {
     }
 
     pub(super) fn holds_only_checkout_sessions(&self) -> bool {
-        self.prefix_names()
+        self.stripe_id_prefixes()
             .all(|prefix| prefix == CHECKOUT_SESSION_PREFIX)
     }
 
-    fn prefix_names(&self) -> impl Iterator<Item = &'static str> {
+    fn stripe_id_prefixes(&self) -> impl Iterator<Item = &'static str> {
         self.prefixes
             .iter()
             .filter_map(|position| STRIPE_ID_PREFIXES.get(*position).copied())
@@ -186,7 +188,7 @@ impl ProviderIdLocation {
             return Some(steps.join(" "));
         }
         // A cast to json would fail every query as soon as one row is empty or malformed. A pattern cannot fail.
-        let prefixes = self.prefix_names().collect::<Vec<_>>().join("|");
+        let prefixes = self.stripe_id_prefixes().collect::<Vec<_>>().join("|");
         Some(format!(
             "substring({} from '\"{last}\" *: *\"((?:{prefixes})_[A-Za-z0-9_]+)\"')",
             column.written
@@ -199,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn status_words_secrets_and_other_objects_are_no_ids() {
+    fn statuses_secrets_and_non_payment_ids_are_not_provider_ids() {
         for id in ["pi_3NqA8kLx02", "cs_test_a1B2", "py_1", "in_1PqR"] {
             assert!(is_provider_id(id), "{id}");
         }

@@ -2,26 +2,28 @@
 
 use std::collections::BTreeSet;
 
-use payments::evidence::Observed;
-use rehearsal::history::{OperationRowKind, PaymentHistorySample, SampledPaymentOperation};
+use payments::evidence::ObservedCharge;
+use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation};
 
-use super::evidence::Certainty::Sure;
-use super::{Discovery, Proposal, ProposedTableMapping, row};
+use super::evidence::MappingGuessCertainty::Sure;
+use super::{DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping, row};
 use mapping::ColumnRoleSource;
 
 /// The maximum length of a provider idempotency key for which a template is searched.
 const MAX_KEY_LENGTH: usize = 255;
 
-/// With a single charge, a placeholder's value must be at least this long, so that it does not match by chance.
-const MIN_DISTINCTIVE_LENGTH: usize = 8;
+/// The minimum length of a placeholder's value when the idempotency key's template is inferred from a single charge. A
+/// shorter value could match by chance.
+const MIN_VALUE_LENGTH_FOR_SINGLE_SAMPLE: usize = 8;
 
-/// The idempotency key of one provider charge, and the values that the template placeholders have for its payment.
+/// A sample from which the template of the provider's idempotency key is inferred: the key that one charge shows, and
+/// the value of each placeholder for that charge's payment.
 struct ProviderKeyExample<'a> {
     key: &'a str,
     values: Vec<&'a str>,
 }
 
-impl Proposal {
+impl ProposedDatabaseMapping {
     /// Returns the placeholders that this table mapping allows in a template of the idempotency key sent to the
     /// provider.
     pub fn provider_key_placeholders(&self) -> Vec<&'static str> {
@@ -29,7 +31,7 @@ impl Proposal {
             .payments
             .as_ref()
             .filter(|_| !self.lacks_idempotency_link() && !self.inserts_payment_on_completion());
-        let with_order = early_payments.or(self.separate_idempotency_mapping());
+        let with_order = early_payments.or(self.idempotency_table_if_separate());
         let sources = [
             ("{key}", self.records.as_ref(), "key"),
             ("{scope}", self.records.as_ref(), "scope"),
@@ -38,7 +40,9 @@ impl Proposal {
         ];
         sources
             .into_iter()
-            .filter(|(_, relation, role)| relation.is_some_and(|found| found.get(role).is_some()))
+            .filter(|(_, relation, role)| {
+                relation.is_some_and(|found| found.field_mapping_for_role(role).is_some())
+            })
             .map(|(placeholder, ..)| placeholder)
             .collect()
     }
@@ -46,20 +50,22 @@ impl Proposal {
     /// Sets the template of the provider's idempotency key on the idempotency table's mapping, or on the payments' if
     /// there is no such table.
     pub fn set_provider_key_template(&mut self, template: String) {
-        if let Some(relation) = self.reset_provider_key_mapping(OperationRowKind::Record) {
-            relation.set("provider_key", ColumnRoleSource::Template(template), Sure);
+        if let Some(relation) = self.reset_provider_key_mapping(PaymentOperationRowKind::Record) {
+            relation.set_field_mapping("provider_key", ColumnRoleSource::Template(template), Sure);
         }
     }
 
-    /// Returns the table mapping that is to hold the provider's idempotency key, after removing any earlier guess.
+    /// Removes any earlier guess of `provider_key`, the idempotency key sent to the provider. Returns the mapping of
+    /// the table, payments or idempotency records, in which the new guess belongs.
     fn reset_provider_key_mapping(
         &mut self,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
     ) -> Option<&mut ProposedTableMapping> {
         for relation in self.payments.iter_mut().chain(&mut self.records) {
-            relation.remove("provider_key");
+            relation.remove_field_mapping("provider_key");
         }
-        if part == OperationRowKind::Record && self.separate_idempotency_mapping().is_some() {
+        if part == PaymentOperationRowKind::Record && self.idempotency_table_if_separate().is_some()
+        {
             self.records.as_mut()
         } else {
             self.payments.as_mut()
@@ -67,13 +73,14 @@ impl Proposal {
     }
 }
 
-impl Discovery {
-    /// Maps the column or template that gives every charge's idempotency key, and returns its name. `charges` has the
-    /// provider's charge for each operation of `history`.
+impl DiscoveredDatabase {
+    /// Infers the column or template from which the service builds the idempotency key that it sends to the provider,
+    /// adds it to the table mapping, and returns its name. `charges` has the provider's charge for each operation of
+    /// `history`.
     pub fn infer_provider_idempotency_key(
         &mut self,
         history: &PaymentHistorySample,
-        charges: &[Option<&Observed>],
+        charges: &[Option<&ObservedCharge>],
     ) -> Option<String> {
         let pairs: Vec<(&SampledPaymentOperation, &str)> = history
             .operations
@@ -99,11 +106,14 @@ impl Discovery {
             return Some(template);
         }
         let (first, _) = pairs.first()?;
-        let early = [OperationRowKind::Record, OperationRowKind::Payment]
-            .into_iter()
-            .filter(|part| {
-                *part == OperationRowKind::Record || !history.inserts_payment_row_on_completion()
-            });
+        let early = [
+            PaymentOperationRowKind::Record,
+            PaymentOperationRowKind::Payment,
+        ]
+        .into_iter()
+        .filter(|part| {
+            *part == PaymentOperationRowKind::Record || !history.inserts_payment_row_on_completion()
+        });
         let mut columns = early.flat_map(|part| {
             first
                 .rows
@@ -122,7 +132,7 @@ impl Discovery {
             })
         })?;
         let relation = self.proposal.reset_provider_key_mapping(part)?;
-        relation.set("provider_key", ColumnRoleSource::One(column.clone()), Sure);
+        relation.set_field_mapping("provider_key", ColumnRoleSource::One(column.clone()), Sure);
         Some(format!("column {column}"))
     }
 }
@@ -135,11 +145,11 @@ fn placeholder_value<'a>(
     let record = &operation.detail.record;
     // Where the payment carries its own key, the operation is named by the payment's id.
     let own_key = || {
-        let table = history.tables.get(&OperationRowKind::Payment)?;
+        let table = history.tables.get(&PaymentOperationRowKind::Payment)?;
         let column = table.own_key.as_ref()?;
         operation
             .rows
-            .get(&OperationRowKind::Payment)?
+            .get(&PaymentOperationRowKind::Payment)?
             .get(column)?
             .as_str()
     };
@@ -151,8 +161,8 @@ fn placeholder_value<'a>(
     }
 }
 
-/// Returns a template that gives every example's idempotency key. Earlier placeholders are preferred to later ones, and
-/// any placeholder to fixed text.
+/// Finds a template, such as `pay:{scope}:{key}`, that reproduces the provider's idempotency key of every example.
+/// Placeholders that come earlier in `names` are preferred, and any placeholder is preferred to fixed text.
 fn find_idempotency_key_template(
     names: &[&str],
     examples: &[ProviderKeyExample<'_>],
@@ -168,15 +178,15 @@ fn find_idempotency_key_template(
             || examples.iter().all(|one| {
                 one.values
                     .get(nth)
-                    .is_some_and(|value| value.len() >= MIN_DISTINCTIVE_LENGTH)
+                    .is_some_and(|value| value.len() >= MIN_VALUE_LENGTH_FOR_SINGLE_SAMPLE)
             });
         *name != "{scope}" && template.contains(name) && is_distinctive
     };
     names.iter().enumerate().any(identifies).then_some(template)
 }
 
-/// Returns a template for the unmatched rest of each idempotency key. `dead_ends` holds the remaining lengths for which
-/// there is none.
+/// Returns a template that produces the still unmatched suffix of every example idempotency key. `dead_ends` holds the
+/// suffix lengths for which no template exists, so that they are not tried again.
 fn template_for_key_suffixes(
     names: &[&str],
     examples: &[ProviderKeyExample<'_>],
@@ -215,7 +225,7 @@ fn template_for_key_suffixes(
 mod tests {
     use super::*;
 
-    fn template(examples: &[(&str, [&str; 3])]) -> Option<String> {
+    fn infer_template_from_examples(examples: &[(&str, [&str; 3])]) -> Option<String> {
         let examples: Vec<ProviderKeyExample<'_>> = examples
             .iter()
             .map(|(key, values)| ProviderKeyExample {
@@ -227,27 +237,36 @@ mod tests {
     }
 
     #[test]
-    fn a_template_has_to_give_every_key() {
+    fn template_must_reproduce_every_example_key() {
         let scoped = [
             ("pay:acme:k1", ["k1", "acme", "1"]),
             ("pay:acme:k2", ["k2", "acme", "2"]),
         ];
-        assert_eq!(template(&scoped).unwrap(), "pay:{scope}:{key}");
+        assert_eq!(
+            infer_template_from_examples(&scoped).unwrap(),
+            "pay:{scope}:{key}"
+        );
         let numbered = [("v1-1", ["a", "s", "1"]), ("v1-12", ["b", "s", "12"])];
-        assert_eq!(template(&numbered).unwrap(), "v1-{payment}");
+        assert_eq!(
+            infer_template_from_examples(&numbered).unwrap(),
+            "v1-{payment}"
+        );
         let hashed = [("9f86d0", ["a", "s", "9"]), ("60303a", ["b", "s", "6"])];
-        assert_eq!(template(&hashed), None);
+        assert_eq!(infer_template_from_examples(&hashed), None);
     }
 
     #[test]
-    fn one_short_value_or_a_scope_alone_proves_no_template() {
-        assert_eq!(template(&[("charge-1", ["a", "s", "1"])]), None);
+    fn key_template_is_not_inferred_from_one_short_value_or_scope_alone() {
         assert_eq!(
-            template(&[("t:a", ["x", "a", "1"]), ("t:b", ["y", "b", "2"])]),
+            infer_template_from_examples(&[("charge-1", ["a", "s", "1"])]),
             None
         );
         assert_eq!(
-            template(&[("c-7f3a9b21", ["7f3a9b21", "s", "1"])]).unwrap(),
+            infer_template_from_examples(&[("t:a", ["x", "a", "1"]), ("t:b", ["y", "b", "2"])]),
+            None
+        );
+        assert_eq!(
+            infer_template_from_examples(&[("c-7f3a9b21", ["7f3a9b21", "s", "1"])]).unwrap(),
             "c-{key}"
         );
     }

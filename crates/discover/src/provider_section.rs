@@ -1,7 +1,7 @@
 //! `[providers.NAME]`: which provider the payments go to, the text of its section, and its links.
 
-use crate::{Discovery, STRIPE};
-use payments::links::{ChargeLinkColumn, Links};
+use crate::{DiscoveredDatabase, STRIPE};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use provider::Adapter;
 use toml_edit::{DocumentMut, InlineTable, Item, TableLike};
 
@@ -22,7 +22,7 @@ const GENERIC_PROVIDER_TEMPLATE: &str = "\
 ";
 
 /// Whether the provider ids, the payment method names or the name of the provider id column show that Stripe is used.
-pub fn uses_stripe(found: &Discovery) -> bool {
+pub fn uses_stripe(found: &DiscoveredDatabase) -> bool {
     let related = &found.related;
     let payments = found.proposal.payments.as_ref();
     let column = payments.and_then(|payments| payments.column("provider_ref"));
@@ -37,7 +37,7 @@ pub fn uses_stripe(found: &Discovery) -> bool {
 /// The configured provider that the payments go to, if that is clear.
 pub fn choose_configured_provider<'a>(
     providers: &'a [Adapter],
-    found: &Discovery,
+    found: &DiscoveredDatabase,
 ) -> Option<&'a Adapter> {
     if let [only] = providers {
         return Some(only);
@@ -54,8 +54,8 @@ pub fn choose_configured_provider<'a>(
     named.next().is_none().then_some(first)
 }
 
-/// Returns the name of the provider section for a payment method: a section with the method's name, else one with its
-/// adapter, else the name that a new section would get.
+/// Returns the name of the provider section for a payment method. It prefers a section named after the method, then one
+/// that uses the adapter `kind`, and otherwise returns the name that a new section would get.
 pub fn section_name_for_method(providers: &[Adapter], kind: &str, method: &str) -> String {
     let by_name = providers.iter().find(|one| one.name.as_str() == method);
     let configured = by_name.or_else(|| providers.iter().find(|one| one.kind == kind));
@@ -63,7 +63,10 @@ pub fn section_name_for_method(providers: &[Adapter], kind: &str, method: &str) 
 }
 
 /// The adapters of the recognised providers that the configuration lacks.
-pub fn unconfigured_adapters(providers: &[Adapter], found: &Discovery) -> Vec<&'static str> {
+pub fn detected_but_unconfigured_providers(
+    providers: &[Adapter],
+    found: &DiscoveredDatabase,
+) -> Vec<&'static str> {
     let is_missing = |kind: &&str| {
         !providers
             .iter()
@@ -77,7 +80,7 @@ pub fn unconfigured_adapters(providers: &[Adapter], found: &Discovery) -> Vec<&'
 }
 
 /// The commented-out sections for a configuration without a provider.
-pub fn commented_provider_sections(found: &Discovery) -> String {
+pub fn commented_provider_sections(found: &DiscoveredDatabase) -> String {
     let stripe = uses_stripe(found).then(|| STRIPE_SECTION_TEMPLATE.to_owned());
     let known = found
         .detected_provider_adapters()
@@ -114,7 +117,11 @@ fn commented_adapter_section(kind: &str) -> Option<String> {
 
 /// Adds the `links` setting, which ties charge fields to our columns, to a provider's configuration section that has
 /// none.
-pub fn add_charge_links_setting(document: &mut DocumentMut, provider: &str, links: &Links) {
+pub fn add_charge_links_setting(
+    document: &mut DocumentMut,
+    provider: &str,
+    links: &ChargeFieldLinks,
+) {
     let section = provider_section_mut(document, provider);
     let Some(section) =
         section.filter(|section| !section.contains_key("links") && !links.is_empty())

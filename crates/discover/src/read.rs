@@ -2,11 +2,11 @@
 
 use std::collections::HashSet;
 
-use super::Discovery;
+use super::DiscoveredDatabase;
 use super::catalogue::Table;
 use super::lexicon::WordMeaning as S;
-use super::names::{comment_meanings, name_meanings, sum_meaning_weights};
-use super::proposal::Proposal;
+use super::names::{meanings_of_first_comment_words, name_meanings, score_name_by_word_meanings};
+use super::proposal::ProposedDatabaseMapping;
 use monitor::store_error::StoreError;
 use store::reading::{ReadOnlyConnection, SqlParameter};
 use store::rows;
@@ -21,10 +21,12 @@ const TABLE_DETAILS_SQL: &str = include_str!("tables.sql");
 /// The maximum number of tables that are read in detail.
 pub const MAX_DETAILED_TABLES: usize = 150;
 
-/// How many foreign keys in a row are followed from the selected tables: to the order, and on to its event or customer.
+/// The maximum length of a chain of foreign keys that is followed from the selected tables. Two hops reach the order,
+/// and then its event or customer.
 const MAX_FOREIGN_KEY_HOPS: usize = 2;
 
-/// The scores of names, used only to choose which tables are read in detail.
+/// The score of each word in a name, by how relevant it is to payments. The scores only decide which tables are read in
+/// detail.
 const NAME_RELEVANCE_SCORES: &[(S, i32)] = &[
     (S::Payment, 6),
     (S::Idempotency, 8),
@@ -66,7 +68,7 @@ impl TableSummary {
         reported.extend(
             self.comment
                 .as_deref()
-                .map(comment_meanings)
+                .map(meanings_of_first_comment_words)
                 .unwrap_or_default(),
         );
         let columns: Vec<_> = self
@@ -74,16 +76,16 @@ impl TableSummary {
             .iter()
             .flat_map(|column| name_meanings(column))
             .collect();
-        sum_meaning_weights(NAME_RELEVANCE_SCORES, &reported)
+        score_name_by_word_meanings(NAME_RELEVANCE_SCORES, &reported)
             .saturating_mul(2)
-            .saturating_add(sum_meaning_weights(NAME_RELEVANCE_SCORES, &columns))
+            .saturating_add(score_name_by_word_meanings(NAME_RELEVANCE_SCORES, &columns))
     }
 }
 
 /// Reads the tables that may hold payments, idempotency keys or outbox events, and counts all tables.
 pub(super) async fn read_catalogue(
     reading: &mut ReadOnlyConnection,
-) -> Result<Discovery, StoreError> {
+) -> Result<DiscoveredDatabase, StoreError> {
     let mut outlines: Vec<TableSummary> = reading.query_catalogue(TABLE_NAMES_SQL, &[]).await?;
     let all = outlines.len();
     let database = outlines
@@ -100,7 +102,7 @@ pub(super) async fn read_catalogue(
         .query_catalogue(TABLE_DETAILS_SQL, &[SqlParameter::Texts(ids)])
         .await?;
     for _ in 0..MAX_FOREIGN_KEY_HOPS {
-        let missing = unread_parent_table_ids(&tables, &outlines);
+        let missing = unread_foreign_key_target_ids(&tables, &outlines);
         if !missing.is_empty() {
             tables.extend(
                 reading
@@ -110,18 +112,18 @@ pub(super) async fn read_catalogue(
         }
     }
     super::shards::sum_shard_row_estimates(&mut tables, reading).await?;
-    Ok(Discovery {
+    Ok(DiscoveredDatabase {
         database,
         all,
         tables,
-        proposal: Proposal::default(),
+        proposal: ProposedDatabaseMapping::default(),
         orders: super::PaidOrderCounts::default(),
-        related: super::RelatedPaymentData::default(),
+        related: super::DiscoveredPaymentRelations::default(),
     })
 }
 
 /// Returns the ids of the tables that these tables' foreign keys refer to and that have not been read yet.
-fn unread_parent_table_ids(tables: &[Table], outlines: &[TableSummary]) -> Vec<String> {
+fn unread_foreign_key_target_ids(tables: &[Table], outlines: &[TableSummary]) -> Vec<String> {
     let links = tables.iter().flat_map(|table| &table.links);
     let mut wanted: HashSet<&str> = links.map(|link| link.written.as_str()).collect();
     for table in tables {

@@ -1,13 +1,13 @@
 //! Finds the table of idempotency keys, which may be the payments table itself.
 
-use super::catalogue::{Column, Table};
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::catalogue::{CatalogueColumn, Table};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::{
     ColumnProperty, ColumnScoringRules, ScoreThresholds, best_scoring_column, column_properties,
     highest_scoring_guess,
 };
 use super::lexicon::WordMeaning as S;
-use super::names::{name_meanings, sum_meaning_weights};
+use super::names::{name_meanings, score_name_by_word_meanings};
 use super::proposal::ProposedTableMapping;
 use super::recovery;
 use super::roles;
@@ -51,7 +51,9 @@ pub fn find_idempotency_records(
         return use_unique_order_id_as_key(tables, payments?);
     };
     match payments.filter(|payments| payments.from == best.written) {
-        Some(payments) => Some(map_idempotency_on_payment_rows(best, payments, certainty)),
+        Some(payments) => Some(map_idempotency_keys_in_payments_table(
+            best, payments, certainty,
+        )),
         None => Some(map_separate_idempotency_table(best, certainty)),
     }
 }
@@ -67,8 +69,8 @@ fn use_unique_order_id_as_key(
         .contains(&ColumnProperty::Unique)
         .then(|| {
             let mut relation = ProposedTableMapping::new(table, Unsure);
-            relation.set("key", ColumnRoleSource::One(order.to_owned()), Unsure);
-            copy_payment_states_and_times(&mut relation, table, payments);
+            relation.set_field_mapping("key", ColumnRoleSource::One(order.to_owned()), Unsure);
+            copy_status_and_time_mappings(&mut relation, table, payments);
             relation
         })
 }
@@ -76,7 +78,7 @@ fn use_unique_order_id_as_key(
 /// Scores a table as the table of idempotency keys. Returns `None` if it has no key.
 fn score_idempotency_table(table: &Table) -> Option<i32> {
     let (key, _) = best_scoring_column(&roles::IDEMPOTENCY_KEY_COLUMN_RULES, table, &[])?;
-    let of = |text: &str| sum_meaning_weights(TABLE_NAME_SCORES, &name_meanings(text));
+    let of = |text: &str| score_name_by_word_meanings(TABLE_NAME_SCORES, &name_meanings(text));
     let name = match (of(&table.name), table.comment.as_deref()) {
         (name @ 0.., Some(comment)) => name.max(of(comment)),
         (name, _) => name,
@@ -100,12 +102,12 @@ fn score_idempotency_table(table: &Table) -> Option<i32> {
     Some(name.saturating_add(key).saturating_add(beside))
 }
 
-pub fn mentions_idempotency(column: &Column) -> bool {
+pub fn mentions_idempotency(column: &CatalogueColumn) -> bool {
     let says = |text: &str| name_meanings(text).contains(&Some(S::Idempotency));
     says(&column.name) || column.comment.as_deref().is_some_and(says)
 }
 
-fn is_in_unique_index(table: &Table, column: &Column) -> bool {
+fn is_in_unique_index(table: &Table, column: &CatalogueColumn) -> bool {
     let unique = [
         ColumnProperty::Primary,
         ColumnProperty::InPrimary,
@@ -117,21 +119,22 @@ fn is_in_unique_index(table: &Table, column: &Column) -> bool {
         .any(|fact| unique.contains(fact))
 }
 
-/// Maps the idempotency records where the payment row carries the key. Their states and times are those of the payment.
-fn map_idempotency_on_payment_rows(
+/// Proposes the table mapping of the idempotency records for a service that stores the idempotency key in the payment
+/// row. Each record takes its state and timestamps from that payment.
+fn map_idempotency_keys_in_payments_table(
     table: &Table,
     payments: &ProposedTableMapping,
-    certainty: Certainty,
+    certainty: MappingGuessCertainty,
 ) -> ProposedTableMapping {
     let mut relation = ProposedTableMapping::new(table, certainty);
     relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
     map_idempotency_key_scope(&mut relation, table);
-    copy_payment_states_and_times(&mut relation, table, payments);
+    copy_status_and_time_mappings(&mut relation, table, payments);
     relation
 }
 
 /// Copies the payment's states and times to the mapping of its idempotency record.
-fn copy_payment_states_and_times(
+fn copy_status_and_time_mappings(
     relation: &mut ProposedTableMapping,
     table: &Table,
     payments: &ProposedTableMapping,
@@ -144,11 +147,14 @@ fn copy_payment_states_and_times(
         .column("status")
         .and_then(|status| table.column(status))
     {
-        map_idempotency_statuses(relation, status, StatesCountedAsDone::All);
+        map_idempotency_statuses(relation, status, PaymentStatesCountedAsDone::All);
     }
 }
 
-fn map_separate_idempotency_table(table: &Table, certainty: Certainty) -> ProposedTableMapping {
+fn map_separate_idempotency_table(
+    table: &Table,
+    certainty: MappingGuessCertainty,
+) -> ProposedTableMapping {
     let mut relation = ProposedTableMapping::new(table, certainty);
     relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
     map_idempotency_key_scope(&mut relation, table);
@@ -174,8 +180,8 @@ fn map_separate_idempotency_table(table: &Table, certainty: Certainty) -> Propos
     recovery::map_recovery_points(&mut relation, table);
     // Without a lease a counter counts something else.
     if relation
-        .get("lease_until")
-        .or(relation.get("locked_at"))
+        .field_mapping_for_role("lease_until")
+        .or(relation.field_mapping_for_role("locked_at"))
         .is_some()
     {
         relation.guess_unmapped_fields(
@@ -195,9 +201,9 @@ fn map_separate_idempotency_table(table: &Table, certainty: Certainty) -> Propos
             &mut relation,
             status,
             if remembers {
-                StatesCountedAsDone::Succeeded
+                PaymentStatesCountedAsDone::Succeeded
             } else {
-                StatesCountedAsDone::All
+                PaymentStatesCountedAsDone::All
             },
         );
     } else if let Some(answer) = column(
@@ -207,12 +213,12 @@ fn map_separate_idempotency_table(table: &Table, certainty: Certainty) -> Propos
     ) && !answer.required
     {
         // Some services write the row and its answer at once; then nothing is ever in progress.
-        relation.set(
+        relation.set_field_mapping(
             "in_progress",
             ColumnRoleSource::Where([&answer.written, " IS NULL"].concat()),
             Unsure,
         );
-        relation.set(
+        relation.set_field_mapping(
             "done",
             ColumnRoleSource::Where([&answer.written, " IS NOT NULL"].concat()),
             Sure,
@@ -241,48 +247,48 @@ fn map_idempotency_key_scope(relation: &mut ProposedTableMapping, table: &Table)
         .cloned()
         .collect();
     if !scope.is_empty() {
-        relation.set("scope", ColumnRoleSource::Many(scope), Sure);
+        relation.set_field_mapping("scope", ColumnRoleSource::Many(scope), Sure);
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum StatesCountedAsDone {
+enum PaymentStatesCountedAsDone {
     All,
     Succeeded,
 }
 
 fn map_idempotency_statuses(
     relation: &mut ProposedTableMapping,
-    status: &Column,
-    ends: StatesCountedAsDone,
+    status: &CatalogueColumn,
+    ends: PaymentStatesCountedAsDone,
 ) {
     let words = StatusValues::from_column(status);
     let final_ones = match ends {
-        StatesCountedAsDone::All => &[
+        PaymentStatesCountedAsDone::All => &[
             MappedPaymentState::Succeeded,
             MappedPaymentState::Refunded,
             MappedPaymentState::Failed,
         ][..],
-        StatesCountedAsDone::Succeeded => &[MappedPaymentState::Succeeded],
+        PaymentStatesCountedAsDone::Succeeded => &[MappedPaymentState::Succeeded],
     };
     relation.unnamed = words.unmapped_values();
-    let failed = if ends == StatesCountedAsDone::All {
+    let failed = if ends == PaymentStatesCountedAsDone::All {
         Vec::new()
     } else {
-        words.values_in_states(&[MappedPaymentState::Refunded, MappedPaymentState::Failed])
+        words.values_mapped_to_states(&[MappedPaymentState::Refunded, MappedPaymentState::Failed])
     };
-    let in_progress = words.values_in_states(&[
+    let in_progress = words.values_mapped_to_states(&[
         MappedPaymentState::Created,
         MappedPaymentState::Open,
         MappedPaymentState::Unknown,
     ]);
     for (name, mine) in [
         ("in_progress", in_progress),
-        ("done", words.values_in_states(final_ones)),
+        ("done", words.values_mapped_to_states(final_ones)),
         ("failed", failed),
     ] {
         if !mine.is_empty() {
-            relation.set(name, ColumnRoleSource::Many(mine), words.certainty);
+            relation.set_field_mapping(name, ColumnRoleSource::Many(mine), words.certainty);
         }
     }
 }

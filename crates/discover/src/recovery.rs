@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::catalogue::{Column, StoredResponsePresence, Table};
-use super::evidence::Certainty::{Sure, Unsure};
+use super::catalogue::{CatalogueColumn, StoredResponsePresence, Table};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::names::split_name_into_words;
 use super::proposal::ProposedTableMapping;
 use mapping::ColumnRoleSource;
 
-/// How far a request has come at a recovery point.
+/// The progress of the charge that a value of the recovery point column stands for, from not sent to finished.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum RecoveryPointStage {
     NotSent,
@@ -23,8 +23,9 @@ const INITIAL_RECOVERY_POINT_NAMES: &str =
 const FINAL_RECOVERY_POINT_NAMES: &str =
     "done finished completed complete resolved responded end ended";
 
-/// A recovery point with one of these words is set around the call to the provider.
-const PROVIDER_CALL_WORDS: &str =
+/// The words which show that the service sets a recovery point around its call to the provider, so that the charge may
+/// have been sent.
+const PROVIDER_CALL_RECOVERY_POINT_WORDS: &str =
     "call calling called sending sent submitted submitting requested charging capturing paying";
 
 const CHARGED_RECOVERY_POINT_WORDS: &str = "charged captured paid";
@@ -41,7 +42,7 @@ pub(super) fn map_recovery_points(records: &mut ProposedTableMapping, table: &Ta
         .known_values_with_default()
         .into_iter()
         .map(|point| {
-            let stage = recovery_point_stage(&point);
+            let stage = classify_recovery_point_name(&point);
             (point, stage)
         })
         .collect();
@@ -65,11 +66,11 @@ pub(super) fn map_recovery_points(records: &mut ProposedTableMapping, table: &Ta
         points.entry(name.to_owned()).or_default().push(point);
     }
     if !points.is_empty() {
-        records.set("points", ColumnRoleSource::Parts(points), certainty);
+        records.set_field_mapping("points", ColumnRoleSource::Parts(points), certainty);
     }
 }
 
-fn recovery_point_stage(point: &str) -> Option<RecoveryPointStage> {
+fn classify_recovery_point_name(point: &str) -> Option<RecoveryPointStage> {
     let words = split_name_into_words(point);
     let has = |list: &str| {
         list.split(' ')
@@ -81,8 +82,8 @@ fn recovery_point_stage(point: &str) -> Option<RecoveryPointStage> {
         Some(RecoveryPointStage::NotSent)
     } else if words.len() == 1 && has(FINAL_RECOVERY_POINT_NAMES) {
         Some(RecoveryPointStage::Finished)
-    } else if has(PROVIDER_CALL_WORDS) && has("provider gateway psp charge payment")
-        || words.len() == 1 && has(PROVIDER_CALL_WORDS)
+    } else if has(PROVIDER_CALL_RECOVERY_POINT_WORDS) && has("provider gateway psp charge payment")
+        || words.len() == 1 && has(PROVIDER_CALL_RECOVERY_POINT_WORDS)
     {
         Some(RecoveryPointStage::MaybeSent)
     } else if has(CHARGED_RECOVERY_POINT_WORDS) || has("charge") && has("succeeded confirmed") {
@@ -94,7 +95,7 @@ fn recovery_point_stage(point: &str) -> Option<RecoveryPointStage> {
 
 /// Maps the `unknown` state of the idempotency records, for services in which no payment row can say that a provider
 /// call timed out.
-pub(super) fn map_unknown_idempotency_state(records: &mut ProposedTableMapping, table: &Table) {
+pub(super) fn map_unknown_outcome_state(records: &mut ProposedTableMapping, table: &Table) {
     let status = records.column("status").and_then(|name| table.column(name));
     let (unanswered, answered): (Vec<String>, Vec<String>) = records
         .mapped_values("failed")
@@ -104,23 +105,23 @@ pub(super) fn map_unknown_idempotency_state(records: &mut ProposedTableMapping, 
     if !unanswered.is_empty() {
         // A decline leaves a response to replay. A failure without one may be a timeout, after which money may have moved.
         records.set_status_values("failed", answered, Sure);
-        records.set("unknown", ColumnRoleSource::Many(unanswered), Unsure);
-    } else if let Some(condition) = awaiting_provider_condition(records, table) {
+        records.set_field_mapping("unknown", ColumnRoleSource::Many(unanswered), Unsure);
+    } else if let Some(condition) = provider_call_maybe_sent_sql(records, table) {
         let certainty = records
-            .get("points")
+            .field_mapping_for_role("points")
             .map_or(Unsure, |entry| entry.certainty);
-        records.set("unknown", ColumnRoleSource::Where(condition), certainty);
+        records.set_field_mapping("unknown", ColumnRoleSource::Where(condition), certainty);
     }
 }
 
-fn status_never_stores_response(status: &Column, word: &str) -> bool {
-    status.response_presence_for_status(word) == StoredResponsePresence::Never
+fn status_never_stores_response(status: &CatalogueColumn, word: &str) -> bool {
+    status.stored_response_presence_for_status(word) == StoredResponsePresence::Never
 }
 
 /// Returns the SQL condition for an in-progress idempotency record whose recovery point says that the provider call may
 /// have been sent.
-fn awaiting_provider_condition(records: &ProposedTableMapping, table: &Table) -> Option<String> {
-    let ColumnRoleSource::Parts(points) = &records.get("points")?.source else {
+fn provider_call_maybe_sent_sql(records: &ProposedTableMapping, table: &Table) -> Option<String> {
+    let ColumnRoleSource::Parts(points) = &records.field_mapping_for_role("points")?.source else {
         return None;
     };
     let column = table.column(records.column("recovery_point")?)?;

@@ -1,10 +1,10 @@
 //! Reads what the rows and the neighbouring tables add to the payments: provider ids, methods and orders.
 
-use super::Inspector;
+use super::DatabaseInspector;
 use super::catalogue::Table;
-use super::evidence::Certainty::{Sure, Unsure};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::evidence::best_scoring_column;
-use super::field::{self, DirectOrJoinedColumn};
+use super::field::{self, OwnOrParentTableColumn};
 use super::lexicon::WordMeaning as S;
 use super::methods::PaymentMethodColumn;
 use super::names::name_meanings;
@@ -12,28 +12,32 @@ use super::order::{DiscoveredOrderTable, PaymentJoinPolicy};
 use super::proposal::ProposedTableMapping;
 use super::provider_ids::{self, ProviderIdLocation};
 use super::states::is_authorisation_hold_status;
-use super::{Discovery, payment_table, roles};
+use super::{DiscoveredDatabase, payment_table, roles};
 use mapping::ColumnRoleSource;
 
-/// How many tables are searched for provider ids, among the candidates for the payments and among their child tables.
+/// The maximum number of tables that are searched for provider ids. The limit applies to the candidates for the
+/// payments table, and separately to its child tables.
 const MAX_SEARCHED_TABLES: usize = 8;
 
 const SAMPLE_ROW_COUNT: usize = 2_000;
 
-/// What is known about the payments beyond their own columns.
+/// What was discovered about the payments from their rows and from related tables: provider ids, payment methods and
+/// orders.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct RelatedPaymentData {
-    /// Whether the provider's ids were recognised by their values. They are Stripe's then.
+pub struct DiscoveredPaymentRelations {
+    /// Whether the provider ids were recognised by the format of their values, in which case they are Stripe ids.
     pub has_stripe_ids: bool,
     pub methods: Option<PaymentMethodColumn>,
-    /// The adapter of the provider that the ids show, where no column names the provider.
+    /// The name of the provider adapter that was inferred from the stored provider ids, if no column names the
+    /// provider.
     pub only_provider: Option<&'static str>,
     pub order: Option<DiscoveredOrderTable>,
-    /// The orders without a payment row. It is set if the service writes that row only after the customer has paid.
+    /// The orders that have no payment row yet. This field is set only if the service inserts the payment row after the
+    /// customer has paid.
     pub unpaid_orders: Option<UnpaidOrders>,
 }
 
-/// Orders that stand in for the payment row that they do not have yet.
+/// Describes the orders that have no payment row yet. Each such order is used in place of its missing payment row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnpaidOrders {
     /// How many of the recent orders have no payment row.
@@ -42,7 +46,7 @@ pub struct UnpaidOrders {
     pub(super) total: Option<String>,
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// Searches the likely tables for provider ids, which then count as evidence for their table and their column.
     pub(super) async fn find_provider_ids(&self, tables: &mut [Table], chosen: Option<&str>) {
         let mut likely = payment_table::likely_payment_table_names(tables, MAX_SEARCHED_TABLES);
@@ -59,8 +63,8 @@ impl Inspector<'_> {
         provider_ids::find_provider_id_locations(table, &self.recent_rows(table).await)
     }
 
-    /// Takes the provider's id from a child table, such as one of gateway responses, if the payments have none.
-    pub(super) async fn find_ids_in_child_tables(&self, found: &mut Discovery) {
+    /// If the payments table has no provider id, maps one from a child table, such as a table of gateway responses.
+    pub(super) async fn find_provider_ids_in_child_tables(&self, found: &mut DiscoveredDatabase) {
         found.related.has_stripe_ids = false;
         let Some((table, payments)) = found.mapped_payments_table() else {
             return;
@@ -75,7 +79,7 @@ impl Inspector<'_> {
             return;
         }
         let has_sure_id = payments
-            .get("provider_ref")
+            .field_mapping_for_role("provider_ref")
             .is_some_and(|entry| entry.certainty == Sure);
         if let Some(id) = payments
             .mapped_field_sql(table, "provider_ref")
@@ -83,7 +87,7 @@ impl Inspector<'_> {
         {
             let has_value = format!("({id})::text <> ''");
             if !self
-                .read_expression_values(table, &[id], &has_value, 1)
+                .evaluate_sql_on_newest_rows(table, &[id], &has_value, 1)
                 .await
                 .is_empty()
             {
@@ -116,12 +120,12 @@ impl Inspector<'_> {
             }
         }
         if let Some((sql, payments)) = source.zip(found.proposal.payments.as_mut()) {
-            payments.set("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
+            payments.set_field_mapping("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
             found.related.has_stripe_ids = true;
         }
     }
 
-    pub(super) async fn map_payment_method_column(&self, found: &mut Discovery) {
+    pub(super) async fn map_payment_method_column(&self, found: &mut DiscoveredDatabase) {
         let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
@@ -134,7 +138,7 @@ impl Inspector<'_> {
                 Some(methods)
                     if has_stripe_ids || payments.column("provider") != Some(&methods.column) =>
                 {
-                    payments.set(
+                    payments.set_field_mapping(
                         "provider",
                         ColumnRoleSource::One(methods.column.clone()),
                         Sure,
@@ -142,7 +146,7 @@ impl Inspector<'_> {
                 }
                 Some(_) => {}
                 // The column has too many values to name providers.
-                None => drop(payments.remove("provider")),
+                None => drop(payments.remove_field_mapping("provider")),
             }
         }
         found.related.only_provider = match methods {
@@ -154,9 +158,9 @@ impl Inspector<'_> {
 
     /// Follows the payments' `order_id` to the orders table. Call it again after a person has corrected the proposed
     /// mapping.
-    pub async fn discover_linked_orders(&self, found: &mut Discovery) {
+    pub async fn discover_linked_orders(&self, found: &mut DiscoveredDatabase) {
         let Some(payments) = found.mapped_payments_table() else {
-            found.related = RelatedPaymentData::default();
+            found.related = DiscoveredPaymentRelations::default();
             return;
         };
         let joins = found.payment_join_policy();
@@ -167,7 +171,9 @@ impl Inspector<'_> {
             .filter(|_| joins == PaymentJoinPolicy::Allowed)
             && order.without_payment > 0
             && best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[]).is_some()
-            && self.inserts_payment_after_result(found, payments).await
+            && self
+                .is_payment_row_inserted_after_charge(found, payments)
+                .await
         {
             unpaid_orders = Some(UnpaidOrders {
                 count: order.without_payment,
@@ -178,11 +184,11 @@ impl Inspector<'_> {
         found.related.unpaid_orders = unpaid_orders;
     }
 
-    /// Whether the provider's payments get their row only with their result. An authorised payment has its result, and a
-    /// bank transfer may wait in any shop.
-    async fn inserts_payment_after_result(
+    /// Whether the service inserts a payment's row only after the provider has returned a result. An authorised payment
+    /// counts as having a result, and waiting bank transfers are ignored because any shop may have them.
+    async fn is_payment_row_inserted_after_charge(
         &self,
-        found: &Discovery,
+        found: &DiscoveredDatabase,
         (table, payments): (&Table, &ProposedTableMapping),
     ) -> bool {
         let unfinished =
@@ -195,10 +201,10 @@ impl Inspector<'_> {
             or_null(methods.map(|methods| methods.name_sql().to_owned())),
         ];
         let others = methods
-            .map(|methods| methods.methods_outside_provider(super::STRIPE))
+            .map(|methods| methods.methods_not_handled_by_provider(super::STRIPE))
             .unwrap_or_default();
         let rows = self
-            .read_expression_values(table, &expressions, "true", SAMPLE_ROW_COUNT)
+            .evaluate_sql_on_newest_rows(table, &expressions, "true", SAMPLE_ROW_COUNT)
             .await;
         let was_written_first = rows.iter().any(|row| {
             row.is_true(0)
@@ -215,12 +221,13 @@ fn newest_provider_id_sql(
     hop: &field::ForeignKeyJoin,
     places: &[ProviderIdLocation],
 ) -> Option<String> {
-    let id = match provider_ids::combine_provider_id_locations(
+    let id = match provider_ids::provider_id_mapping_with_fallbacks(
         child,
         &places.iter().collect::<Vec<_>>(),
     )? {
         ColumnRoleSource::One(column) => {
-            DirectOrJoinedColumn::from_own_column(child.column(&column)?).sql("c")
+            OwnOrParentTableColumn::from_column_without_join(child.column(&column)?)
+                .value_sql_for_alias("c")
         }
         ColumnRoleSource::Sql(sql) => sql,
         ColumnRoleSource::Many(_)
@@ -239,6 +246,6 @@ fn newest_provider_id_sql(
         child.written,
         hop.column,
         hop.target,
-        provider_ids::provider_id_condition(&format!("({id})"))
+        provider_ids::looks_like_provider_id_sql(&format!("({id})"))
     ))
 }

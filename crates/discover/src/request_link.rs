@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::catalogue::{Column, ColumnTypeKind, quote_sql_literal};
-use super::evidence::Certainty::{Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, quote_sql_literal};
+use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::lexicon::WordMeaning as S;
 use super::link::LinkedTableMapping;
 use super::names::name_meanings;
 use super::row::{self, Row};
 use mapping::ColumnRoleSource;
 
-/// The SQL that finds the one payment of the request's order that was created together with the idempotency record.
-/// Where two fit, as after a double click, it finds none.
+/// The SQL that finds an idempotency record's payment: the payment that has the order id from the stored request and
+/// was created at about the same time. If two payments fit, as after a double click, it finds none.
 const PAYMENT_OF_REQUEST_SQL: &str = "(SELECT (array_agg(p.{id}))[1] \
     FROM (SELECT substring({request} from {pattern}) AS order_id, {received} AS received) AS request \
     JOIN {payments} AS p ON p.{order} = request.order_id \
@@ -28,7 +28,7 @@ const ORDER_ID_PUNCTUATION: &str = "_.:/-";
 
 /// A field of the stored requests whose name suggests an order.
 pub(super) struct RequestOrderIdField<'a> {
-    column: &'a Column,
+    column: &'a CatalogueColumn,
     name: String,
     /// The field's value in each completed idempotency record that has it.
     values: Vec<(String, &'a Row)>,
@@ -41,7 +41,7 @@ impl RequestOrderIdField<'_> {
 }
 
 /// Returns the stored request's field that holds an order id in the largest number of completed idempotency records.
-pub(super) fn find_request_order_id_field<'a>(
+pub(super) fn find_order_id_field_in_stored_requests<'a>(
     records: &LinkedTableMapping<'a>,
     finished: &'a [Row],
 ) -> Option<RequestOrderIdField<'a>> {
@@ -82,7 +82,7 @@ fn is_order_id_field(field: &str, value: &str) -> bool {
         && value.chars().all(is_id_character)
 }
 
-/// Returns the JSON object of a column, also where a text wraps it, as Python's `b'{…}'` does.
+/// Returns the JSON object in a column value, even if the object is embedded in other text, as in Python's `b'{…}'`.
 fn extract_json_object(value: &Value) -> Option<Row> {
     let Some(text) = value.as_str() else {
         return value.as_object().cloned();
@@ -90,8 +90,8 @@ fn extract_json_object(value: &Value) -> Option<Row> {
     serde_json::from_str(text.get(text.find('{')?..=text.rfind('}')?)?).ok()
 }
 
-/// Links idempotency records to payments if nine in ten stored requests name the order of a payment. The link is
-/// certain if those records also hold that payment's provider id.
+/// Links idempotency records to payments by order id, if at least nine in ten of the records' stored requests name the
+/// order of a payment. The link is certain if those records also hold that payment's provider id.
 pub(super) fn link_payments_by_order_id(
     records: &mut LinkedTableMapping<'_>,
     payments: &mut LinkedTableMapping<'_>,
@@ -150,7 +150,9 @@ pub(super) fn link_payments_by_order_id(
     let link = ColumnRoleSource::Parts([("payment_id".to_owned(), vec![id.name.clone()])].into());
     records
         .relation
-        .set("payment_id", ColumnRoleSource::Sql(sql), certainty);
-    payments.relation.set("record", link, certainty);
+        .set_field_mapping("payment_id", ColumnRoleSource::Sql(sql), certainty);
+    payments
+        .relation
+        .set_field_mapping("record", link, certainty);
     Some(())
 }

@@ -476,7 +476,7 @@ pub const PAYMENT_ID_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     ..DEFAULT_SCORING_RULES
 };
 
-/// The `order_id` column of an idempotency record.
+/// The scoring rules for guessing which column of an idempotency record holds the `order_id`.
 pub const IDEMPOTENCY_ORDER_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     ask: None,
     ..ORDER_ID_COLUMN_RULES

@@ -41,7 +41,7 @@ struct StatusValueStats {
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PaidOrderCounts {
-    /// How many orders have a paid payment.
+    /// The number of orders that have a paid payment.
     pub paid: i64,
     /// How many orders have more than one paid payment.
     pub several: i64,
@@ -124,7 +124,7 @@ pub(super) async fn count_paid_orders(
         .unwrap_or_default())
 }
 
-/// Makes a statement of a template that [`fill_sql_template`] has completed.
+/// Wraps SQL that [`fill_sql_template`] has produced as a checked statement for sampling rows.
 #[expect(
     clippy::disallowed_methods,
     reason = "the templates are literals, filled with quoted names and values"

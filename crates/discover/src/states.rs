@@ -1,7 +1,7 @@
 //! Maps status values to payment states.
 
-use super::catalogue::{Column, ColumnTypeKind, StoredResponsePresence};
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, StoredResponsePresence};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::names::split_name_into_words;
 
 /// The payment states to which a service's status values are mapped.
@@ -18,9 +18,11 @@ pub enum MappedPaymentState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum StatusMeaning {
     Is(MappedPaymentState),
-    /// The money is held. This counts as paid if no later status exists, and otherwise as still open.
+    /// The status means that the money is on hold. It counts as paid if the table has no status for a later stage, and
+    /// otherwise as still open.
     Held,
-    /// The payment was refunded, or was never captured if the service's most advanced status is an authorisation.
+    /// The status says that the payment was reversed. This counts as refunded, or as never captured if the service has
+    /// no status beyond an authorisation.
     Reversed,
 }
 
@@ -95,11 +97,11 @@ const IN_PROGRESS_STATUS_WORDS: &[&str] = &[
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusValues {
     states: Vec<(String, Option<MappedPaymentState>)>,
-    pub certainty: Certainty,
+    pub certainty: MappingGuessCertainty,
 }
 
 impl StatusValues {
-    pub fn from_column(column: &Column) -> Self {
+    pub fn from_column(column: &CatalogueColumn) -> Self {
         if column.kind() == ColumnTypeKind::Bool {
             let states = vec![
                 ("false".to_owned(), Some(MappedPaymentState::Open)),
@@ -119,7 +121,7 @@ impl StatusValues {
             return Self {
                 states: column
                     .default_string_literal()
-                    .map(|word| typical_statuses_for_default(&word))
+                    .map(|word| guess_statuses_from_column_default(&word))
                     .unwrap_or_default(),
                 certainty: Unsure,
             };
@@ -138,7 +140,8 @@ impl StatusValues {
         // Whatever it is called, a record's status means finished if all its rows have a response to replay.
         for (word, state) in reported.iter().zip(&mut states) {
             if state.is_none()
-                && column.response_presence_for_status(word) == StoredResponsePresence::Always
+                && column.stored_response_presence_for_status(word)
+                    == StoredResponsePresence::Always
             {
                 *state = Some(MappedPaymentState::Succeeded);
             }
@@ -168,7 +171,7 @@ impl StatusValues {
             .collect()
     }
 
-    pub fn values_in_states(&self, wanted: &[MappedPaymentState]) -> Vec<String> {
+    pub fn values_mapped_to_states(&self, wanted: &[MappedPaymentState]) -> Vec<String> {
         let mine = self
             .states
             .iter()
@@ -177,9 +180,9 @@ impl StatusValues {
     }
 }
 
-/// Returns the usual status values for a column of which only the default is known. A value that never occurs does no
-/// harm.
-fn typical_statuses_for_default(default: &str) -> Vec<(String, Option<MappedPaymentState>)> {
+/// Returns the usual status values for a status column of which only the default value is known. Mapping a value that
+/// never occurs in the column does no harm.
+fn guess_statuses_from_column_default(default: &str) -> Vec<(String, Option<MappedPaymentState>)> {
     let like_default = |word: &str| {
         if default == default.to_uppercase() {
             word.to_uppercase()
@@ -228,7 +231,7 @@ pub fn classify_status_values(status_words: &[String]) -> Vec<Option<MappedPayme
     meanings.into_iter().map(state).collect()
 }
 
-/// The state that a time column such as `captured_at` marks.
+/// Returns the payment state that the name of a timestamp column, such as `captured_at`, implies.
 pub fn state_implied_by_name(name: &str) -> Option<MappedPaymentState> {
     match status_meaning(name)? {
         Is(state) => Some(state),
@@ -306,14 +309,14 @@ mod tests {
     use super::MappedPaymentState::{Created, Failed, Open, Refunded, Succeeded, Unknown};
     use super::*;
 
-    fn states_in(text: &str) -> Vec<Option<MappedPaymentState>> {
+    fn classify_space_separated_statuses(text: &str) -> Vec<Option<MappedPaymentState>> {
         let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
         classify_status_values(&words)
     }
 
     #[test]
-    fn the_word_that_decides_is_not_always_the_first() {
-        let reported = states_in(
+    fn status_is_classified_by_its_decisive_word_in_any_position() {
+        let reported = classify_space_separated_statuses(
             "NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid",
         );
         assert_eq!(
@@ -321,46 +324,60 @@ mod tests {
             [Created, Open, Failed, Refunded, Refunded, Unknown, Open].map(Some)
         );
         assert_eq!(
-            states_in("EN_ATTENTE bezahlt gagal rechazado"),
+            classify_space_separated_statuses("EN_ATTENTE bezahlt gagal rechazado"),
             [Open, Succeeded, Failed, Failed].map(Some)
         );
         assert_eq!(
-            states_in("Q7 disputed received"),
+            classify_space_separated_statuses("Q7 disputed received"),
             [None, None, None],
             "could be anything"
         );
     }
 
     #[test]
-    fn processing_means_paid_only_in_woocommerce() {
-        assert_eq!(states_in("wc-processing"), [Some(Succeeded)]);
-        assert_eq!(states_in("on-hold processing"), [Open, Succeeded].map(Some));
-        assert_eq!(states_in("pending processing"), [Open, Open].map(Some));
+    fn status_processing_is_paid_only_in_woocommerce() {
+        assert_eq!(
+            classify_space_separated_statuses("wc-processing"),
+            [Some(Succeeded)]
+        );
+        assert_eq!(
+            classify_space_separated_statuses("on-hold processing"),
+            [Open, Succeeded].map(Some)
+        );
+        assert_eq!(
+            classify_space_separated_statuses("pending processing"),
+            [Open, Open].map(Some)
+        );
     }
 
     #[test]
-    fn a_step_that_is_under_way_or_has_failed_has_not_happened() {
+    fn pending_or_failed_refund_void_or_capture_does_not_count_as_done() {
         assert_eq!(
-            states_in(
+            classify_space_separated_statuses(
                 "refund_pending refund_failed void_failed capturing FAILED_RETRYABLE not_started"
             ),
             [Succeeded, Succeeded, Open, Open, Open, Created].map(Some)
         );
         assert_eq!(
-            states_in("capture_failed FAILED_NON_RETRYABLE terminated partial_charged"),
+            classify_space_separated_statuses(
+                "capture_failed FAILED_NON_RETRYABLE terminated partial_charged"
+            ),
             [Failed, Failed, Failed, Succeeded].map(Some)
         );
-        assert_eq!(states_in("no_payment_required"), [None]);
+        assert_eq!(
+            classify_space_separated_statuses("no_payment_required"),
+            [None]
+        );
     }
 
     #[test]
-    fn a_hold_is_the_end_only_where_nothing_comes_after_it() {
+    fn authorised_status_counts_as_paid_only_without_a_later_status() {
         assert_eq!(
-            states_in("AUTHORIZED COMPLETED REVERSED"),
+            classify_space_separated_statuses("AUTHORIZED COMPLETED REVERSED"),
             [Open, Succeeded, Refunded].map(Some)
         );
         assert_eq!(
-            states_in("APPROVED DECLINED REVERSED"),
+            classify_space_separated_statuses("APPROVED DECLINED REVERSED"),
             [Succeeded, Failed, Failed].map(Some)
         );
     }

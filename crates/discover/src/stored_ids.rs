@@ -5,45 +5,48 @@
 
 use std::cmp::Reverse;
 
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::evidence::Certainty::Sure;
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::evidence::MappingGuessCertainty::Sure;
 use super::evidence::score_candidate_column;
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
 use super::proposal::ProposedTableMapping;
-use super::{Discovery, Inspector, roles};
+use super::{DatabaseInspector, DiscoveredDatabase, roles};
 use mapping::ColumnRoleSource;
 use payments::ids::ProviderRef;
 use provider::HttpProvider;
 
-/// The most columns whose values are sent to the provider.
+/// The maximum number of candidate id columns whose values are looked up at the provider.
 const MAX_CHECKED_COLUMNS: usize = 4;
 
 /// The number of paid rows whose value is looked up at the provider for each candidate id column.
 const ROWS_TRIED_PER_COLUMN: usize = 2;
 
-/// What the ids in a column identify at the provider. A row's most direct id is used.
+/// The kind of provider object that the ids in a column identify. If a row stores several ids, the one that leads most
+/// directly to the charge is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum StoredProviderIdKind {
     Charge,
-    /// Another id of the same charge, such as our reference.
+    /// The column holds an alternative id of the charge, such as our merchant reference.
     Alias,
     Checkout,
 }
 
-impl Inspector<'_> {
-    /// Maps `provider_ref` to the columns whose values the provider knows. If it knows none, or there
-    /// is only one candidate, the proposal stays as it is.
+impl DatabaseInspector<'_> {
+    /// Asks the provider about the values of each candidate column, and maps `provider_ref` to the columns whose values
+    /// are the provider's ids. The proposal is unchanged if the provider recognises none, or if there is only one
+    /// candidate.
     pub(super) async fn find_id_columns_via_provider(
         &self,
-        found: &mut Discovery,
+        found: &mut DiscoveredDatabase,
         provider: &HttpProvider,
     ) {
         let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
         let proposed = payments.column("provider_ref");
-        let is_expression = proposed.is_none() && payments.get("provider_ref").is_some();
+        let is_expression =
+            proposed.is_none() && payments.field_mapping_for_role("provider_ref").is_some();
         let Some(is_paid) = payments.sql_condition_for_states(table, &["succeeded"]) else {
             return;
         };
@@ -61,7 +64,7 @@ impl Inspector<'_> {
         let mut known = Vec::new();
         for column in columns {
             let names = self
-                .look_up_column_ids(table, column, &is_paid, provider)
+                .detect_provider_id_kind_of_column(table, column, &is_paid, provider)
                 .await;
             known.extend(names.map(|names| (names, column)));
         }
@@ -77,23 +80,23 @@ impl Inspector<'_> {
             (Some(first), _) => ColumnRoleSource::One(first.name.clone()),
         };
         if let Some(payments) = &mut found.proposal.payments {
-            payments.set("provider_ref", source, Sure);
+            payments.set_field_mapping("provider_ref", source, Sure);
         }
     }
 
-    /// Returns the kind of provider object that a column's ids identify, if the provider knows one of its newest paid
-    /// rows by them.
-    async fn look_up_column_ids(
+    /// Asks the provider about the values that a column has in the newest paid rows. Returns the kind of provider
+    /// object, such as a charge or a checkout, that the first recognised value identifies.
+    async fn detect_provider_id_kind_of_column(
         &self,
         table: &Table,
-        column: &Column,
+        column: &CatalogueColumn,
         is_paid: &str,
         provider: &HttpProvider,
     ) -> Option<StoredProviderIdKind> {
         let value = std::slice::from_ref(&column.written);
         let condition = format!("({is_paid}) AND {}::text <> ''", column.written);
         let rows = self
-            .read_expression_values(table, value, &condition, ROWS_TRIED_PER_COLUMN)
+            .evaluate_sql_on_newest_rows(table, value, &condition, ROWS_TRIED_PER_COLUMN)
             .await;
         for id in rows
             .iter()
@@ -114,12 +117,12 @@ impl Inspector<'_> {
     }
 }
 
-/// The columns that are named like an id of a payment, the likeliest first.
+/// Returns the columns whose names suggest that they hold the provider's id of a payment, the likeliest first.
 fn provider_id_candidates<'t>(
     table: &'t Table,
     payments: &ProposedTableMapping,
-) -> Vec<&'t Column> {
-    let is_candidate = |column: &&Column| {
+) -> Vec<&'t CatalogueColumn> {
+    let is_candidate = |column: &&CatalogueColumn| {
         let name = name_meanings(&column.name);
         let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
         let is_ours = column.kind() == ColumnTypeKind::Whole && !has(&[S::Provider, S::Movement]);
@@ -134,9 +137,10 @@ fn provider_id_candidates<'t>(
             }
         }
     };
-    let weight =
-        |column: &Column| score_candidate_column(&roles::PROVIDER_REF_COLUMN_RULES, table, column);
-    let mut columns: Vec<&Column> = table.columns.iter().filter(is_candidate).collect();
+    let weight = |column: &CatalogueColumn| {
+        score_candidate_column(&roles::PROVIDER_REF_COLUMN_RULES, table, column)
+    };
+    let mut columns: Vec<&CatalogueColumn> = table.columns.iter().filter(is_candidate).collect();
     columns.retain(|column| weight(column).is_some());
     columns.sort_by_key(|column| Reverse(weight(column)));
     columns.truncate(MAX_CHECKED_COLUMNS);

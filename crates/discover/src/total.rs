@@ -1,14 +1,14 @@
 //! Finds what an order costs, by comparing its columns with the amounts that were paid.
 
-use super::Inspector;
-use super::catalogue::{Column, ColumnTypeKind, Table};
-use super::field::DirectOrJoinedColumn;
+use super::DatabaseInspector;
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::field::OwnOrParentTableColumn;
 use super::names::split_name_into_words;
 use super::order::DiscoveredOrderTable;
 use super::proposal::ProposedTableMapping;
 use super::values::SampledRowValues;
 
-const SAMPLE_ROW_COUNT: usize = 200;
+const ORDER_TOTAL_SAMPLE_SIZE: usize = 200;
 
 /// How strongly each word in a column's name suggests the order's full price.
 const ORDER_TOTAL_WORD_SCORES: &[(&str, i32)] = &[
@@ -26,7 +26,8 @@ const ORDER_TOTAL_WORD_SCORES: &[(&str, i32)] = &[
     ("excl", -3),
 ];
 
-/// Columns with these words are 0 while an order is unpaid, although they equal the amount of every paid one.
+/// Words in the names of columns that hold the amount paid so far. Such a column equals the total of every paid order,
+/// but is 0 while an order is unpaid.
 const PAID_AMOUNT_WORDS: &[&str] = &[
     "paid",
     "payment",
@@ -42,14 +43,14 @@ const SURCHARGE_WORDS: &[&str] = &["shipping", "delivery", "tax"];
 /// The factors by which the unit of an order's total may differ from the payment's, each with its SQL suffix.
 const UNIT_SCALE_FACTORS: &[(f64, &str)] = &[(1.0, ""), (100.0, " * 100"), (0.01, " / 100.0")];
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// The SQL of an order's total in the unit of the payments, for the order with the alias `o`.
     pub(super) async fn find_order_total_sql(
         &self,
         order: &DiscoveredOrderTable,
         (table, payments): (&Table, &ProposedTableMapping),
     ) -> Option<String> {
-        let columns: Vec<&Column> = order
+        let columns: Vec<&CatalogueColumn> = order
             .table
             .columns
             .iter()
@@ -67,26 +68,29 @@ impl Inspector<'_> {
         let mut expressions: Vec<String> = columns
             .iter()
             .map(|column| {
-                order.order_field_sql_for_payment(&DirectOrJoinedColumn::from_own_column(column))
+                order.order_field_sql_for_payment(
+                    &OwnOrParentTableColumn::from_column_without_join(column),
+                )
             })
             .collect();
         expressions.push(payments.mapped_field_sql(table, "amount")?);
         let is_paid = payments.sql_condition_for_states(table, &["succeeded"])?;
         let rows = self
-            .read_expression_values(table, &expressions, &is_paid, SAMPLE_ROW_COUNT)
+            .evaluate_sql_on_newest_rows(table, &expressions, &is_paid, ORDER_TOTAL_SAMPLE_SIZE)
             .await;
         best_order_total_sql(&columns, &rows)
     }
 }
 
-fn column_name_has_word(column: &Column, any: &[&str]) -> bool {
+fn column_name_has_word(column: &CatalogueColumn, any: &[&str]) -> bool {
     split_name_into_words(&column.name)
         .iter()
         .any(|word| any.contains(&word.as_str()))
 }
 
-/// The sum of columns that equals the paid amount most often, and in four of five rows at least. The amount is a row's last value.
-fn best_order_total_sql(columns: &[&Column], rows: &[SampledRowValues]) -> Option<String> {
+/// Returns the SQL of the sum of order columns that most often equals the paid amount, provided that it does so in at
+/// least 80% of the rows. The paid amount is the last value of each row.
+fn best_order_total_sql(columns: &[&CatalogueColumn], rows: &[SampledRowValues]) -> Option<String> {
     let number = |row: &SampledRowValues, position: usize| row.get(position)?.parse::<f64>().ok();
     let mut best: Option<((usize, i32), String)> = None;
     for sum in candidate_order_totals(columns) {
@@ -99,7 +103,7 @@ fn best_order_total_sql(columns: &[&Column], rows: &[SampledRowValues]) -> Optio
                 number(row, columns.len()).is_some_and(|amount| (amount - total).abs() < 0.001)
             };
             let matches = rows.iter().filter(equals_amount).count();
-            let rank = (matches, score_sum_by_names(&sum));
+            let rank = (matches, score_order_total_by_column_names(&sum));
             let is_enough =
                 matches > 0 && matches.saturating_mul(5) >= rows.len().saturating_mul(4);
             if is_enough && best.as_ref().is_none_or(|(best, _)| rank > *best) {
@@ -111,11 +115,11 @@ fn best_order_total_sql(columns: &[&Column], rows: &[SampledRowValues]) -> Optio
 }
 
 /// The order's columns that add up to its total, each with its position in a sampled row.
-type SummedColumns<'c> = Vec<(usize, &'c Column)>;
+type SummedColumns<'c> = Vec<(usize, &'c CatalogueColumn)>;
 
 /// Returns the sums that may be an order's total: each column alone, and a subtotal with one or two additions such as
 /// shipping.
-fn candidate_order_totals<'c>(columns: &[&'c Column]) -> Vec<SummedColumns<'c>> {
+fn candidate_order_totals<'c>(columns: &[&'c CatalogueColumn]) -> Vec<SummedColumns<'c>> {
     let all = || columns.iter().copied().enumerate();
     let additions: SummedColumns<'c> = all()
         .filter(|(_, column)| {
@@ -139,9 +143,9 @@ fn candidate_order_totals<'c>(columns: &[&'c Column]) -> Vec<SummedColumns<'c>> 
     sums
 }
 
-/// Scores a sum by its column names, to decide between sums that the rows cannot tell apart, as where shipping has been
-/// free so far.
-fn score_sum_by_names(sum: &SummedColumns<'_>) -> i32 {
+/// Scores a set of columns by how much their names suggest that they add up to an order's total. This decides between
+/// sets that have the same sum in every sampled row, for example because shipping has always been free.
+fn score_order_total_by_column_names(sum: &SummedColumns<'_>) -> i32 {
     let names: Vec<String> = sum
         .iter()
         .flat_map(|(_, column)| split_name_into_words(&column.name))

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::Inspector;
+use super::DatabaseInspector;
 use super::catalogue::Table;
 use super::evidence::best_scoring_column;
 use super::{TABLE_SAMPLE_TIMEOUT, roles, sample, sample_or_log_error};
@@ -39,10 +39,10 @@ impl SampledRowValues {
     }
 }
 
-impl Inspector<'_> {
+impl DatabaseInspector<'_> {
     /// Reads SQL expressions for the newest rows that meet a condition. In the expressions and the condition, the table
     /// has the alias `t`.
-    pub(super) async fn read_expression_values(
+    pub(super) async fn evaluate_sql_on_newest_rows(
         &self,
         table: &Table,
         expressions: &[String],

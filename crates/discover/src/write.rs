@@ -5,9 +5,9 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
-use crate::{Certainty, Proposal, ProposedTableMapping};
-use mapping::{ColumnRoleSource, PAYMENTS_TABLE_MARKER};
-use payments::links::{ChargeLinkColumn, Links};
+use crate::{MappingGuessCertainty, ProposedDatabaseMapping, ProposedTableMapping};
+use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::{commented, provider_section};
@@ -30,28 +30,30 @@ const FIELDS_NEEDED_FOR_RESUME: &[&str] = &[
     "provider_key",
 ];
 
-/// The mapping fields that charge links refer to. Inferred links fit an existing table mapping only if it has these
-/// fields as proposed.
+/// The fields of the table mapping that the links between charge fields and our columns refer to. Inferred links can be
+/// added to an existing table mapping only if it maps these fields as the proposal does.
 const FIELDS_USED_BY_CHARGE_LINKS: &[(&str, &[&str])] = &[
     ("payments", &["id", "order_id", "provider_key"]),
     ("orders", &["id", "code"]),
 ];
 
-/// The mapping fields that only the provider's charges reveal, so that an `init` run without the provider could not
-/// write them.
+/// The fields of the table mapping that can be inferred only from the provider's charges. An `init` run without a
+/// provider cannot write them.
 const FIELDS_INFERRED_FROM_PROVIDER: &[&str] = &["reference", "provider_account", "provider_key"];
 
-/// The parts to add to a configuration.
+/// The table mapping and the other settings that `unstuck init` adds to a configuration file.
 #[derive(Debug, Clone, Copy)]
-pub struct ConfigAddition<'a> {
+pub struct ProposedConfigSections<'a> {
     pub schema: &'a str,
-    pub mapping: &'a Proposal,
+    pub mapping: &'a ProposedDatabaseMapping,
     pub finish: ResumeConfigText<'a>,
-    /// A provider's name, and the links between its charge fields and our columns that its charges showed.
-    pub links: Option<(&'a str, &'a Links)>,
-    /// The id that the service sends as that provider's reference, if it is not the payment's.
+    /// A provider's name, and which field of its charges holds which of our id columns, as learned from its charges.
+    pub links: Option<(&'a str, &'a ChargeFieldLinks)>,
+    /// The column whose value the service sends to the provider in `links` as the merchant reference, if that value is
+    /// not the payment's id.
     pub reference: Option<ChargeLinkColumn>,
-    /// The commented-out section of a provider. It is written only with a new schema.
+    /// A commented-out provider section for the configuration file. It is written only when a new table mapping is
+    /// added.
     pub provider_comment: Option<&'a str>,
 }
 
@@ -60,7 +62,7 @@ pub struct ConfigAddition<'a> {
 pub struct ResumeConfigText<'a> {
     /// The commented-out form of the `[finish]` section.
     pub commented: &'a str,
-    /// The enabled `[finish]` sections. They replace the commented-out form.
+    /// The TOML text of the enabled `[finish]` sections, which replaces their commented-out version.
     pub active: Option<&'a str>,
 }
 
@@ -68,7 +70,7 @@ pub struct ResumeConfigText<'a> {
 #[derive(Debug)]
 pub struct MergedConfig {
     pub text: String,
-    /// Proposed lines that were not written, because their sections already exist.
+    /// The proposed configuration lines that were not written, because the file already has their sections.
     pub suggestions: String,
 }
 
@@ -78,9 +80,9 @@ pub struct MergedConfig {
 /// Fails if the text is not TOML, or if the schema is not written as sections.
 pub fn merge_into_config(
     text: &str,
-    addition: &ConfigAddition<'_>,
+    addition: &ProposedConfigSections<'_>,
 ) -> Result<MergedConfig, String> {
-    let ConfigAddition {
+    let ProposedConfigSections {
         schema,
         mapping: proposal,
         finish,
@@ -169,7 +171,7 @@ pub fn append_section(text: &mut String, section: &str) {
     text.push_str(section);
 }
 
-fn charge_links_fit_existing_mapping(tables: &Table, proposal: &Proposal) -> bool {
+fn charge_links_fit_existing_mapping(tables: &Table, proposal: &ProposedDatabaseMapping) -> bool {
     let text = |item: Option<&Item>| item.map(|item| item.as_str().map(str::to_owned));
     FIELDS_USED_BY_CHARGE_LINKS.iter().all(|(name, roles)| {
         let Some((_, relation)) =
@@ -263,7 +265,7 @@ pub fn save_config_atomically(file: &Path, text: &str) -> io::Result<()> {
 
 /// Returns the table mappings to write, each with its section name in the configuration.
 fn table_mappings_to_write(
-    proposal: &Proposal,
+    proposal: &ProposedDatabaseMapping,
 ) -> impl Iterator<Item = (&'static str, &ProposedTableMapping)> {
     let payments = proposal
         .payments
@@ -271,7 +273,8 @@ fn table_mappings_to_write(
         .map(|relation| ("payments", relation));
     // Only the user can confirm that an order id serves as the idempotency key.
     let sure = |records: &&ProposedTableMapping| {
-        !proposal.is_key_on_payment_row() || records.certainty == Certainty::Sure
+        !proposal.is_idempotency_key_on_payment_row()
+            || records.certainty == MappingGuessCertainty::Sure
     };
     let records = proposal
         .records
@@ -295,8 +298,8 @@ fn table_mappings_to_write(
         .flatten()
 }
 
-/// Returns a section, and creates it if necessary. A new one gets a heading only if it has
-/// settings.
+/// Returns the TOML section `name` of `parent`, and creates it if necessary. The header of a new section is written
+/// only if the section gets settings.
 fn get_or_create_section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mut Table, String> {
     let mut empty = Table::new();
     empty.set_implicit(true);
@@ -308,18 +311,18 @@ fn get_or_create_section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mu
 fn table_mapping_to_toml(
     name: &str,
     relation: &ProposedTableMapping,
-    proposal: &Proposal,
+    proposal: &ProposedDatabaseMapping,
 ) -> (Table, Vec<String>) {
     let mut table = Table::new();
     let mut unsure = Vec::new();
-    if relation.certainty == Certainty::Unsure {
+    if relation.certainty == MappingGuessCertainty::Unsure {
         unsure.push(format!("{name}.from"));
     }
-    let on_payment = name == "idempotency_keys" && proposal.is_key_on_payment_row();
+    let on_payment = name == "idempotency_keys" && proposal.is_idempotency_key_on_payment_row();
     table.insert(
         "from",
         value(if on_payment {
-            PAYMENTS_TABLE_MARKER
+            KEYS_IN_PAYMENTS_TABLE_MARKER
         } else {
             &relation.from
         }),
@@ -333,16 +336,16 @@ fn table_mapping_to_toml(
         .map(|(role, ..)| *role);
     for entry in roles
         .filter(written_here)
-        .filter_map(|role| relation.get(role))
+        .filter_map(|role| relation.field_mapping_for_role(role))
     {
-        if entry.certainty == Certainty::Unsure {
+        if entry.certainty == MappingGuessCertainty::Unsure {
             unsure.push(format!("{name}.{}", entry.role));
         }
         let mut text = field_mapping_to_toml(entry.role, &entry.source);
         if let ("record", Some(parts), Some(key)) = (
             entry.role,
             text.as_inline_table_mut(),
-            relation.get(crate::IDEMPOTENCY_KEY_SQL_FIELD),
+            relation.field_mapping_for_role(crate::IDEMPOTENCY_KEY_SQL_FIELD),
         ) {
             parts.insert("key", field_mapping_to_toml(key.role, &key.source));
         }
@@ -400,35 +403,35 @@ mod tests {
     use super::*;
     use crate::ProposedFieldMapping;
 
-    fn proposal() -> Proposal {
+    fn sample_mapping_proposal() -> ProposedDatabaseMapping {
         let entry = |role, text: &str, certainty| ProposedFieldMapping {
             role,
             source: ColumnRoleSource::One(text.to_owned()),
             certainty,
         };
         let entries = vec![
-            entry("created_at", "made", Certainty::Sure),
-            entry("id", "id", Certainty::Sure),
-            entry("provider_ref", "ref", Certainty::Unsure),
+            entry("created_at", "made", MappingGuessCertainty::Sure),
+            entry("id", "id", MappingGuessCertainty::Sure),
+            entry("provider_ref", "ref", MappingGuessCertainty::Unsure),
         ];
         let from = "public.\"Payment\"".to_owned();
         let payments = ProposedTableMapping {
             from,
             rows: 1.0,
-            certainty: Certainty::Sure,
+            certainty: MappingGuessCertainty::Sure,
             entries,
             unnamed: Vec::new(),
         };
-        Proposal {
+        ProposedDatabaseMapping {
             payments: Some(payments),
-            ..Proposal::default()
+            ..ProposedDatabaseMapping::default()
         }
     }
 
     fn add_proposal(text: &str) -> Result<String, String> {
-        let addition = ConfigAddition {
+        let addition = ProposedConfigSections {
             schema: "shop",
-            mapping: &proposal(),
+            mapping: &sample_mapping_proposal(),
             finish: ResumeConfigText::default(),
             reference: None,
             links: None,
@@ -438,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_schema_stands_below_what_a_person_wrote() {
+    fn new_schema_is_appended_after_existing_config() {
         let before = "# ours\npoll = \"5s\" # slow\n";
         let text = add_proposal(before).unwrap();
         let expected = "# ours\npoll = \"5s\" # slow\n\n[schemas.shop]\nnot_confirmed = [\"payments.provider_ref\"]\n\n\
@@ -447,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_that_is_there_stays_as_it_is() {
+    fn existing_table_mapping_is_not_overwritten() {
         let mine = "[schemas.shop.tables.payments]\nfrom = \"mine\" # changed\n";
         assert_eq!(add_proposal(mine).unwrap(), mine);
         assert!(add_proposal("schemas = 3").unwrap_err().contains("schemas"));

@@ -1,7 +1,7 @@
 //! Proposes the zone of timestamps that have none, from the server's zone and the newest rows.
 
 use super::catalogue::{ColumnTypeKind, Table};
-use super::evidence::Certainty::{self, Sure, Unsure};
+use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::proposal::ProposedTableMapping;
 use super::sample::{large_table_limit_clause, sampling_statement};
 use mapping::ColumnRoleSource;
@@ -29,7 +29,7 @@ pub(super) async fn propose_time_zone(
     );
     let query = sampling_statement(
         "the time zone",
-        mapping::zone::offsets_assuming_utc_sql(&table.written, &rows),
+        mapping::zone::utc_table_time_zone_offsets_sql(&table.written, &rows),
         0,
     );
     let document = reading
@@ -38,14 +38,14 @@ pub(super) async fn propose_time_zone(
         .pop();
     let facts = document.and_then(|document| serde_json::from_value(document).ok());
     if let Some((zone, certainty)) = facts.and_then(choose_time_zone) {
-        relation.set("time_zone", ColumnRoleSource::One(zone), certainty);
+        relation.set_field_mapping("time_zone", ColumnRoleSource::One(zone), certainty);
     }
     Ok(())
 }
 
-/// Chooses the zone of timestamps that have none. Where the rows leave it open, this takes the more westerly zone, in
-/// which a lease ends later.
-fn choose_time_zone(facts: TableTimeZoneOffsets) -> Option<(String, Certainty)> {
+/// Chooses the time zone of timestamps that are stored without one. If the rows fit more than one zone, it chooses the
+/// more westerly one, in which a lease ends later.
+fn choose_time_zone(facts: TableTimeZoneOffsets) -> Option<(String, MappingGuessCertainty)> {
     let utc = "UTC".to_owned();
     let in_servers = TableTimeZoneOffsets {
         own_offset: facts.server_offset,
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_servers_zone_is_proposed_unless_the_rows_rule_it_out() {
+    fn server_time_zone_is_proposed_unless_newest_row_contradicts_it() {
         const HOUR: i64 = 3_600;
         for (server, newest, expected) in [
             (0, -HOUR, None),

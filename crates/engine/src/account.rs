@@ -12,22 +12,23 @@ use provider::HttpProvider;
 use store::postgres::PgStore;
 
 use crate::clock;
-use crate::live::{Databases, ReconciliationPersistence, ReconciliationStorage};
+use crate::live::{DatabasesSharingProvider, ReconciliationPersistence, ReconciliationStorage};
 
-/// The settings and connections that an [`Account`] needs.
+/// The settings and connections that an [`ProviderAccountContext`] needs.
 pub struct ProviderAccountSetup {
     pub provider: Arc<HttpProvider>,
     pub other_providers: Vec<ProviderName>,
     pub policy: Policy,
     /// The selected databases that may hold payments of this provider, with their names.
     pub databases: Vec<(String, Arc<PgStore>)>,
-    /// The databases that use the provider too, and were not selected.
+    /// The names of the configured databases that also use this provider, but were not selected for this run.
     pub unselected_databases: Vec<String>,
     pub persistence: ReconciliationPersistence,
 }
 
 impl ProviderAccountSetup {
-    /// Returns the setup of a provider that serves one database, and whose charge evidence is kept only in memory.
+    /// Returns the setup of a provider account that serves one database. The charges fetched from the provider are kept
+    /// only in memory.
     pub fn in_memory(provider: Arc<HttpProvider>, name: &str, store: Arc<PgStore>) -> Self {
         Self {
             provider,
@@ -42,12 +43,13 @@ impl ProviderAccountSetup {
 
 struct SharedAccountState {
     state: ReconciliationState,
-    /// The charge evidence that provider look-ups have added since live reconciliation took its copy of the state.
+    /// The charges that provider look-ups have fetched since live reconciliation took its own copy of the account's
+    /// state.
     added: Option<ProviderChargeCache>,
     is_loaded: bool,
 }
 
-pub struct Account {
+pub struct ProviderAccountContext {
     provider: Arc<HttpProvider>,
     pub(crate) scope: LiveReconciliationSettings,
     databases: Vec<(String, Arc<PgStore>)>,
@@ -56,7 +58,7 @@ pub struct Account {
     shared: Mutex<SharedAccountState>,
 }
 
-impl Account {
+impl ProviderAccountContext {
     pub fn new(setup: ProviderAccountSetup) -> Arc<Self> {
         let policy = setup.policy;
         let settings = guard::plan::hash_plan_parts(&[
@@ -73,7 +75,7 @@ impl Account {
             settings: settings.to_string(),
             capabilities: setup.provider.listing_capabilities(),
         };
-        let databases = Databases::new(setup.databases.clone());
+        let databases = DatabasesSharingProvider::new(setup.databases.clone());
         Arc::new(Self {
             storage: ReconciliationStorage::new(setup.persistence, &setup.provider, &databases),
             provider: setup.provider,
@@ -96,12 +98,12 @@ impl Account {
         self.provider.name()
     }
 
-    pub(crate) fn databases(&self) -> Databases {
-        Databases::new(self.databases.clone())
+    pub(crate) fn databases_using_account(&self) -> DatabasesSharingProvider {
+        DatabasesSharingProvider::new(self.databases.clone())
     }
 
-    /// Returns the position of a database among those that share the provider.
-    pub(crate) fn database_position(&self, store: &PgStore) -> usize {
+    /// Returns the index of a database in the list of databases that share this provider account.
+    pub(crate) fn index_of_database(&self, store: &PgStore) -> usize {
         let mut stores = self.databases.iter();
         let position = stores.position(|(_, one)| std::ptr::eq(Arc::as_ptr(one), store));
         position.unwrap_or_default()
@@ -112,7 +114,11 @@ impl Account {
     }
 
     /// Loads the saved reconciliation state, if another process has saved a newer one.
-    pub(crate) async fn load_saved_state(&self, databases: &mut Databases, now: Instant) {
+    pub(crate) async fn load_saved_state(
+        &self,
+        databases: &mut DatabasesSharingProvider,
+        now: Instant,
+    ) {
         let copies = self.storage.load(databases).await;
         let mut shared = self.lock_shared_state();
         for stored in copies {
@@ -123,49 +129,56 @@ impl Account {
 
     pub(crate) async fn ensure_state_loaded(&self) {
         if !self.lock_shared_state().is_loaded {
-            self.load_saved_state(&mut self.databases(), clock::now().0)
+            self.load_saved_state(&mut self.databases_using_account(), clock::now().0)
                 .await;
         }
     }
 
-    /// Gives the provider client the saved calibration (the test that its API key finds our paid payments), unless it
-    /// has made its own.
+    /// Passes the saved calibration result to the provider client, unless the client already has its own. Calibration
+    /// is the test that the API key finds payments that are known to be paid.
     pub(crate) fn reuse_saved_calibration(&self) {
-        let saved = self.lock_shared_state().state.calibration().cloned();
-        if let Some(report) =
-            saved.filter(|one| self.provider.current_calibration(&one.database).is_none())
-        {
+        let saved = self
+            .lock_shared_state()
+            .state
+            .last_successful_calibration()
+            .cloned();
+        if let Some(report) = saved.filter(|one| {
+            self.provider
+                .unexpired_calibration_report(&one.database)
+                .is_none()
+        }) {
             self.provider.apply_calibration(report);
         }
     }
 
-    /// Returns a copy of the reconciliation state, after storing a provider look-up's API key calibration in it unless
-    /// it has that of another database.
-    pub(crate) fn state_with_calibration(
+    /// Stores the result of a look-up's API key test (calibration) in the reconciliation state, and returns a copy of
+    /// that state. The result is not stored if the state already has one from another database.
+    pub(crate) fn store_calibration_and_clone_state(
         &self,
         report: &ProviderCalibrationReport,
     ) -> ReconciliationState {
         let state = &mut self.lock_shared_state().state;
         // Databases that share a provider would otherwise replace each other's calibration.
         if state
-            .calibration()
+            .last_successful_calibration()
             .is_none_or(|known| known.database == report.database)
         {
-            state.store_calibration(report.clone());
+            state.store_calibration_unless_failed(report.clone());
         }
         state.clone()
     }
 
-    /// Returns a copy of the state for live reconciliation, which hands it back to [`Self::publish_reconciled_state`].
+    /// Returns a copy of the provider account's state for live reconciliation to work on. The updated copy is passed
+    /// back to [`Self::share_reconciliation_state`].
     pub(crate) fn copy_state_for_reconciliation(&self) -> ReconciliationState {
         let mut shared = self.lock_shared_state();
         shared.added = None;
         shared.state.clone()
     }
 
-    /// Replaces the shared state with that of live reconciliation, and keeps the charges that provider look-ups have
-    /// added meanwhile.
-    pub(crate) fn publish_reconciled_state(&self, state: &ReconciliationState) {
+    /// Replaces the provider account's shared reconciliation state with `state`, but keeps the charges that provider
+    /// look-ups have added in the meantime.
+    pub(crate) fn share_reconciliation_state(&self, state: &ReconciliationState) {
         let mut state = state.clone();
         let mut shared = self.lock_shared_state();
         if let Some(added) = &shared.added {
@@ -174,8 +187,8 @@ impl Account {
         shared.state = state;
     }
 
-    /// Adds the charge evidence that a provider look-up has collected, and saves it if that spares later look-ups some
-    /// requests.
+    /// Merges the charges that a provider look-up has fetched into the account's shared cache. The cache is saved to
+    /// the database if that would spare later look-ups some requests.
     pub(crate) async fn add_look_up_evidence(&self, learned: &ProviderChargeCache) {
         let now = clock::now().0;
         let is_worth_saving = {
@@ -185,21 +198,21 @@ impl Account {
                 .is_update_worth_saving(learned);
             state.merge_charges_from_lookup(learned, &self.scope, now);
             let added = added.get_or_insert_default();
-            added.merge_stable_periods(learned, self.scope.capabilities.list, now);
+            added.merge_except_newest_period_ends(learned, self.scope.capabilities.list, now);
             is_worth_saving
         };
         if is_worth_saving {
-            self.save_state(&self.databases()).await;
+            self.save_state(&self.databases_using_account()).await;
         }
     }
 
-    pub(crate) async fn save_state(&self, databases: &Databases) {
+    pub(crate) async fn save_state(&self, databases: &DatabasesSharingProvider) {
         let state = self.lock_shared_state().state.clone();
         self.storage.save(databases, &state).await;
     }
 
-    /// Returns a warning, without a full stop, if the reconciliation state could not be saved last time.
-    pub(crate) fn save_failure_warning(&self) -> Option<String> {
+    /// Returns a warning if the last attempt to save the reconciliation state failed. The text has no final full stop.
+    pub(crate) fn state_save_failure_warning(&self) -> Option<String> {
         self.storage.save_failure_warning()
     }
 }

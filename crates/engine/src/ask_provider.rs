@@ -5,21 +5,21 @@
 //! each charge is. The result records whether every charge of the order would have been seen.
 
 use monitor::store_error::StoreError;
-use payments::calibration::{Calibration, ProviderCalibrationReport};
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::evidence::{Evidence, LookupOutcome, OrderChargeSearchCoverage, OrderTimeSpan};
 use payments::ids::ProviderRef;
-use payments::links::Links;
+use payments::links::ChargeFieldLinks;
 use payments::live::{
-    CandidateMatchStrength, LookupSubject, OrderSearchResult, ProviderChargeCache,
+    CandidateMatchStrength, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
     ReconciliationState,
 };
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use provider::{AttemptPeriodListing, HttpProvider};
-use store::attribution::ProviderQueryWithSentIds;
+use store::attribution::LookUpQueryWithIdsAsSent;
 use store::postgres::PgStore;
 
-use super::account::Account;
+use super::account::ProviderAccountContext;
 use super::calibration::calibrate_provider;
 use super::clock;
 
@@ -31,21 +31,22 @@ mod order_search;
 /// Selects whether a provider look-up may rely on saved charge evidence, which any operator can overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EvidenceFreshness {
-    /// Saved charge evidence may be used. This is for screens, tickets and planning.
+    /// The provider look-up may use charges that were fetched and saved earlier. This is enough for screens, support
+    /// tickets and planning.
     Saved,
-    /// For changing a payment or approving a change. Every charge is read from the provider now, and the absence of a
-    /// charge is proven only by what this process has listed.
+    /// Every charge is read from the provider now, and the absence of a charge is proven only by charge lists that this
+    /// process has fetched. This is required for changing a payment or approving a change.
     Fresh,
-    /// Like `Fresh`, for a large resume plan. A paid charge may be read from the provider's list of its period, and the
-    /// time of its payment's attempts is not listed again.
+    /// Like `Fresh`, but for a large resume plan. A paid charge may be taken from the provider's list of all charges in
+    /// a period, and the period of that payment's attempts is then not listed again.
     FreshInBulk,
 }
 
 /// A payment that is being looked up.
 struct PaymentBeingLookedUp<'q> {
-    own: &'q Query,
-    /// The same query, with the ids in the form in which they were sent to the provider.
-    sent: Query,
+    own: &'q ProviderLookUpQuery,
+    /// The look-up query for the payment, with its ids in the form in which the service sent them to the provider.
+    sent: ProviderLookUpQuery,
     life: OrderTimeSpan,
 }
 
@@ -61,13 +62,13 @@ struct PartialLookUpResult<'q> {
 /// One provider look-up of several payments.
 struct BatchLookUp<'a> {
     store: &'a PgStore,
-    account: &'a Account,
+    account: &'a ProviderAccountContext,
     basis: EvidenceFreshness,
-    calibration: Calibration,
-    links: Links,
+    calibration: LookUpCalibrationResult,
+    links: ChargeFieldLinks,
     asked_at: Instant,
     state: ReconciliationState,
-    /// The provider account's charge evidence, including what this look-up has found.
+    /// The cache of what is known about the provider account's charges, including what this look-up has found.
     known: ProviderChargeCache,
     learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
@@ -78,8 +79,8 @@ struct BatchLookUp<'a> {
 /// list of charges that covers several payments is fetched only once.
 pub async fn ask_provider_about_payments(
     store: &PgStore,
-    account: &Account,
-    queries: &[Query],
+    account: &ProviderAccountContext,
+    queries: &[ProviderLookUpQuery],
     basis: EvidenceFreshness,
 ) -> Vec<Evidence> {
     if queries.is_empty() {
@@ -93,7 +94,7 @@ pub async fn ask_provider_about_payments(
     let report = calibrate_provider(store, provider).await;
     let mut look_up = BatchLookUp::new(store, account, basis, &report);
     let sent = match store
-        .translate_ids_with_order_times(queries, &look_up.links)
+        .read_provider_ids_and_order_times(queries, &look_up.links)
         .await
     {
         Ok(sent) => sent,
@@ -108,7 +109,7 @@ pub async fn ask_provider_about_payments(
         .map(PaymentBeingLookedUp::new)
         .collect();
     let mut all = Box::pin(look_up.find_each_payments_charges(subjects)).await;
-    if !matches!(look_up.calibration, Calibration::Failed { .. }) {
+    if !matches!(look_up.calibration, LookUpCalibrationResult::Failed { .. }) {
         Box::pin(look_up.search_order_charges(&mut all)).await;
     }
     Box::pin(look_up.add_unmatched_charges(&mut all)).await;
@@ -122,14 +123,16 @@ pub async fn ask_provider_about_payments(
         }
         found
             .evidence
-            .mark_incomplete_if_id_unknown(found.subject.own);
-        found.evidence.with_calibration(report.calibration.clone())
+            .mark_incomplete_if_stored_id_not_found(found.subject.own);
+        found
+            .evidence
+            .with_calibration_result(report.calibration.clone())
     };
     all.into_iter().map(finish).collect()
 }
 
 impl<'q> PaymentBeingLookedUp<'q> {
-    fn new((own, sent): (&'q Query, ProviderQueryWithSentIds)) -> Self {
+    fn new((own, sent): (&'q ProviderLookUpQuery, LookUpQueryWithIdsAsSent)) -> Self {
         // Without any time, the order may have been charged at every time.
         let always = OrderTimeSpan {
             began_at: Instant::UNIX_EPOCH + chrono::TimeDelta::days(1),
@@ -152,17 +155,17 @@ impl PartialLookUpResult<'_> {
 impl<'a> BatchLookUp<'a> {
     fn new(
         store: &'a PgStore,
-        account: &'a Account,
+        account: &'a ProviderAccountContext,
         basis: EvidenceFreshness,
         report: &ProviderCalibrationReport,
     ) -> Self {
-        let state = account.state_with_calibration(report);
+        let state = account.store_calibration_and_clone_state(report);
         Self {
             store,
             account,
             basis,
             calibration: report.calibration.clone(),
-            links: account.provider().merchant_id_field_mappings(),
+            links: account.provider().charge_fields_holding_our_ids(),
             asked_at: clock::now().0,
             known: state.cached_provider_charges().clone(),
             state,
@@ -174,20 +177,23 @@ impl<'a> BatchLookUp<'a> {
     fn candidate_charge_query<'q>(
         &'q self,
         subject: &'q PaymentBeingLookedUp<'q>,
-    ) -> LookupSubject<'q> {
-        LookupSubject {
+    ) -> LookedUpPayment<'q> {
+        LookedUpPayment {
             own: subject.own,
             sent: &subject.sent,
             life: subject.life,
-            database: self.account.database_position(self.store),
+            database: self.account.index_of_database(self.store),
             links: &self.links,
             has_unseen_databases: !self.account.unselected_databases.is_empty(),
         }
     }
 
-    /// Decides whether to list the charges from the time of a payment's attempts. In a busy shop that is hundreds of
-    /// pages, so they are not listed again once the evidence has the payment's charge.
-    fn attempt_period_listing(&self, subject: &PaymentBeingLookedUp<'_>) -> AttemptPeriodListing {
+    /// Decides whether to list all of the provider's charges from the time of a payment's attempts. In a busy shop that
+    /// takes hundreds of pages, so the listing is skipped once the payment's charge is known.
+    fn decide_whether_to_list_charges(
+        &self,
+        subject: &PaymentBeingLookedUp<'_>,
+    ) -> AttemptPeriodListing {
         let has_charge = || {
             let mut candidates = self
                 .known
@@ -216,7 +222,7 @@ impl<'a> BatchLookUp<'a> {
         let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
         for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
             let Some(evidence) = saved else {
-                match self.attempt_period_listing(&subject) {
+                match self.decide_whether_to_list_charges(&subject) {
                     AttemptPeriodListing::List => listing.push((position, subject)),
                     AttemptPeriodListing::Skip => skipping.push((position, subject)),
                 }
@@ -235,7 +241,8 @@ impl<'a> BatchLookUp<'a> {
             (AttemptPeriodListing::List, listing),
             (AttemptPeriodListing::Skip, skipping),
         ] {
-            let sent: Vec<Query> = some.iter().map(|(_, one)| one.sent.clone()).collect();
+            let sent: Vec<ProviderLookUpQuery> =
+                some.iter().map(|(_, one)| one.sent.clone()).collect();
             let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
             for ((position, subject), reply) in some.into_iter().zip(replies) {
                 let found = PartialLookUpResult {
@@ -255,7 +262,7 @@ impl<'a> BatchLookUp<'a> {
 
 fn result_for_unsent_look_up(
     provider: &HttpProvider,
-    query: &Query,
+    query: &ProviderLookUpQuery,
     error: &StoreError,
 ) -> Evidence {
     let why =

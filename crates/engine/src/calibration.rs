@@ -3,9 +3,9 @@
 //! Only after this check, called calibration, can an empty response count as "not charged".
 
 use super::clock;
-use payments::calibration::{Calibration, ProviderCalibrationReport};
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::environment::EnvironmentKind;
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use payments::time::Seconds;
 use provider::{ExpectedLiveOrTestMode, HttpProvider};
 use store::postgres::PgStore;
@@ -18,13 +18,13 @@ pub async fn calibrate_provider(
 ) -> ProviderCalibrationReport {
     let environment = store.configured_environment();
     let database = environment.map_or("", |environment| environment.name.as_str());
-    if let Some(report) = provider.current_calibration(database) {
+    if let Some(report) = provider.unexpired_calibration_report(database) {
         return report;
     }
     let is_production = environment.is_some_and(|one| one.kind == EnvironmentKind::Production);
     let mode = ExpectedLiveOrTestMode {
         declared: store.policy().mode,
-        assumed: is_production.then_some(Mode::Live),
+        assumed: is_production.then_some(LiveOrTestMode::Live),
     };
     match store
         .paid_payments_for_calibration(provider.name(), Seconds(0))
@@ -34,7 +34,7 @@ pub async fn calibrate_provider(
         Err(error) => ProviderCalibrationReport {
             database: database.to_owned(),
             at: clock::now().0,
-            calibration: Calibration::Failed {
+            calibration: LookUpCalibrationResult::Failed {
                 why: format!(
                     "The newest paid payments could not be read ({error}). Run unstuck \
                      doctor to check for missing indexes."
@@ -43,7 +43,7 @@ pub async fn calibrate_provider(
             mode: None,
             sampled: 0,
             found: 0,
-            links: provider.merchant_id_field_mappings(),
+            links: provider.charge_fields_holding_our_ids(),
             misleading_fields: std::collections::BTreeSet::new(),
             objects: std::collections::BTreeSet::new(),
             locations: std::collections::BTreeSet::new(),

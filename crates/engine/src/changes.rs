@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::clock;
 use monitor::snapshot::{ChangeEvent, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 
 pub const CHANGES_COMMAND_INTERVAL: Duration = Duration::from_secs(30);
 pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
@@ -59,7 +59,7 @@ impl DeployChangeFeed {
     }
 
     /// Waits until the first run of the `[changes]` command has ended or timed out.
-    pub async fn wait_for_first_run(&self) {
+    pub async fn wait_for_first_command_run(&self) {
         // This fails only if the task has panicked. No changes are added then.
         let _ = self
             .last_run_receiver()
@@ -72,9 +72,13 @@ impl DeployChangeFeed {
     /// failed.
     pub fn add_changes_to_snapshot(&self, snapshot: &mut Snapshot) {
         match (&*self.last_run_receiver().borrow(), &mut snapshot.changes) {
-            (None, _) | (_, Answer::NotKnown { .. }) => {}
-            (Some(Ok(more)), Answer::Known { value, .. }) => value.extend_from_slice(more),
-            (Some(Ok(all)), off) => *off = Answer::known(all.clone(), snapshot.db_now),
+            (None, _) | (_, DatabaseQueryOutcome::NotKnown { .. }) => {}
+            (Some(Ok(more)), DatabaseQueryOutcome::Known { value, .. }) => {
+                value.extend_from_slice(more);
+            }
+            (Some(Ok(all)), off) => {
+                *off = DatabaseQueryOutcome::known(all.clone(), snapshot.db_now);
+            }
             (Some(Err(error)), _) => snapshot
                 .remarks
                 .push(format!("{CHANGES_COMMAND_FAILED_PREFIX} {error}")),

@@ -1,12 +1,12 @@
 //! Carries out actions that have passed the safety checks of the `guard` crate. Before a payment is
 //! resumed, the provider is checked one last time.
 //!
-//! Every change of a record goes through `Session::execute_payment_changes`: that of the dialog for one payment,
+//! Every change of a record goes through `Session::execute_validated_changes`: that of the dialog for one payment,
 //! a plan's canary, and each of its batches.
 
 use super::finish_command::run_command_with_timeout;
 use super::look_up::{LookUpNotMadeError, LookUpRequest, has_adapter, look_up_payments};
-use super::session::Session;
+use super::session::OperatorSession;
 use crate::ask_provider::EvidenceFreshness;
 use guard::log::Outcome;
 use guard::plan::{Armed, PendingExternalCommand};
@@ -16,17 +16,17 @@ use payments::ids::RecordId;
 
 /// Selects where the result of a provider look-up is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EvidenceStorage {
+pub enum LookUpResultStorage {
     /// Stores the result in the database, and writes the look-up's start and outcome to the audit
     /// log.
     Database,
-    /// Keeps the result in memory until the program ends.
+    /// The look-up's result is kept only in memory, until the program ends.
     Memory,
 }
 
-impl EvidenceStorage {
-    /// Returns how fresh the evidence of a look-up must be. A stored look-up can authorise a change, so it never relies
-    /// on saved evidence.
+impl LookUpResultStorage {
+    /// Returns how fresh the provider data in a look-up must be. A look-up that is stored in the database can authorise
+    /// a change, so it never uses data saved from earlier requests.
     pub(crate) fn required_freshness(self) -> EvidenceFreshness {
         match self {
             Self::Database => EvidenceFreshness::Fresh,
@@ -41,17 +41,18 @@ pub type ExecutionResult = (Outcome, Option<Evidence>);
 /// Selects which provider look-up serves as the last check before a resume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FinalProviderCheck {
-    /// The provider is asked once more, because a refund or a late charge can arrive after the look-up that authorised
-    /// the change.
+    /// A separate provider look-up is made just before the resume, because a refund or a late charge can arrive after
+    /// the look-up that authorised it.
     Separate(EvidenceFreshness),
-    /// The provider look-up that was stored for this batch a moment ago serves as the last check before the resume.
+    /// The provider look-up that was just made and stored for this batch of payments is reused as the last check before
+    /// the resume.
     StoredLookUp,
 }
 
-impl Session {
+impl OperatorSession {
     /// Carries out changes that have passed all safety checks, and returns their results in the same
     /// order.
-    pub(crate) async fn execute_payment_changes(
+    pub(crate) async fn execute_validated_changes(
         &self,
         changes: Vec<Armed>,
         check: FinalProviderCheck,
@@ -59,7 +60,10 @@ impl Session {
         let (to_check, mut to_send): (Vec<_>, Vec<_>) =
             changes.into_iter().enumerate().partition(|(_, armed)| {
                 check != FinalProviderCheck::StoredLookUp
-                    && armed.change().payment_with_evidence().is_some()
+                    && armed
+                        .authorised_change()
+                        .affected_payment_and_evidence()
+                        .is_some()
             });
         let ids: Vec<RecordId> = to_check
             .iter()
@@ -171,7 +175,7 @@ impl Session {
             return tracing::warn!("the command in [finish] was not started: {why}");
         }
         let end = run_command_with_timeout(&command, self.wait_for_interrupt()).await;
-        if let Err(why) = self.store.log_finish_command_end(command, &end).await {
+        if let Err(why) = self.store.log_external_command_result(command, &end).await {
             tracing::warn!(
                 "the result of the command in [finish] could not be written to the audit log \
                  ({why}): {}",
@@ -185,7 +189,7 @@ impl Session {
     pub(crate) async fn execute_look_up(
         &self,
         armed: Armed,
-        storage: EvidenceStorage,
+        storage: LookUpResultStorage,
     ) -> ExecutionResult {
         let executed = Box::pin(self.try_look_up(armed, storage)).await;
         executed.unwrap_or_else(|why| (not_sent_outcome(&why.to_string()), None))
@@ -194,7 +198,7 @@ impl Session {
     async fn try_look_up(
         &self,
         armed: Armed,
-        storage: EvidenceStorage,
+        storage: LookUpResultStorage,
     ) -> Result<ExecutionResult, LookUpNotMadeError> {
         let facts = self
             .store
@@ -217,14 +221,14 @@ impl Session {
                 .map_err(LookUpNotMadeError::IntentNotLogged)
         };
         let (intent, evidence) = match storage {
-            EvidenceStorage::Memory => {
+            LookUpResultStorage::Memory => {
                 let evidence = asking.await?;
                 let detail = Some(evidence.outcome.as_str().to_owned());
                 return Ok((Outcome::Done { log: None, detail }, Some(evidence)));
             }
-            EvidenceStorage::Database if asks_provider => (logging.await?, asking.await?),
+            LookUpResultStorage::Database if asks_provider => (logging.await?, asking.await?),
             // The reports may not contain the payment, and then there is no look-up to log.
-            EvidenceStorage::Database => {
+            LookUpResultStorage::Database => {
                 let evidence = asking.await?;
                 (logging.await?, evidence)
             }

@@ -15,8 +15,8 @@ use tokio::sync::Mutex;
 use futures_util::future::BoxFuture;
 use payments::fault::{PausePoint, set_fault_injection_hook};
 
-/// The environment variable that holds the TCP address on which the test listens.
-const TEST_ADDRESS_VARIABLE: &str = "UNSTUCK_FAULT_LINE";
+/// The environment variable that holds the TCP address on which a fault-injection test listens.
+const FAULT_INJECTION_ADDRESS_ENV_VAR: &str = "UNSTUCK_FAULT_LINE";
 
 /// A flag that is true while an action should pause for the test at each step. All tasks of one
 /// action share it.
@@ -28,9 +28,9 @@ tokio::task_local! {
     static ACTION_PAUSE_FLAG: PauseFlag;
 }
 
-/// Wraps a future so that a test can pause it. A nested call shares the pause flag of the outer call,
-/// and an outermost call gets a new flag.
-pub fn pausable_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
+/// Wraps the future of an action so that a fault-injection test can pause it. An outermost call creates a new pause
+/// flag, and nested calls share that flag.
+pub fn make_pausable_by_test<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let is_pausing = ACTION_PAUSE_FLAG
         .try_with(Arc::clone)
         .unwrap_or_else(|_| Arc::new(AtomicBool::new(true)));
@@ -39,13 +39,14 @@ pub fn pausable_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
 
 /// Installs the hook that pauses actions, if a test has set `UNSTUCK_FAULT_LINE`.
 pub fn install_pause_hook() {
-    if std::env::var_os(TEST_ADDRESS_VARIABLE).is_some() {
+    if std::env::var_os(FAULT_INJECTION_ADDRESS_ENV_VAR).is_some() {
         set_fault_injection_hook(pause_hook);
     }
 }
 
-/// The connection to the test. It is `None` before the first step and after the test disconnects.
-static TEST_CONNECTION: Mutex<Option<BufReader<TcpStream>>> = Mutex::const_new(None);
+/// The TCP connection to the test that injects faults. It is `None` until an action reaches its first fault injection
+/// point, and after the test disconnects.
+static FAULT_INJECTION_CONNECTION: Mutex<Option<BufReader<TcpStream>>> = Mutex::const_new(None);
 
 fn pause_hook(moment: PausePoint, what: &str, about: &str) -> Option<BoxFuture<'static, ()>> {
     let is_pausing = ACTION_PAUSE_FLAG
@@ -71,13 +72,14 @@ enum PauseReply {
     Run,
 }
 
-/// Reports the current step to the test, and waits for its reply.
+/// Tells the fault-injection test which pause point the action has reached, and waits for the test's reply.
 async fn report_step_and_wait(message: &str) -> std::io::Result<PauseReply> {
-    let mut open = TEST_CONNECTION.lock().await;
+    let mut open = FAULT_INJECTION_CONNECTION.lock().await;
     let mut line = match open.take() {
         Some(line) => line,
         None => BufReader::new(
-            TcpStream::connect(std::env::var(TEST_ADDRESS_VARIABLE).unwrap_or_default()).await?,
+            TcpStream::connect(std::env::var(FAULT_INJECTION_ADDRESS_ENV_VAR).unwrap_or_default())
+                .await?,
         ),
     };
     line.write_all(format!("{}\n", message.trim_end()).as_bytes())

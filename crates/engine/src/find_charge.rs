@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::calibration::calibrate_provider;
 use super::clock;
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
-use payments::calibration::Calibration;
-use payments::evidence::Observed;
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::time::Instant;
 use store::postgres::PgStore;
@@ -19,9 +19,9 @@ use triage::search_term::SearchTerm;
 /// metadata.
 pub struct FoundCharge {
     pub provider: ProviderName,
-    pub charge: Observed,
+    pub charge: ObservedCharge,
     pub asked_at: Instant,
-    pub calibration: Calibration,
+    pub calibration: LookUpCalibrationResult,
     pub candidates: Vec<PaymentSearchMatch>,
 }
 
@@ -41,7 +41,7 @@ pub enum FindChargeError {
 /// Asks each provider for the charge with this id. Returns `None` if no provider knows the id.
 pub async fn find_charge(
     store: &PgStore,
-    providers: &[Arc<Account>],
+    providers: &[Arc<ProviderAccountContext>],
     id: &ProviderRef,
 ) -> Result<Option<FoundCharge>, FindChargeError> {
     let mut failure = None;
@@ -55,7 +55,7 @@ pub async fn find_charge(
                 let mut charge = inspected.charge;
                 let charges = std::slice::from_mut(&mut charge);
                 store
-                    .attribute_charges_to_rows(charges, &provider.merchant_id_field_mappings())
+                    .attribute_charges_to_rows(charges, &provider.charge_fields_holding_our_ids())
                     .await?;
                 return Ok(Some(FoundCharge {
                     provider: provider.name().clone(),
@@ -82,7 +82,7 @@ pub async fn find_charge(
 /// and idempotency key, and stops at the first search that matches.
 async fn find_rows_for_charge(
     store: &PgStore,
-    charge: &Observed,
+    charge: &ObservedCharge,
 ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
     let ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
     let searches = ids
@@ -109,7 +109,7 @@ async fn find_rows_for_charge(
 /// The Ticket screen can only open rows, so a charge without a row is described in the error.
 pub async fn search_database_then_providers(
     store: &PgStore,
-    providers: &[Arc<Account>],
+    providers: &[Arc<ProviderAccountContext>],
     term: &SearchTerm,
 ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
     let found = store.search_payments(term).await?;

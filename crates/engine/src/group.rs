@@ -13,10 +13,10 @@ mod watcher;
 use crate::ask_provider::EvidenceFreshness;
 
 pub use applying::{ApplyPlanJob, SECONDS_TO_WAIT_AFTER_COMMAND, SMALL_PLAN_MAX_STEPS};
-pub use approving::ApprovalJob;
+pub use approving::BulkApprovalJob;
 pub use planning::PlanningJob;
 
-/// The number of payments that are changed or approved together.
+/// The number of payments of a bulk plan that are resumed or approved in one batch.
 pub const BATCH_SIZE: usize = 100;
 
 /// Returns how fresh the provider look-ups must be when a resume plan for this many payments is approved or run.

@@ -2,7 +2,7 @@
 //! `triage` and `show` commands and the search for refunds use it.
 
 use super::look_up::{self, LookUpRequest, has_adapter};
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use crate::ask_provider::EvidenceFreshness;
 use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
@@ -10,15 +10,15 @@ use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 use payments::ids::{Operator, ProviderName, ProviderRef};
-use payments::policy::Context;
-use payments::query::{Query, Window};
+use payments::policy::OperatorContext;
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::record::RecordStatus;
 use payments::time::Instant;
 use std::sync::Arc;
 use store::postgres::PgStore;
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::case::money_if_known;
-use triage::inquiry::{self, KeyRecordAndLookups};
+use triage::inquiry::{self, IdempotencyKeyEvidence};
 use triage::verdict::SupportCaseVerdict;
 
 /// The maximum number of idempotency keys that are read and looked up for one support case.
@@ -27,7 +27,7 @@ pub const MAX_KEYS_PER_SUPPORT_CASE: usize = 25;
 /// One idempotency key of a support case, with its idempotency record and the provider look-ups just made for it.
 pub struct SupportCaseIdempotencyKey {
     pub id: RecordId,
-    /// The idempotency record of this key, or `None` if it no longer exists.
+    /// The idempotency record with this key, together with its history, or `None` if the record no longer exists.
     pub facts: Option<RecordWithHistory>,
     /// The provider look-ups that were made for this key during the current run.
     pub asked: Vec<Evidence>,
@@ -35,7 +35,7 @@ pub struct SupportCaseIdempotencyKey {
 
 /// The database rows and provider look-ups that were collected for one support case.
 pub struct SupportCaseData {
-    pub case: Case,
+    pub case: SupportCase,
     pub keys: Vec<SupportCaseIdempotencyKey>,
 }
 
@@ -46,10 +46,10 @@ impl SupportCaseData {
         store: &PgStore,
         ids: &[RecordId],
     ) -> Result<Option<Self>, StoreError> {
-        let mut case: Option<Case> = None;
+        let mut case: Option<SupportCase> = None;
         for id in ids {
             match (store.load_support_case(id).await?, &mut case) {
-                (Some(more), Some(case)) => case.merge_case(*more),
+                (Some(more), Some(case)) => case.merge_other_orders_case(*more),
                 (Some(first), none) => *none = Some(*first),
                 (None, _) => {}
             }
@@ -88,17 +88,17 @@ impl SupportCaseData {
         })
     }
 
-    pub fn triage_verdict(&self, context: &Context) -> (Case, SupportCaseVerdict) {
+    pub fn triage_verdict(&self, context: &OperatorContext) -> (SupportCase, SupportCaseVerdict) {
         let evidence: Vec<Vec<Evidence>> = self
             .keys
             .iter()
-            .map(SupportCaseIdempotencyKey::new_and_stored_look_ups)
+            .map(SupportCaseIdempotencyKey::all_provider_look_up_results)
             .collect();
-        let keys: Vec<KeyRecordAndLookups<'_>> = self
+        let keys: Vec<IdempotencyKeyEvidence<'_>> = self
             .keys
             .iter()
             .zip(&evidence)
-            .map(|(key, evidence)| KeyRecordAndLookups {
+            .map(|(key, evidence)| IdempotencyKeyEvidence {
                 id: &key.id,
                 detail: key.facts.as_ref().map(|facts| &facts.detail),
                 evidence,
@@ -125,7 +125,7 @@ impl SupportCaseData {
 }
 
 impl SupportCaseIdempotencyKey {
-    fn new_and_stored_look_ups(&self) -> Vec<Evidence> {
+    fn all_provider_look_up_results(&self) -> Vec<Evidence> {
         let stored = self.facts.iter().flat_map(|facts| &facts.evidence);
         self.asked.iter().chain(stored).cloned().collect()
     }
@@ -135,7 +135,7 @@ impl SupportCaseIdempotencyKey {
 /// results. A list of charges that covers several keys is fetched only once.
 pub async fn look_up_support_case_payments(
     store: &PgStore,
-    providers: &[Arc<Account>],
+    providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     inquiries: &mut [SupportCaseData],
     unanswered: &mut Vec<String>,
@@ -154,7 +154,7 @@ pub async fn look_up_support_case_payments(
             ));
         }
         for SupportCaseIdempotencyKey { id, facts, asked } in keys {
-            match look_up_request_for_key(store, case, id, facts.as_mut(), operator) {
+            match build_provider_look_up_request(store, case, id, facts.as_mut(), operator) {
                 None => unanswered.push(provider_not_asked_warning(
                     id,
                     "it has neither a record nor a payment",
@@ -180,10 +180,13 @@ pub async fn look_up_support_case_payments(
     }
 }
 
-/// Returns whether a provider look-up is worth making. Without an adapter, only an unfinished payment is looked up:
-/// settlement reports and events show a charge but cannot rule out another, which is the question about a finished
-/// payment.
-fn is_look_up_worthwhile(providers: &[Arc<Account>], request: &LookUpRequest<'_>) -> bool {
+/// Returns whether a provider look-up is worth making. Without a provider adapter only an unfinished payment is looked
+/// up, because settlement reports and webhook events can show a charge but cannot rule out a second one, which is what
+/// matters for a finished payment.
+fn is_look_up_worthwhile(
+    providers: &[Arc<ProviderAccountContext>],
+    request: &LookUpRequest<'_>,
+) -> bool {
     let facts = request.facts.as_deref();
     has_adapter(providers, request.provider.as_ref())
         || facts.is_some_and(|facts| facts.detail.record.status == RecordStatus::Processing)
@@ -218,9 +221,9 @@ fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
 }
 
 /// Returns the provider look-up request for an idempotency key, or `None` if there is no id to search by.
-fn look_up_request_for_key<'a>(
+fn build_provider_look_up_request<'a>(
     store: &PgStore,
-    case: &Case,
+    case: &SupportCase,
     id: &RecordId,
     facts: Option<&'a mut RecordWithHistory>,
     operator: &Operator,
@@ -241,21 +244,21 @@ fn look_up_request_for_key<'a>(
 }
 
 fn provider_query_for_payment(
-    case: &Case,
+    case: &SupportCase,
     id: &RecordId,
     operator: &Operator,
-) -> Option<(Option<ProviderName>, Query)> {
+) -> Option<(Option<ProviderName>, ProviderLookUpQuery)> {
     let mut rows = case.payments.iter().flatten();
     let row = rows
         .find(|row| row.scope.as_ref() == Some(&id.scope) && row.key.as_ref() == Some(&id.key))?;
-    let query = Query {
+    let query = ProviderLookUpQuery {
         id: id.clone(),
         provider_ref: row.provider_ref.clone(),
         provider_key: None,
         payment: row.id.clone(),
         order: row.order.clone(),
         money: money_if_known(row.amount, row.currency.as_ref()),
-        window: row.created_at.map(|from| Window {
+        window: row.created_at.map(|from| TimeWindow {
             from,
             to: row.updated_at.unwrap_or(from).max(from),
         }),
@@ -269,10 +272,10 @@ fn provider_query_for_payment(
 /// Builds the look-up query for a charge that appears only in a settlement report. In `id`, the
 /// scope is the provider's name and the key is the charge id.
 fn provider_query_for_settlement_line(
-    case: &Case,
+    case: &SupportCase,
     id: &RecordId,
     operator: &Operator,
-) -> Option<(Option<ProviderName>, Query)> {
+) -> Option<(Option<ProviderName>, ProviderLookUpQuery)> {
     // A `txn_` id names a Stripe balance transaction, and not a charge.
     let same =
         |of: &ProviderRef| of.as_str() == id.key.as_str() && !of.as_str().starts_with("txn_");
@@ -281,14 +284,14 @@ fn provider_query_for_settlement_line(
         .iter()
         .flatten()
         .find(|line| line.provider_ref.as_ref().is_some_and(same))?;
-    let query = Query {
+    let query = ProviderLookUpQuery {
         id: id.clone(),
         provider_ref: line.provider_ref.clone(),
         provider_key: None,
         payment: None,
         order: None,
         money: money_if_known(line.amount, line.currency.as_ref()),
-        window: line.at.map(|at| Window { from: at, to: at }),
+        window: line.at.map(|at| TimeWindow { from: at, to: at }),
         operator: operator.clone(),
         account: None,
         has_paid_sibling: false,

@@ -13,18 +13,18 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use tokio::sync::watch;
 
-use super::account::Account;
+use super::account::ProviderAccountContext;
 use super::clock;
-pub(crate) use databases::Databases;
+pub(crate) use databases::DatabasesSharingProvider;
 pub use databases::MAX_CLOCK_SKEW;
 use databases::SlowDatabasePolicy;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::list_charges_for_look_up;
 use payments::live::{
-    Finding, FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
-    LiveReconciliationSummary, ReconciliationFailure, ReconciliationRound, ReconciliationState,
-    ReconciliationStep, RemainingReconciliationWork,
+    FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
+    LiveReconciliationSummary, ReconciliationFailure, ReconciliationFinding, ReconciliationRound,
+    ReconciliationState, ReconciliationStep, RemainingReconciliationWork,
 };
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
@@ -59,12 +59,12 @@ const MAX_RECONCILIATION_PAUSE: Seconds = Seconds(60);
 /// Selects whether reconciliation runs once or keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReconciliationRunMode {
-    /// Runs once, for a command such as `check`. The provider's charges are fetched at most once
-    /// per `compare_every` interval.
+    /// Reconciliation runs once, for a command such as `check`. The provider's charges are fetched at most once per
+    /// `compare_every` interval.
     Once,
     /// Like `Once`, but one reconciliation round follows another until the whole time window is compared.
     UntilComplete,
-    /// Keeps running until the console is closed.
+    /// Reconciliation keeps running until the console is closed.
     Continuous,
 }
 
@@ -72,8 +72,8 @@ pub enum ReconciliationRunMode {
 #[derive(Debug, Clone)]
 pub enum ReconciliationPersistence {
     Memory,
-    /// Stores the state in the database schema `unstuck`, or in `directory` if the database user
-    /// lacks the privileges.
+    /// The reconciliation state is stored in the database schema `unstuck`, or in `directory` if the database user
+    /// lacks the privileges for that.
     Stored {
         directory: Option<PathBuf>,
     },
@@ -97,22 +97,22 @@ enum ReconciliationRoundEnd {
 
 /// Compares one provider's recent charges with the payment rows of one or more databases.
 pub struct Reconciler {
-    account: Arc<Account>,
+    account: Arc<ProviderAccountContext>,
     scope: LiveReconciliationSettings,
     cadence: ReconciliationRunMode,
     round_time: Duration,
-    databases: Databases,
+    databases: DatabasesSharingProvider,
     state: ReconciliationState,
     acknowledged: BTreeSet<FindingAcknowledgementKey>,
     published: watch::Sender<PublishedSummaries>,
 }
 
 impl Reconciler {
-    pub fn new(account: Arc<Account>, cadence: ReconciliationRunMode) -> Self {
+    pub fn new(account: Arc<ProviderAccountContext>, cadence: ReconciliationRunMode) -> Self {
         Self {
             cadence,
             round_time: RECONCILIATION_ROUND_TIME_LIMIT,
-            databases: account.databases(),
+            databases: account.databases_using_account(),
             state: account.copy_state_for_reconciliation(),
             scope: account.scope.clone(),
             account,
@@ -155,7 +155,10 @@ impl Reconciler {
 
     async fn run(&mut self) {
         let stores: Vec<Arc<PgStore>> = self.databases.stores().cloned().collect();
-        let mut writes: Vec<_> = stores.iter().map(|store| store.watch_writes()).collect();
+        let mut writes: Vec<_> = stores
+            .iter()
+            .map(|store| store.subscribe_to_write_notifications())
+            .collect();
         select_all(
             stores
                 .iter()
@@ -163,7 +166,7 @@ impl Reconciler {
         )
         .await;
         loop {
-            self.update_results(clock::now().0).await;
+            self.reconcile_if_due_and_summarise(clock::now().0).await;
             if self.cadence != ReconciliationRunMode::Continuous {
                 return;
             }
@@ -188,7 +191,10 @@ impl Reconciler {
 
     /// Runs a reconciliation round if one is due. Otherwise it only rechecks the known mismatches
     /// against the payment rows. Returns one summary per database.
-    pub async fn update_results(&mut self, now: Instant) -> Vec<LiveReconciliationSummary> {
+    pub async fn reconcile_if_due_and_summarise(
+        &mut self,
+        now: Instant,
+    ) -> Vec<LiveReconciliationSummary> {
         self.databases.reset_failures_and_recheck().await;
         self.account
             .load_saved_state(&mut self.databases, now)
@@ -218,7 +224,7 @@ impl Reconciler {
                 .rows_matching_charges(self.account.provider(), &charges)
                 .await;
             self.state.compare_tracked_charges(&self.scope, &rows, now);
-            self.account.publish_reconciled_state(&self.state);
+            self.account.share_reconciliation_state(&self.state);
             self.read_acknowledged_findings().await;
         }
     }
@@ -239,8 +245,9 @@ impl Reconciler {
         }
     }
 
-    /// Runs one reconciliation round. It goes on past its time limit until less than `backlog` is left, so that a
-    /// series of rounds ends even where new charges arrive faster than they can be listed.
+    /// Runs one round of live reconciliation. If `backlog` is given, the round continues past its time limit until less
+    /// work than that remains, so that a series of rounds ends even if new charges arrive faster than they can be
+    /// listed.
     async fn run_reconciliation_round(
         &mut self,
         now: Instant,
@@ -272,7 +279,7 @@ impl Reconciler {
             if is_listing && has_listed {
                 stretch = stretch.saturating_mul(5).min(MAX_ROWS_PER_COMPARISON);
                 // Save the progress, because a monitoring system may kill a long run.
-                round.cache_listed_charge_periods();
+                round.cache_completely_listed_periods();
                 self.publish_and_save_state(round.state()).await;
                 self.publish_partial_results(round.state(), now).await;
             }
@@ -296,7 +303,7 @@ impl Reconciler {
     }
 
     async fn publish_and_save_state(&self, state: &ReconciliationState) {
-        self.account.publish_reconciled_state(state);
+        self.account.share_reconciliation_state(state);
         self.account.save_state(&self.databases).await;
     }
 
@@ -337,7 +344,7 @@ impl Reconciler {
         let keys: BTreeSet<FindingAcknowledgementKey> = self
             .state
             .findings()
-            .map(Finding::acknowledgement_key)
+            .map(ReconciliationFinding::acknowledgement_key)
             .collect();
         self.acknowledged.retain(|key| keys.contains(key));
         let open: Vec<FindingAcknowledgementKey> =
@@ -368,10 +375,10 @@ impl Reconciler {
             let problem = self.databases.failure_of_database(index).or(of_another);
             let scope = &self.scope;
             let acknowledged = &self.acknowledged;
-            let open = self
-                .state
-                .no_risk_payment_criteria(scope, index, acknowledged, now);
-            store.set_no_risk_payment_criteria(&scope.provider, open);
+            let open =
+                self.state
+                    .criteria_for_payments_not_at_risk(scope, index, acknowledged, now);
+            store.set_criteria_for_payments_not_at_risk(&scope.provider, open);
             summaries.push(
                 self.state
                     .summary(scope, index, acknowledged, problem.as_ref()),
@@ -387,7 +394,7 @@ impl Reconciler {
         self.published.send_replace(PublishedSummaries {
             summaries: summaries.clone(),
             waiting,
-            warning: self.account.save_failure_warning(),
+            warning: self.account.state_save_failure_warning(),
         });
         summaries
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use crate::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::clock;
 use crate::missed_event::add_missed_webhook_event;
@@ -17,7 +17,7 @@ use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use store::postgres::PgStore;
 
 /// The number of payments whose missed webhook event is searched for at the same time.
@@ -50,7 +50,7 @@ pub enum LookUpNotMadeError {
 /// A payment to look up at its provider.
 pub struct LookUpRequest<'a> {
     pub provider: Option<ProviderName>,
-    pub query: Query,
+    pub query: ProviderLookUpQuery,
     /// The payment's idempotency record, if it has one. It is read again if the provider look-up reveals a new id.
     pub facts: Option<&'a mut RecordWithHistory>,
 }
@@ -79,7 +79,7 @@ pub struct RecordWithLookUp {
 impl RecordWithLookUp {
     /// Returns the idempotency record with this provider look-up as its newest evidence. If no look-up was made, all
     /// its evidence is removed, so that an older look-up is not mistaken for a current one.
-    pub fn into_record_with_latest_look_up(mut self) -> RecordWithHistory {
+    pub fn merge_look_up_into_record(mut self) -> RecordWithHistory {
         match self.evidence {
             Ok(evidence) => {
                 self.facts
@@ -94,7 +94,7 @@ impl RecordWithLookUp {
 }
 
 /// Returns true if an adapter is configured for this provider.
-pub fn has_adapter(providers: &[Arc<Account>], name: Option<&ProviderName>) -> bool {
+pub fn has_adapter(providers: &[Arc<ProviderAccountContext>], name: Option<&ProviderName>) -> bool {
     providers
         .iter()
         .any(|provider| Some(provider.name()) == name)
@@ -104,7 +104,7 @@ pub fn has_adapter(providers: &[Arc<Account>], name: Option<&ProviderName>) -> b
 /// several of them is fetched only once.
 pub async fn look_up_payments(
     store: &PgStore,
-    providers: &[Arc<Account>],
+    providers: &[Arc<ProviderAccountContext>],
     requests: Vec<LookUpRequest<'_>>,
     basis: EvidenceFreshness,
 ) -> Vec<Result<Evidence, LookUpNotMadeError>> {
@@ -134,7 +134,7 @@ pub async fn look_up_payments(
 /// Calls [`look_up_payments`] for idempotency records that were just read, and returns each with its result.
 pub async fn look_up_idempotency_records(
     store: &PgStore,
-    providers: &[Arc<Account>],
+    providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     mut records: Vec<RecordWithHistory>,
     basis: EvidenceFreshness,
@@ -176,11 +176,11 @@ type LookUpInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
 
 async fn look_up_at_provider(
     store: &PgStore,
-    account: &Account,
+    account: &ProviderAccountContext,
     mut requests: Vec<LookUpRequest<'_>>,
     basis: EvidenceFreshness,
 ) -> Vec<Evidence> {
-    let queries: Vec<Query> = requests.iter().map(|one| one.query.clone()).collect();
+    let queries: Vec<ProviderLookUpQuery> = requests.iter().map(|one| one.query.clone()).collect();
     let mut results = ask_provider_about_payments(store, account, &queries, basis).await;
     repeat_look_ups_with_new_ids(
         store,
@@ -222,12 +222,12 @@ fn pair_results_with_records<'a>(
 /// Repeats the provider look-ups whose response has revealed an id that our rows lack, such as the order's.
 async fn repeat_look_ups_with_new_ids(
     store: &PgStore,
-    account: &Account,
+    account: &ProviderAccountContext,
     all: Vec<LookUpInProgress<'_>>,
     basis: EvidenceFreshness,
 ) {
     let mut repeated = reread_payments_with_new_ids(store, all).await;
-    let queries: Vec<Query> = repeated
+    let queries: Vec<ProviderLookUpQuery> = repeated
         .iter()
         .map(|(facts, first)| provider_query_for_record(store, facts, &first.operator))
         .collect();
@@ -247,13 +247,13 @@ fn provider_query_for_record(
     store: &PgStore,
     facts: &RecordWithHistory,
     operator: &Operator,
-) -> Query {
-    Query::for_record(&facts.detail, operator.clone())
-        .extend_to_last_charge_attempt(&facts.detail, store.policy())
+) -> ProviderLookUpQuery {
+    ProviderLookUpQuery::for_idempotency_record(&facts.detail, operator.clone())
+        .extend_window_to_last_attempt(&facts.detail, store.policy())
 }
 
-/// Reads again the idempotency records whose provider look-up has revealed something new, and returns them. A look-up
-/// whose record cannot be read is marked as incomplete.
+/// Rereads from the database each idempotency record for which its provider look-up has revealed new ids, and returns
+/// those records with their look-ups. If a record cannot be read, its look-up is marked as incomplete.
 async fn reread_payments_with_new_ids<'a>(
     store: &PgStore,
     mut all: Vec<LookUpInProgress<'a>>,

@@ -2,8 +2,8 @@
 //! resent.
 
 use payments::application::FinishViaApplicationConfig;
-use payments::evidence::{Class, Evidence, LookupOutcome, Observed};
-use payments::query::Query;
+use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
+use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
 use payments::terms::ResumeExecutor;
 use provider::HttpProvider;
@@ -23,12 +23,12 @@ pub async fn add_missed_webhook_event(
     let is_wanted = detail.record.status == RecordStatus::Processing
         && detail.terms.adopt == ResumeExecutor::Service
         && application.is_none_or(FinishViaApplicationConfig::needs_webhook_event);
-    let query = Query::for_record(detail, evidence.operator.clone());
+    let query = ProviderLookUpQuery::for_idempotency_record(detail, evidence.operator.clone());
     let Some(charge) = sole_paid_charge(evidence).filter(|_| is_wanted) else {
         return;
     };
     let Ok(sent) = store
-        .translate_to_provider_ids(&[query], &provider.merchant_id_field_mappings())
+        .translate_to_provider_ids(&[query], &provider.charge_fields_holding_our_ids())
         .await
     else {
         return;
@@ -38,11 +38,13 @@ pub async fn add_missed_webhook_event(
     charge.details.event = Box::pin(provider.find_event_to_resend(charge, kind, account)).await;
 }
 
-fn sole_paid_charge(evidence: &mut Evidence) -> Option<&mut Observed> {
+fn sole_paid_charge(evidence: &mut Evidence) -> Option<&mut ObservedCharge> {
     let LookupOutcome::Found { observed, .. } = &mut evidence.outcome else {
         return None;
     };
-    let is_paid = |hit: &&mut Observed| hit.class == Class::Succeeded && !hit.is_unattributed();
+    let is_paid = |hit: &&mut ObservedCharge| {
+        hit.class == ChargeStatusClass::Succeeded && !hit.is_matched_only_by_amount_and_time()
+    };
     let mut paid = observed.iter_mut().filter(is_paid);
     paid.next().filter(|_| paid.next().is_none())
 }

@@ -1,7 +1,7 @@
 //! Takes snapshots of one database.
 //!
 //! The console, `check`, `findings`, `list` and `resume` all call [`Observer::take_snapshot`]. They differ
-//! only in the [`SnapshotDepth`] that they ask for.
+//! only in the [`SnapshotDetailLevel`] that they ask for.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -10,23 +10,23 @@ use tokio::sync::watch;
 use super::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
-use super::survey::BackgroundLookUpFeed;
-use crate::account::Account;
+use super::survey::BackgroundProviderLookUpHandle;
+use crate::account::ProviderAccountContext;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::survey::BackgroundProviderLookups;
 use payments::live::PartialReconciliationPolicy;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 
-/// The maximum number of background steps for a [`SnapshotDepth::Audited`] snapshot. It is enough to check
+/// The maximum number of background steps for a [`SnapshotDetailLevel::Audited`] snapshot. It is enough to check
 /// every rule and to read one hour of requests.
-const MAX_FULL_RULE_CHECK_STEPS: usize = 400;
+const MAX_FULL_RULE_CHECK_BACKGROUND_TASKS: usize = 400;
 
 /// Selects how much a snapshot contains, and therefore how long it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SnapshotDepth {
+pub enum SnapshotDetailLevel {
     /// Polls the database once, and adds whatever the background sources have reported so far. It waits
     /// only for the short recheck of a finding whose payment has just been resolved.
     Latest,
@@ -35,20 +35,22 @@ pub enum SnapshotDepth {
     Reconciled,
     /// Polls the database, and waits for the first result of every configured background source.
     Complete,
-    /// Like `Complete`, but checks the consistency rules against all rows instead of only recent
-    /// ones.
+    /// The snapshot contains the same as with `Complete`, but the consistency rules are checked against all rows
+    /// instead of only recent ones.
     Audited,
-    /// Reads only the database, and lists every payment that is stuck or has an unknown outcome.
+    /// The snapshot reads only the database, and lists every payment that is stuck or has an unknown outcome.
     AllRows,
 }
 
-/// The progress of a snapshot that waits for background sources (`Complete` or `Audited`).
+/// The stage that a snapshot has reached while it waits for background data sources, which it does at the depths
+/// `Complete` and `Audited`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SnapshotStage {
-    /// The database has responded. Until live reconciliation ends, checkouts that customers
-    /// abandoned may still be counted as stuck.
+    /// The database has been polled. Until live reconciliation ends, checkouts that customers abandoned may still be
+    /// counted as stuck.
     Polled,
-    /// Live reconciliation has ended, and the payments were counted again.
+    /// Live reconciliation has delivered its first results, and the database was then polled again to recount the
+    /// payments.
     Reconciled,
 }
 
@@ -77,7 +79,7 @@ impl BackgroundSourceWatcher {
 pub struct Observer {
     store: Arc<PgStore>,
     sources: ExternalDataSources,
-    survey: Option<BackgroundLookUpFeed>,
+    survey: Option<BackgroundProviderLookUpHandle>,
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
     progress: Mutex<Option<(SnapshotStage, PollResult)>>,
@@ -96,13 +98,14 @@ impl Observer {
     }
 
     /// Creates an observer that reads only the database.
-    pub fn without_sources(store: Arc<PgStore>) -> Self {
+    pub fn for_database_only(store: Arc<PgStore>) -> Self {
         Self::new(store, ExternalDataSources::default())
     }
 
-    /// Adds the names of orders and the abandoned payments to the snapshots that the console shows.
+    /// Makes the observer add display names for orders, and the list of abandoned payments, to the snapshots that the
+    /// console shows.
     #[must_use]
-    pub fn with_order_names_and_abandoned(mut self) -> Self {
+    pub fn with_console_display_details(mut self) -> Self {
         self.details = Some(ScreenDetailsFeed::start(Arc::clone(&self.store)));
         self
     }
@@ -111,11 +114,11 @@ impl Observer {
     #[must_use]
     pub fn with_background_look_ups(
         mut self,
-        providers: Vec<Arc<Account>>,
-        context: Context,
+        providers: Vec<Arc<ProviderAccountContext>>,
+        context: OperatorContext,
     ) -> Self {
         if !providers.is_empty() {
-            self.survey = Some(BackgroundLookUpFeed::start(
+            self.survey = Some(BackgroundProviderLookUpHandle::start(
                 Arc::clone(&self.store),
                 providers,
                 context,
@@ -126,8 +129,11 @@ impl Observer {
 
     pub(crate) fn background_source_watcher(&self) -> BackgroundSourceWatcher {
         BackgroundSourceWatcher {
-            live: self.sources.live.watcher(),
-            survey: self.survey.as_ref().map(BackgroundLookUpFeed::subscribe),
+            live: self.sources.live.watch_for_updates(),
+            survey: self
+                .survey
+                .as_ref()
+                .map(BackgroundProviderLookUpHandle::subscribe_to_results),
             details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
         }
     }
@@ -138,9 +144,9 @@ impl Observer {
 
     /// Takes a snapshot. If a single query fails, that part of the snapshot is marked NOT KNOWN and
     /// the call still succeeds.
-    pub async fn take_snapshot(&self, depth: SnapshotDepth) -> PollResult {
+    pub async fn take_snapshot(&self, depth: SnapshotDetailLevel) -> PollResult {
         match depth {
-            SnapshotDepth::Latest => {
+            SnapshotDetailLevel::Latest => {
                 let mut snapshot = self.store.poll().await?;
                 self.open_with_findings
                     .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
@@ -156,7 +162,7 @@ impl Observer {
                 }
                 Ok(snapshot)
             }
-            SnapshotDepth::Reconciled => {
+            SnapshotDetailLevel::Reconciled => {
                 let mut snapshot = self.store.poll().await?;
                 self.sources.live.wait_for_first_results().await;
                 self.sources.live.add_results_to_snapshot(
@@ -165,20 +171,20 @@ impl Observer {
                 );
                 Ok(snapshot)
             }
-            SnapshotDepth::Complete => {
+            SnapshotDetailLevel::Complete => {
                 let first = self.store.poll().await;
                 Box::pin(self.wait_for_background_sources(first)).await
             }
-            SnapshotDepth::Audited => {
+            SnapshotDetailLevel::Audited => {
                 let first = Box::pin(self.poll_after_full_rule_check()).await;
                 Box::pin(self.wait_for_background_sources(first)).await
             }
-            SnapshotDepth::AllRows => self.store.poll_all_rows().await,
+            SnapshotDetailLevel::AllRows => self.store.poll_all_rows().await,
         }
     }
 
-    /// Returns how far a `Complete` or `Audited` snapshot has got, or `None` until its first poll
-    /// ends.
+    /// Returns the stage that a `Complete` or `Audited` snapshot in progress has reached, or `None` until its first
+    /// database poll ends.
     pub fn snapshot_stage(&self) -> Option<SnapshotStage> {
         self.lock_progress().as_ref().map(|(stage, _)| *stage)
     }
@@ -187,14 +193,14 @@ impl Observer {
     /// wait any longer.
     ///
     /// Background sources that have not reported yet appear as NOT KNOWN.
-    pub fn snapshot_so_far(&self) -> Option<PollResult> {
+    pub fn partial_snapshot(&self) -> Option<PollResult> {
         let (_, polled) = self.lock_progress().clone()?;
         Some(polled.map(|snapshot| self.add_background_results(snapshot)))
     }
 
     async fn poll_after_full_rule_check(&self) -> PollResult {
         self.store.poll().await?;
-        for _ in 0..MAX_FULL_RULE_CHECK_STEPS {
+        for _ in 0..MAX_FULL_RULE_CHECK_BACKGROUND_TASKS {
             // A step that fails is NOT KNOWN in the snapshot. The other steps are still useful.
             if matches!(
                 self.store.run_next_background_task().await,
@@ -210,7 +216,7 @@ impl Observer {
         *self.lock_progress() = Some((SnapshotStage::Polled, first.clone()));
         let first = first?;
         let (reconciled, ()) = tokio::join!(
-            self.poll_after_reconciliation(first),
+            self.await_reconciliation_then_poll(first),
             self.sources.wait_for_first_log_reads()
         );
         Ok(self.add_background_results(reconciled?))
@@ -218,7 +224,7 @@ impl Observer {
 
     /// Waits for live reconciliation and then polls again, because only reconciliation shows which
     /// open payments were abandoned by the customer.
-    async fn poll_after_reconciliation(&self, first: Snapshot) -> PollResult {
+    async fn await_reconciliation_then_poll(&self, first: Snapshot) -> PollResult {
         self.sources.live.wait_for_first_results().await;
         let polled = if self.sources.live.subscriptions.is_empty() {
             Ok(first)

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
 
 use super::clock;
-use super::observer::{Observer, SnapshotDepth};
+use super::observer::{Observer, SnapshotDetailLevel};
 use guard::server::DatabaseServerInfo;
 use monitor::snapshot::{Snapshot, SnapshotPollResult};
 use monitor::store_error::StoreError;
@@ -23,7 +23,7 @@ const BACK_OFF_SECONDS: [u64; 5] = [1, 2, 4, 8, 15];
 /// A channel that holds `None` until the first successful poll, and the database handle afterwards.
 pub type ConnectedStoreReceiver = watch::Receiver<Option<Arc<PgStore>>>;
 
-/// An event that the poller reports separately from the poll results.
+/// An event, such as a new connection or a restart, that the database poller reports separately from its poll results.
 #[derive(Debug)]
 pub enum PollerEvent {
     /// The database server's details, such as the role and its privileges, were read for the first
@@ -37,7 +37,7 @@ pub enum PollerEvent {
 pub struct PollerHandle {
     pub latest: watch::Receiver<Option<SnapshotPollResult>>,
     pub store: ConnectedStoreReceiver,
-    /// Notify this to start the next poll at once.
+    /// The signal that makes the poller start its next poll at once.
     pub nudge: Arc<Notify>,
 }
 
@@ -52,7 +52,7 @@ pub fn start_polling(
     let (connected, store) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
     let poll_ended = Arc::new(Notify::new());
-    let poller = Arc::new(Poller {
+    let poller = Arc::new(DatabasePoller {
         observer,
         every: every.max(Seconds(1)),
         results,
@@ -70,8 +70,8 @@ pub fn start_polling(
 }
 
 /// Runs the poller, and starts it again whenever it panics.
-async fn supervise_poller(poller: Arc<Poller>, events: mpsc::Sender<PollerEvent>) {
-    while let Err(error) = tokio::spawn(Arc::clone(&poller).run()).await {
+async fn supervise_poller(poller: Arc<DatabasePoller>, events: mpsc::Sender<PollerEvent>) {
+    while let Err(error) = tokio::spawn(Arc::clone(&poller).run_poll_loop()).await {
         if error.is_cancelled() || events.send(PollerEvent::Restarted).await.is_err() {
             return;
         }
@@ -111,7 +111,7 @@ async fn wait_for_database_connection(slot: &mut ConnectedStoreReceiver) -> Opti
     slot.wait_for(Option::is_some).await.ok()?.clone()
 }
 
-struct Poller {
+struct DatabasePoller {
     observer: Observer,
     every: Seconds,
     results: watch::Sender<Option<SnapshotPollResult>>,
@@ -121,8 +121,8 @@ struct Poller {
     poll_ended: Arc<Notify>,
 }
 
-impl Poller {
-    async fn run(self: Arc<Self>) {
+impl DatabasePoller {
+    async fn run_poll_loop(self: Arc<Self>) {
         let mut generation = self
             .results
             .borrow()
@@ -138,7 +138,7 @@ impl Poller {
                 let every = self
                     .observer
                     .store()
-                    .user_attention_level()
+                    .current_operator_attention()
                     .poll_interval(self.every);
                 (Duration::from_secs(every.0), None)
             } else {
@@ -168,7 +168,10 @@ impl Poller {
     /// Polls the database once. No timeout is needed, because `PgStore` has its own timeouts for
     /// the password command, for connecting and for the poll.
     async fn poll_once(&self) -> Result<Arc<Snapshot>, StoreError> {
-        let snapshot = self.observer.take_snapshot(SnapshotDepth::Latest).await?;
+        let snapshot = self
+            .observer
+            .take_snapshot(SnapshotDetailLevel::Latest)
+            .await?;
         let store = Arc::clone(self.observer.store());
         self.connected
             .send_if_modified(|slot| slot.replace(store).is_none());
@@ -192,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn back_off_grows_and_stays() {
+    fn poll_retry_delay_grows_up_to_a_limit() {
         assert!(back_off_delay(0) < Duration::from_millis(1_300));
         assert!(
             back_off_delay(99) >= Duration::from_secs(12)

@@ -5,37 +5,37 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::inquiry::{SupportCaseData, look_up_support_case_payments};
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::Instant;
 use store::postgres::PgStore;
 use triage::others::AffectedPurchase;
 use triage::refunds::{RefundExclusionReason, RefundSheet};
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
 /// The number of purchases that are looked up together, so that they can share one list of charges.
 const LOOK_UP_BATCH_SIZE: usize = 50;
 
 /// The result of searching for other customers who were affected by the same cause and may also
 /// need a refund.
-pub enum AffectedCustomerSearch {
+pub enum AffectedCustomerSearchResult {
     Searched(Vec<AffectedPurchase>),
-    /// The search was not possible, for the given reason. Only the requested order is then checked
-    /// for refunds.
+    /// The search for other affected customers was not possible, for the given reason. Only the requested order is then
+    /// checked for refunds.
     NotSearched(String),
 }
 
-impl AffectedCustomerSearch {
+impl AffectedCustomerSearchResult {
     /// Searches for other customers who were affected by the same cause, if the cause is known and
     /// the necessary tables are mapped.
     pub async fn search(
         store: &PgStore,
-        cause: Option<Cause>,
+        cause: Option<DoubleChargeCause>,
         since: Instant,
     ) -> Result<Self, StoreError> {
-        let Some(cause) = cause.filter(|cause| *cause != Cause::Unknown) else {
+        let Some(cause) = cause.filter(|cause| *cause != DoubleChargeCause::Unknown) else {
             return Ok(Self::NotSearched("the cause is not known".to_owned()));
         };
         match store.find_orders_with_same_cause(cause, since).await {
@@ -53,12 +53,12 @@ impl AffectedCustomerSearch {
     }
 }
 
-/// Checks the purchase `asked` and each purchase in `others` for double charges, and collects the
-/// refunds that are due.
+/// Checks the purchase of the idempotency record `asked`, and each purchase in `others`, for double charges, and
+/// collects the refunds that are due.
 pub async fn find_due_refunds(
     store: &PgStore,
-    providers: &[Arc<Account>],
-    context: &Context,
+    providers: &[Arc<ProviderAccountContext>],
+    context: &OperatorContext,
     others: &[AffectedPurchase],
     asked: &RecordId,
 ) -> Result<RefundSheet, StoreError> {

@@ -4,22 +4,22 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use monitor::store_error::StoreError;
-use payments::calibration::{Calibration, ProviderCalibrationReport};
-use payments::evidence::{Evidence, Observed};
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use payments::evidence::{Evidence, ObservedCharge};
 use payments::ids::{ProviderName, RecordId};
-use rehearsal::crash::{CrashModel, CrashSurvival};
+use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep, SampledPaymentOperation};
 use rehearsal::look_up::{
-    LookUpProblem, RehearsalVerdict, RehearsedLookUpResult, judge_rehearsed_look_up,
+    RehearsalLookUpProblem, RehearsalVerdict, RehearsedLookUpResult, judge_rehearsed_look_up,
 };
-use rehearsal::report::{RehearsalDifference, RehearsalReportBuilder, Report};
+use rehearsal::report::{RehearsalDifference, RehearsalReport, RehearsalReportBuilder};
 use rehearsal::writes::RecoveryStepRehearsal;
 
 use crate::ask_provider::EvidenceFreshness;
 use crate::calibration::calibrate_provider;
 use crate::clock;
 use crate::look_up::look_up_idempotency_records;
-use crate::session::Session;
+use crate::session::OperatorSession;
 
 /// The number of payments that are looked up together, and share the provider's lists of charges.
 const LOOK_UP_BATCH_SIZE: usize = 16;
@@ -27,22 +27,22 @@ const LOOK_UP_BATCH_SIZE: usize = 16;
 /// The maximum number of missing charges that are read again by their stored id, to explain why they were not found.
 const MAX_MISSING_CHARGES_EXPLAINED: usize = 3;
 
-/// The provider look-ups of a rehearsal, which is a dry run of resumes on completed payments. They do not depend on
-/// `[finish]`, so several versions of that section can be compared with the same look-ups.
+/// The provider look-ups of a rehearsal, which is a dry run of resumes on completed payments. The look-ups do not
+/// depend on the `[finish]` configuration, so they can be reused to compare several versions of it.
 #[derive(Debug, Clone)]
 pub struct Rehearsal {
     pub history: PaymentHistorySample,
     /// One result for each sampled payment that has been looked up at the provider.
     pub results: Vec<RehearsedLookUpResult>,
-    /// The positions of the sampled payments whose provider look-up failed its calibration check, grouped by the
-    /// reason.
+    /// The indexes of the sampled payments whose provider look-up failed its calibration (a test with payments that are
+    /// known to be paid), grouped by the reason.
     uncalibrated: BTreeMap<String, Vec<usize>>,
 }
 
 impl Rehearsal {
     /// Starts a rehearsal by sampling payments that the service completed itself. The session's store must not be used
     /// for anything else afterwards.
-    pub async fn begin(session: &Session) -> Result<Self, StoreError> {
+    pub async fn begin(session: &OperatorSession) -> Result<Self, StoreError> {
         Ok(Self {
             history: Box::pin(session.store.sample_service_history()).await?,
             results: Vec::new(),
@@ -50,7 +50,8 @@ impl Rehearsal {
         })
     }
 
-    /// Returns an empty rehearsal, for when the service's completed payments could not be read.
+    /// Returns an empty rehearsal (a dry run of resumes) that records why the service's completed payments could not be
+    /// read.
     pub fn for_unreadable_payment_history(why: &StoreError) -> Self {
         Self {
             history: PaymentHistorySample {
@@ -64,13 +65,17 @@ impl Rehearsal {
         }
     }
 
-    /// Whether a provider's settings failed their calibration check in any of the rehearsal's look-ups.
-    pub fn has_failed_calibration(&self) -> bool {
+    /// Whether, in any of the rehearsal's look-ups, a provider's settings failed calibration (a test search for known
+    /// paid payments).
+    pub fn has_failed_provider_settings_check(&self) -> bool {
         !self.uncalibrated.is_empty()
     }
 
     /// Looks up the next batch of sampled payments that have no result yet at the provider.
-    pub async fn look_up_next_batch(&mut self, session: &Session) -> Result<(), StoreError> {
+    pub async fn look_up_next_batch(
+        &mut self,
+        session: &OperatorSession,
+    ) -> Result<(), StoreError> {
         let first = self.results.len();
         let rest = self.history.operations.get(first..).unwrap_or_default();
         let Some(operations) = rest.chunks(LOOK_UP_BATCH_SIZE).next() else {
@@ -78,8 +83,9 @@ impl Rehearsal {
         };
         let found = look_up_after_simulated_crash(session, operations, self.history.crash).await?;
         for (nth, (result, evidence)) in (first..).zip(found) {
-            if let Some(Calibration::Failed { why }) = evidence.and_then(|one| one.calibration())
-                && !result.is_unanswered()
+            if let Some(LookUpCalibrationResult::Failed { why }) =
+                evidence.and_then(|one| one.provider_calibration_result())
+                && !result.has_no_provider_response()
             {
                 self.uncalibrated.entry(why).or_default().push(nth);
             }
@@ -100,19 +106,22 @@ impl Rehearsal {
         Ok(())
     }
 
-    async fn explain_missing_charges(&mut self, session: &Session) -> Result<(), StoreError> {
+    async fn explain_missing_charges(
+        &mut self,
+        session: &OperatorSession,
+    ) -> Result<(), StoreError> {
         let crash = self.history.crash;
         let all = self.history.operations.iter().zip(&mut self.results);
         let missing = all.filter(|(operation, result)| {
-            result.verdict == RehearsalVerdict::Differs(LookUpProblem::NotFound)
+            result.verdict == RehearsalVerdict::Differs(RehearsalLookUpProblem::NotFound)
                 && operation.detail.record.provider_ref.is_some()
-                && crash.provider_id == CrashSurvival::Lost
+                && crash.provider_id == KeptOrLostInCrash::Lost
         });
         for (operation, result) in missing.take(MAX_MISSING_CHARGES_EXPLAINED) {
             let again = look_up_after_simulated_crash(
                 session,
                 slice::from_ref(operation),
-                crash.with_charge_id_surviving(),
+                crash.with_charge_id_stored_before_crash(),
             )
             .await?;
             for (with_id, _) in again {
@@ -122,10 +131,11 @@ impl Rehearsal {
         Ok(())
     }
 
-    /// Returns the calibration report of each provider that found a charge.
+    /// Tests each provider that found a charge in the rehearsal against payments that are known to be paid
+    /// (calibration), and returns the reports by provider.
     pub async fn calibration_reports(
         &self,
-        session: &Session,
+        session: &OperatorSession,
     ) -> BTreeMap<ProviderName, ProviderCalibrationReport> {
         let mut reports = BTreeMap::new();
         for provider in &session.providers {
@@ -144,14 +154,17 @@ impl Rehearsal {
 
     /// Compares what the session's `[finish]` configuration would write with the rows that the service wrote, and
     /// counts the results.
-    pub async fn build_report(&self, session: &Session) -> Result<Report, StoreError> {
+    pub async fn build_report(
+        &self,
+        session: &OperatorSession,
+    ) -> Result<RehearsalReport, StoreError> {
         let mut tally = RehearsalReportBuilder::new(&self.history);
         tally.add_look_ups(&self.results, &session.context, clock::now().0);
         for (why, operations) in &self.uncalibrated {
-            tally.add_failed_calibration(operations, why);
+            tally.add_failed_provider_settings_check(operations, why);
         }
         let mistake = session.store.finish_section_error().await?;
-        let charges: Vec<Option<&Observed>> =
+        let charges: Vec<Option<&ObservedCharge>> =
             self.results.iter().map(|one| one.charge.as_ref()).collect();
         for step in RehearsedRecoveryStep::ALL {
             let scene = RecoveryStepRehearsal::new(&self.history, step, &charges);
@@ -185,11 +198,11 @@ impl Rehearsal {
 
 /// Makes the provider look-ups that a resume would make after this simulated crash, and judges their results.
 async fn look_up_after_simulated_crash(
-    session: &Session,
+    session: &OperatorSession,
     operations: &[SampledPaymentOperation],
     crash: CrashModel,
 ) -> Result<Vec<(RehearsedLookUpResult, Option<Evidence>)>, StoreError> {
-    let Session { store, context, .. } = session;
+    let OperatorSession { store, context, .. } = session;
     store.simulate_crash(operations, crash);
     let ids: Vec<RecordId> = operations
         .iter()

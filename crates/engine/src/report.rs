@@ -12,19 +12,19 @@ use monitor::report::{
 };
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
-use payments::evidence::Class;
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::RecordId;
 use payments::live::{FindingKind, LiveReconciliationStatus};
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
-use triage::verdict::Verdict;
+use triage::verdict::DoubleChargeVerdict;
 
 use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
 use crate::inquiry::{self, SupportCaseData};
 use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
-use crate::session::Session;
+use crate::session::OperatorSession;
 
 /// The number of payments that are looked up together.
 const LOOK_UP_BATCH_SIZE: usize = 500;
@@ -32,7 +32,7 @@ const LOOK_UP_BATCH_SIZE: usize = 500;
 /// A deploy or other change is listed in the report if it was made at most this long before the incident.
 const CHANGE_LOOKBACK_PERIOD: Seconds = Seconds(3_600);
 
-/// The start of the remark that the report could not read the deploys.
+/// The first words of the remark that an incident report contains when the service's deploys could not be read.
 pub const DEPLOYS_NOT_LISTED_PREFIX: &str = "Deploys and other changes are not listed";
 
 /// The period that an incident report covers unless another is given.
@@ -41,12 +41,12 @@ pub const DEFAULT_REPORT_PERIOD: Seconds = Seconds(86_400);
 /// The incident to report on.
 #[derive(Debug, Clone)]
 pub enum IncidentReportScope {
-    /// The payments that were created or resumed in this time.
-    Period(Window),
-    /// Like `Period`, but the report starts with the incident that this time contains.
-    IncidentIn(Window),
-    /// The payments that were acted on under this ticket, and those that are still open from the
-    /// time of the first of them until the last action.
+    /// The report covers the payments that were created or resumed in this period.
+    Period(TimeWindow),
+    /// Like `Period`, except that the report begins at the start of the incident within this time window.
+    IncidentIn(TimeWindow),
+    /// The report covers the payments that operators acted on under this ticket. It also covers those that are still
+    /// open and date from between the first of these payments and the last action.
     Ticket(String),
 }
 
@@ -63,7 +63,7 @@ pub enum ReportError {
 /// Gathers the incident report. `snapshot` supplies the results of live reconciliation and the recent deploys and other
 /// changes.
 pub async fn gather_incident_report(
-    session: &Session,
+    session: &OperatorSession,
     subject: IncidentReportScope,
     snapshot: &Snapshot,
 ) -> Result<IncidentReport, ReportError> {
@@ -73,7 +73,7 @@ pub async fn gather_incident_report(
             (range, None)
         }
         IncidentReportScope::Ticket(ticket) => (
-            Window {
+            TimeWindow {
                 from: Instant::UNIX_EPOCH,
                 to: Seconds(86_400).after(snapshot.db_now),
             },
@@ -118,7 +118,7 @@ pub async fn gather_incident_report(
             .ok_or_else(|| ReportError::NoSuchTicket(ticket.clone()))?;
         let created = report.payments.iter().map(|one| one.record.created_at);
         let from = created.min().unwrap_or(first.at);
-        report.range = Window { from, to: last.at };
+        report.range = TimeWindow { from, to: last.at };
     }
     report.work = group_operator_actions(actions);
     let mut open = still_open_payment_ids(session, &mut report).await?;
@@ -132,7 +132,12 @@ pub async fn gather_incident_report(
     );
     found.retain(|id| ids.insert(id.clone()));
     Box::pin(add_looked_up_payments(session, &found, &mut report)).await?;
-    Box::pin(add_declined_and_abandoned(session, &ids, &mut report)).await?;
+    Box::pin(add_declined_and_abandoned_payments(
+        session,
+        &ids,
+        &mut report,
+    ))
+    .await?;
     if let Some(incident) = report.incident_period().filter(|_| starts_with_incident) {
         report.range.from = incident.from;
     }
@@ -144,13 +149,14 @@ pub async fn gather_incident_report(
     Ok(report)
 }
 
-fn window_contains(range: Window, at: Instant) -> bool {
+fn time_window_contains(range: TimeWindow, at: Instant) -> bool {
     (range.from..=range.to).contains(&at)
 }
 
-/// Returns the payments of the report's time that are stuck or have an unknown outcome.
+/// Returns the ids of the payments that were created in the report's time range and are still stuck or have an unknown
+/// outcome.
 async fn still_open_payment_ids(
-    session: &Session,
+    session: &OperatorSession,
     report: &mut IncidentReport,
 ) -> Result<BTreeSet<RecordId>, StoreError> {
     let backlog = session.read_unresolved_payments().await?;
@@ -158,7 +164,7 @@ async fn still_open_payment_ids(
     let mut outside = BTreeSet::new();
     for answer in [backlog.stuck, backlog.unknown] {
         match answer {
-            Answer::Known { value: list, .. } => {
+            DatabaseQueryOutcome::Known { value: list, .. } => {
                 if list.is_cut_off {
                     report
                         .problems
@@ -166,17 +172,17 @@ async fn still_open_payment_ids(
                 }
                 let open = list.records.into_iter();
                 for record in open.filter(|record| !session.is_offline_payment(record)) {
-                    if window_contains(report.range, record.created_at) {
+                    if time_window_contains(report.range, record.created_at) {
                         ids.insert(record.id);
                     } else {
                         outside.insert(record.id);
                     }
                 }
             }
-            Answer::NotKnown { why } => report
+            DatabaseQueryOutcome::NotKnown { why } => report
                 .problems
                 .push(format!("The open payments are NOT KNOWN: {why}")),
-            Answer::Off { .. } => {}
+            DatabaseQueryOutcome::Off { .. } => {}
         }
     }
     for affected in &report.payments {
@@ -190,8 +196,8 @@ async fn still_open_payment_ids(
 
 /// Adds the declined and abandoned payments of the incident's period to the report, because the lists of open payments
 /// leave them out.
-async fn add_declined_and_abandoned(
-    session: &Session,
+async fn add_declined_and_abandoned_payments(
+    session: &OperatorSession,
     known: &BTreeSet<RecordId>,
     report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
@@ -200,7 +206,7 @@ async fn add_declined_and_abandoned(
     };
     let late = session.context.policy.stuck_after.before(report.made_at);
     let is_affected = |record: &Record| {
-        window_contains(incident, record.created_at)
+        time_window_contains(incident, record.created_at)
             && record.created_at < late
             && !known.contains(&record.id)
             && !record.lease.is_live(report.made_at)
@@ -229,14 +235,14 @@ async fn add_declined_and_abandoned(
     Ok(())
 }
 
-/// Adds the findings of live reconciliation in the report's period, and returns their idempotency record ids. With a
-/// `start`, all earlier findings are only listed, however old they are.
+/// Adds the findings of live reconciliation in the report's period to the report, and returns their idempotency record
+/// ids. If `start` is given, all findings before it, however old, are listed separately and their ids are not returned.
 fn add_reconciliation_findings(
     snapshot: &Snapshot,
     start: Option<Instant>,
     report: &mut IncidentReport,
 ) -> BTreeSet<RecordId> {
-    let listed = Window {
+    let listed = TimeWindow {
         from: start.map_or(report.range.from, |_| Instant::UNIX_EPOCH),
         to: report.range.to,
     };
@@ -270,7 +276,7 @@ fn add_reconciliation_findings(
         for finding in summary
             .findings
             .iter()
-            .filter(|finding| window_contains(listed, finding.at))
+            .filter(|finding| time_window_contains(listed, finding.at))
         {
             let sentence = format!(
                 "Charge {} at {}: {}.",
@@ -304,7 +310,7 @@ fn add_reconciliation_findings(
 
 /// Reads and looks up these payments, and adds them and their refunds to the report.
 async fn add_looked_up_payments(
-    session: &Session,
+    session: &OperatorSession,
     ids: &BTreeSet<RecordId>,
     report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
@@ -332,7 +338,7 @@ async fn add_looked_up_payments(
         .await;
         let current: Vec<RecordWithHistory> = looked_up
             .into_iter()
-            .map(RecordWithLookUp::into_record_with_latest_look_up)
+            .map(RecordWithLookUp::merge_look_up_into_record)
             .collect();
         let records: Vec<&Record> = current.iter().map(|facts| &facts.detail.record).collect();
         let names = session.store.customer_details_of_records(&records).await?;
@@ -364,14 +370,14 @@ fn has_several_charges(facts: &RecordWithHistory) -> bool {
     let charged = charges
         .into_iter()
         .flatten()
-        .filter(|charge| charge.class == Class::Succeeded);
+        .filter(|charge| charge.class == ChargeStatusClass::Succeeded);
     charged.count() > 1
 }
 
 /// Decides, as for a support case, whether the order of an idempotency record was charged twice, and adds the refunds
 /// that are due to the report.
 async fn add_due_refunds_to_report(
-    session: &Session,
+    session: &OperatorSession,
     id: &RecordId,
     report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
@@ -405,7 +411,10 @@ async fn add_due_refunds_to_report(
             });
         }
     }
-    let is_harmless = matches!(triage.verdict, Verdict::ChargedOnce | Verdict::TwoOrders);
+    let is_harmless = matches!(
+        triage.verdict,
+        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders
+    );
     if !is_harmless && triage.charges_to_refund().next().is_none() {
         report.problems.push(format!(
             "The order of {id} has several charges. Check it with unstuck triage."
@@ -414,9 +423,10 @@ async fn add_due_refunds_to_report(
     Ok(())
 }
 
-/// Adds the deploys and other changes, of the database and of `[changes]`, from an hour before the incident.
+/// Adds to the report the deploys and other service changes since an hour before the incident. They come from the
+/// database and from the `[changes]` command.
 async fn add_deploys_and_changes(
-    session: &Session,
+    session: &OperatorSession,
     snapshot: &Snapshot,
     report: &mut IncidentReport,
 ) {
@@ -431,7 +441,7 @@ async fn add_deploys_and_changes(
     let Some(incident) = report.incident_period() else {
         return;
     };
-    let period = Window {
+    let period = TimeWindow {
         from: CHANGE_LOOKBACK_PERIOD.before(incident.from),
         to: report.range.to,
     };
@@ -446,7 +456,7 @@ async fn add_deploys_and_changes(
         }
     }
     changes.retain(|change| {
-        window_contains(period, change.at) && !monitor::cause::is_routine_job_run(change)
+        time_window_contains(period, change.at) && !monitor::cause::is_routine_job_run(change)
     });
     changes.sort_by_key(|change| change.at);
     report.changes = changes;

@@ -12,7 +12,7 @@ use payments::time::{self, Instant, Seconds};
 use pgconnect::EnvVarReader;
 use responses::HttpResponseCounts;
 use responses::follow::LogFollowError;
-use responses::prometheus::{PrometheusClient, Query, QueryError};
+use responses::prometheus::{PrometheusClient, PrometheusQuery, QueryError};
 use responses::tally::{LogOptions, UnusableLogError};
 use secrecy::SecretString;
 use tokio::sync::watch;
@@ -30,7 +30,7 @@ pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
 const SOURCE_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Response counts are treated as stale when their age exceeds the configured timeout by this much.
-const STALENESS_MARGIN: Seconds = Seconds(30);
+const STALE_COUNTS_GRACE_PERIOD: Seconds = Seconds(30);
 
 /// The settings of the `[responses]` configuration section.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +52,7 @@ pub enum ResponseCountSource {
         options: LogOptions,
     },
     Prometheus {
-        query: Query,
+        query: PrometheusQuery,
         /// The environment variable that holds a bearer token.
         token_variable: Option<String>,
     },
@@ -152,7 +152,7 @@ impl HttpResponseCountFeed {
                 arguments,
                 options,
             } => {
-                let command = command::LogCommand {
+                let command = command::AccessLogCommand {
                     program,
                     arguments,
                     options,
@@ -210,7 +210,7 @@ impl HttpResponseCountFeed {
         let age = time::age(reading.at, now);
         match &reading.result {
             Err(error) => not_known(error),
-            Ok(_) if age.0 > STALENESS_MARGIN.0.saturating_add(self.timeout.0) => {
+            Ok(_) if age.0 > STALE_COUNTS_GRACE_PERIOD.0.saturating_add(self.timeout.0) => {
                 not_known(&ResponseCountError::Stalled(age))
             }
             Ok(counts) => ResponseCountsReport::Known(Box::new(counts.clone())),

@@ -7,9 +7,9 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
-use monitor::snapshot::{ConsoleOnlySnapshotData, OperatorAttention, Snapshot};
+use monitor::snapshot::{ConsoleOnlySnapshotData, OperatorAttentionLevel, Snapshot};
 use payments::ids::{OrderId, PaymentId};
-use payments::live::NoRiskPaymentCounts;
+use payments::live::OpenPaymentCountsWithoutRisk;
 use payments::record::Record;
 use payments::rule::RuleReport;
 use store::postgres::PgStore;
@@ -17,10 +17,10 @@ use store::postgres::PgStore;
 /// The shortest time between two background reads of the screen details.
 const MIN_READ_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The parts of a snapshot that determine which screen details are read from the database.
+/// The parts of a snapshot that determine which additional data is read from the database for the console's screens.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct ScreenDetailsRequest {
-    set_aside: NoRiskPaymentCounts,
+    set_aside: OpenPaymentCountsWithoutRisk,
     /// The orders whose details are needed, each with one of its payments.
     orders: BTreeMap<OrderId, Option<PaymentId>>,
 }
@@ -32,7 +32,8 @@ pub struct ScreenDetailsFeed {
 }
 
 impl ScreenDetailsFeed {
-    /// Starts the background task that reads the screen details. The task ends when the feed is dropped.
+    /// Starts the background task that reads the data that only the console's screens need. The task ends when the
+    /// returned value is dropped.
     pub fn start(store: Arc<PgStore>) -> Self {
         let (wanted, changes) = watch::channel(ScreenDetailsRequest::default());
         let (published, details) = watch::channel(Arc::default());
@@ -54,7 +55,7 @@ impl ScreenDetailsFeed {
 
     pub fn add_to_snapshot(&self, snapshot: &mut Snapshot) {
         snapshot.details = Arc::clone(&self.details.borrow());
-        if self.store.user_attention_level() == OperatorAttention::Distant {
+        if self.store.current_operator_attention() == OperatorAttentionLevel::Distant {
             return;
         }
         let lists = [&snapshot.stuck, &snapshot.unknown];
@@ -78,15 +79,15 @@ fn order_and_payment_ids(record: &Record) -> Option<(OrderId, Option<PaymentId>)
     Some((record.order.clone()?, record.payment.clone()))
 }
 
-/// Reads the details whenever the request for them changes. A read that fails leaves the details as they are, and is
-/// repeated after the next change.
+/// Rereads the console's extra data about open payments and their orders whenever `changes` asks for different data. A
+/// failed read keeps the previous data, and is repeated after the next change.
 async fn refresh_details_on_change(
     store: Arc<PgStore>,
     mut changes: watch::Receiver<ScreenDetailsRequest>,
     published: watch::Sender<Arc<ConsoleOnlySnapshotData>>,
 ) {
     let mut details = ConsoleOnlySnapshotData::default();
-    let mut listed = NoRiskPaymentCounts::default();
+    let mut listed = OpenPaymentCountsWithoutRisk::default();
     while changes.changed().await.is_ok() {
         let ScreenDetailsRequest {
             set_aside,

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use crate::ask_provider::EvidenceFreshness;
 use crate::clock;
-use crate::executor::{EvidenceStorage, find_stored_look_up};
+use crate::executor::{LookUpResultStorage, find_stored_look_up};
 use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
-use crate::observer::{Observer, SnapshotDepth};
-use guard::action::Request;
+use crate::observer::{Observer, SnapshotDetailLevel};
+use guard::action::RequestedAction;
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, StepRefusal, make_plan};
+use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
@@ -19,7 +19,7 @@ use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::RecordId;
 use payments::live::is_offline_payment_method;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::postgres::PgStore;
 use tokio::sync::watch;
@@ -28,18 +28,18 @@ use tokio::sync::watch;
 const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
 
 /// The database, the payment providers and the operator with which a plan is made and carried out.
-pub struct Session {
+pub struct OperatorSession {
     pub store: Arc<PgStore>,
-    pub context: Context,
+    pub context: OperatorContext,
     pub server: DatabaseServerInfo,
-    /// Whether the operator has asked the run to stop.
+    /// Whether the operator has asked to stop the work in progress.
     interrupted: watch::Sender<bool>,
-    pub(crate) providers: Vec<Arc<Account>>,
+    pub(crate) providers: Vec<Arc<ProviderAccountContext>>,
 }
 
 /// An error that stopped the work on one idempotency record before anything was changed.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum RecordError {
+pub enum RecordProcessingError {
     #[error(transparent)]
     Refused(#[from] StepRefusal),
     #[error("The record could not be read: {0}.")]
@@ -52,20 +52,20 @@ pub enum RecordError {
     LookUp(String),
 }
 
-impl From<RecordError> for PlanStepResult {
-    fn from(why: RecordError) -> Self {
+impl From<RecordProcessingError> for PlanStepResult {
+    fn from(why: RecordProcessingError) -> Self {
         let status = match why {
-            RecordError::Store(_) => PlanStepStatus::NotKnown,
-            RecordError::Refused(_) | RecordError::NoRecord(_) | RecordError::LookUp(_) => {
-                PlanStepStatus::Skipped
-            }
+            RecordProcessingError::Store(_) => PlanStepStatus::NotKnown,
+            RecordProcessingError::Refused(_)
+            | RecordProcessingError::NoRecord(_)
+            | RecordProcessingError::LookUp(_) => PlanStepStatus::Skipped,
         };
         Self::new(status, why.to_string())
     }
 }
 
 /// An idempotency record as it was read after a provider look-up, and the result of that look-up.
-pub type RecordLookUpResult = Result<(RecordWithHistory, Evidence), RecordError>;
+pub type RecordLookUpResult = Result<(RecordWithHistory, Evidence), RecordProcessingError>;
 
 /// Returns true if a look-up was sent and the provider did not answer it.
 pub fn is_provider_unreachable(answer: &RecordLookUpResult) -> bool {
@@ -74,15 +74,15 @@ pub fn is_provider_unreachable(answer: &RecordLookUpResult) -> bool {
         .is_ok_and(|(_, evidence)| matches!(evidence.outcome, LookupOutcome::Unreachable { .. }))
 }
 
-impl Session {
+impl OperatorSession {
     /// Connects to the database, and adds the database role to the operator's context.
     pub async fn connect(
         store: Arc<PgStore>,
-        providers: Vec<Arc<Account>>,
-        context: Context,
+        providers: Vec<Arc<ProviderAccountContext>>,
+        context: OperatorContext,
     ) -> Result<Self, StoreError> {
         let server = store.get_or_load_server_info().await?;
-        let context = Context {
+        let context = OperatorContext {
             role: server.role.clone(),
             ..context
         };
@@ -97,8 +97,8 @@ impl Session {
 
     /// Reads every stuck record and every payment with an unknown outcome.
     pub async fn read_unresolved_payments(&self) -> Result<UnresolvedPaymentBacklog, StoreError> {
-        let observer = Observer::without_sources(Arc::clone(&self.store));
-        let snapshot = Box::pin(observer.take_snapshot(SnapshotDepth::AllRows)).await?;
+        let observer = Observer::for_database_only(Arc::clone(&self.store));
+        let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::AllRows)).await?;
         Ok(UnresolvedPaymentBacklog::from_snapshot(
             &snapshot,
             self.context.policy.stuck_after,
@@ -114,7 +114,8 @@ impl Session {
         })
     }
 
-    /// Kills the team's `[finish]` command if it is running, and stops the plan's run after its current batch.
+    /// Stops the running resume plan after its current batch, and kills the external command configured under
+    /// `[finish]` if that is running.
     pub fn interrupt(&self) {
         self.interrupted.send_replace(true);
     }
@@ -140,25 +141,28 @@ impl Session {
     /// Returns the reason why the connected database user cannot resume payments, or `None` if it
     /// can.
     pub fn resume_unavailable_reason(&self) -> Option<&String> {
-        let closed = self.server.closed.get(&Request::Resume);
+        let closed = self.server.closed.get(&RequestedAction::Resume);
         self.server.read_only.as_ref().or(closed)
     }
 
-    pub async fn read_record(&self, id: &RecordId) -> Result<RecordWithHistory, RecordError> {
+    pub async fn read_record(
+        &self,
+        id: &RecordId,
+    ) -> Result<RecordWithHistory, RecordProcessingError> {
         let facts = self.store.load_record_with_history(id).await?;
-        facts.ok_or_else(|| RecordError::NoRecord(id.clone()))
+        facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
     }
 
     /// Reads several records, and returns them in the same order.
     pub async fn read_records(
         &self,
         ids: &[RecordId],
-    ) -> Vec<Result<RecordWithHistory, RecordError>> {
+    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         match self.store.load_records_with_history(ids).await {
             Ok(all) => all
                 .into_iter()
                 .zip(ids)
-                .map(|(facts, id)| facts.ok_or_else(|| RecordError::NoRecord(id.clone())))
+                .map(|(facts, id)| facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone())))
                 .collect(),
             Err(error) => vec![Err(error.into()); ids.len()],
         }
@@ -166,7 +170,7 @@ impl Session {
 
     fn authorise_look_up(&self, facts: &RecordWithHistory) -> Result<Armed, StepRefusal> {
         let now = clock::now();
-        let plan = make_plan(Request::LookUp, facts, &self.context, now)?;
+        let plan = plan_requested_action(RequestedAction::LookUp, facts, &self.context, now)?;
         plan.authorise(facts, &OperatorInput::default(), &self.context, now)
     }
 
@@ -174,7 +178,7 @@ impl Session {
     pub async fn look_up_at_providers(
         &self,
         records: Vec<RecordWithHistory>,
-        storage: EvidenceStorage,
+        storage: LookUpResultStorage,
         basis: EvidenceFreshness,
     ) -> Vec<RecordLookUpResult> {
         if let [only] = records.as_slice() {
@@ -191,11 +195,13 @@ impl Session {
         let answered = |RecordWithLookUp { facts, evidence }| {
             Ok((
                 facts,
-                evidence.map_err(|why| RecordError::LookUp(format!("Nothing was sent: {why}")))?,
+                evidence.map_err(|why| {
+                    RecordProcessingError::LookUp(format!("Nothing was sent: {why}"))
+                })?,
             ))
         };
         let mut all: Vec<RecordLookUpResult> = looked_up.into_iter().map(answered).collect();
-        if storage == EvidenceStorage::Database {
+        if storage == LookUpResultStorage::Database {
             for some in all.chunks_mut(LOOK_UP_STORE_BATCH_SIZE) {
                 self.store_look_ups(some).await;
             }
@@ -229,30 +235,35 @@ impl Session {
         let ids: Vec<RecordId> = pending.iter().map(|(id, ..)| id.clone()).collect();
         let after = self.read_records(&ids).await;
         for (((_, evidence, slot), stored), after) in pending.into_iter().zip(stored).zip(after) {
-            *slot = stored.map_err(RecordError::LookUp).and(after).map(|after| {
-                let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);
-                (after, evidence)
-            });
+            *slot = stored
+                .map_err(RecordProcessingError::LookUp)
+                .and(after)
+                .map(|after| {
+                    let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);
+                    (after, evidence)
+                });
         }
     }
 
-    /// Looks up a single record. The audit log shows a single look-up as an intent and an outcome, and each look-up of
-    /// a larger group as one event.
+    /// Looks up one payment at its provider. The audit log gets an intent entry and an outcome entry for it, whereas
+    /// each look-up of a bulk operation gets only one entry.
     async fn look_up_single_record(
         &self,
         facts: &RecordWithHistory,
-        storage: EvidenceStorage,
-    ) -> Result<(RecordWithHistory, Evidence), RecordError> {
+        storage: LookUpResultStorage,
+    ) -> Result<(RecordWithHistory, Evidence), RecordProcessingError> {
         let armed = self.authorise_look_up(facts)?;
         let evidence = match self.execute_look_up(armed, storage).await {
             (Outcome::Done { .. }, Some(evidence)) => evidence,
             (Outcome::Done { .. }, None) => {
-                return Err(RecordError::LookUp("It returned no result.".to_owned()));
+                return Err(RecordProcessingError::LookUp(
+                    "It returned no result.".to_owned(),
+                ));
             }
             (
                 Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. },
                 _,
-            ) => return Err(RecordError::LookUp(why)),
+            ) => return Err(RecordProcessingError::LookUp(why)),
         };
         let after = self.read_record(&facts.detail.record.id).await?;
         let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);

@@ -24,7 +24,7 @@ impl ExternalDataSources {
     pub(super) async fn wait_for_first_log_reads(&self) {
         let changes = async {
             if let Some(feed) = &self.changes {
-                feed.wait_for_first_run().await;
+                feed.wait_for_first_command_run().await;
             }
         };
         let responses = async {
@@ -35,7 +35,7 @@ impl ExternalDataSources {
         tokio::join!(changes, responses);
     }
 
-    /// Adds the newest result of every source to a snapshot.
+    /// Adds the latest deploys and other changes, HTTP response counts and live reconciliation results to a snapshot.
     pub(super) fn add_to_snapshot(
         &self,
         snapshot: &mut Snapshot,

@@ -8,17 +8,17 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use crate::clock;
 use crate::look_up::look_up_idempotency_records;
 use guard::payment_state::PaymentState;
-use monitor::cause::{unresolved_record_positions, unresolved_records_at_positions};
-use monitor::snapshot::{OperatorAttention, Snapshot};
+use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
+use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
-use payments::ids::{RecordId, Target};
+use payments::ids::{RecordId, VersionedRecordId};
 use payments::live::LiveReconciliationStatus;
-use payments::policy::Context;
-use payments::query::Window;
+use payments::policy::OperatorContext;
+use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
 use store::postgres::PgStore;
@@ -27,38 +27,43 @@ use store::postgres::PgStore;
 const FIRST_BATCH_SIZE: usize = 50;
 const MAX_BATCH_SIZE: usize = 400;
 
-/// The shortest time until a payment with a final answer is looked up again; `OPEN_RESULT_RECHECK_DELAY` applies
-/// without a final answer. The time grows to a tenth of the payment's age, up to [`MAX_RECHECK_DELAY`].
+/// The minimum delay before a payment is looked up again after the provider reported a final state; otherwise
+/// `OPEN_RESULT_RECHECK_DELAY` applies. The delay grows to a tenth of the payment's age, up to [`MAX_REPEAT_LOOK_UP_DELAY`].
 const FINAL_RESULT_RECHECK_DELAY: Seconds = Seconds(300);
 const OPEN_RESULT_RECHECK_DELAY: Seconds = Seconds(30);
-const MAX_RECHECK_DELAY: Seconds = Seconds(6 * 3_600);
+const MAX_REPEAT_LOOK_UP_DELAY: Seconds = Seconds(6 * 3_600);
 
 /// After a batch of repeated provider look-ups, the pause before the next batch is this many times the batch's
 /// duration.
-const RECHECK_PAUSE_FACTOR: u32 = 10;
+const PAUSE_TO_BATCH_DURATION_RATIO: u32 = 10;
 
-/// The maximum age of an incident. `INCIDENT_TIME_MARGIN` is how long before its oldest stuck payment an incident may
-/// have begun.
+/// The maximum age of a stuck payment that still counts towards the current incident. `INCIDENT_TIME_MARGIN` is how
+/// long before its oldest stuck payment an incident may have begun.
 const MAX_INCIDENT_AGE: Seconds = Seconds(86_400);
-const INCIDENT_TIME_MARGIN: Seconds = Seconds(900);
+const MARGIN_AROUND_INCIDENT_PERIOD: Seconds = Seconds(900);
 
 /// The pause when no provider look-up is due, or after a database error.
 const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 
 /// Passes the open payments of each snapshot to the background task that looks them up at their providers, and returns
 /// the task's results.
-pub struct BackgroundLookUpFeed {
-    wanted: watch::Sender<Vec<Target>>,
+pub struct BackgroundProviderLookUpHandle {
+    wanted: watch::Sender<Vec<VersionedRecordId>>,
     results: watch::Receiver<Arc<BackgroundProviderLookups>>,
     store: Arc<PgStore>,
-    /// The creation times of the oldest and the newest payment that was seen stuck.
-    incident: Mutex<Option<Window>>,
+    /// The period of the incident, from the creation time of the oldest payment that was seen stuck to that of the
+    /// newest.
+    incident: Mutex<Option<TimeWindow>>,
 }
 
-impl BackgroundLookUpFeed {
+impl BackgroundProviderLookUpHandle {
     /// Starts the background task that looks up open payments at their providers. The task ends when the feed is
     /// dropped.
-    pub fn start(store: Arc<PgStore>, providers: Vec<Arc<Account>>, context: Context) -> Self {
+    pub fn start(
+        store: Arc<PgStore>,
+        providers: Vec<Arc<ProviderAccountContext>>,
+        context: OperatorContext,
+    ) -> Self {
         let (wanted, open) = watch::channel(Vec::new());
         let (published, results) = watch::channel(Arc::default());
         let surveyor = BackgroundLookUpTask {
@@ -77,7 +82,7 @@ impl BackgroundLookUpFeed {
         }
     }
 
-    pub fn subscribe(&self) -> watch::Receiver<Arc<BackgroundProviderLookups>> {
+    pub fn subscribe_to_results(&self) -> watch::Receiver<Arc<BackgroundProviderLookups>> {
         self.results.clone()
     }
 
@@ -87,14 +92,16 @@ impl BackgroundLookUpFeed {
             .live
             .iter()
             .all(|one| one.status != LiveReconciliationStatus::NotStarted);
-        if is_ready && self.store.user_attention_level() != OperatorAttention::Distant {
-            let positions = unresolved_record_positions(snapshot, self.store.policy().stuck_after);
-            let mut open = unresolved_records_at_positions(snapshot, &positions);
+        if is_ready && self.store.current_operator_attention() != OperatorAttentionLevel::Distant {
+            let positions =
+                unresolved_record_list_indexes(snapshot, self.store.policy().stuck_after);
+            let mut open = unresolved_records_by_index(snapshot, &positions);
             let incident = self.extend_incident_window(&open, snapshot.db_now);
             // A shop always has abandoned checkouts, so only those of the incident are looked up.
             open.extend(snapshot.details.set_aside.iter().filter(|record| {
-                incident.is_some_and(|Window { from, to }| {
-                    (INCIDENT_TIME_MARGIN.before(from)..=INCIDENT_TIME_MARGIN.after(to))
+                incident.is_some_and(|TimeWindow { from, to }| {
+                    (MARGIN_AROUND_INCIDENT_PERIOD.before(from)
+                        ..=MARGIN_AROUND_INCIDENT_PERIOD.after(to))
                         .contains(&record.created_at)
                 })
             }));
@@ -103,7 +110,8 @@ impl BackgroundLookUpFeed {
             let found: HashSet<&RecordId> =
                 findings.filter_map(|one| one.record.as_ref()).collect();
             open.sort_by_key(|record| found.contains(&record.id));
-            let open: Vec<Target> = open.into_iter().map(Record::id_and_version).collect();
+            let open: Vec<VersionedRecordId> =
+                open.into_iter().map(Record::id_and_version).collect();
             self.wanted
                 .send_if_modified(|wanted| std::mem::replace(wanted, open) != *wanted);
         }
@@ -111,7 +119,7 @@ impl BackgroundLookUpFeed {
     }
 
     /// Extends the incident's time window to cover these stuck payments, and returns the window.
-    fn extend_incident_window(&self, stuck: &[&Record], now: Instant) -> Option<Window> {
+    fn extend_incident_window(&self, stuck: &[&Record], now: Instant) -> Option<TimeWindow> {
         let mut incident = self.incident.lock().unwrap_or_else(PoisonError::into_inner);
         let known = incident.iter().flat_map(|known| [known.from, known.to]);
         let times = stuck.iter().map(|record| record.created_at).chain(known);
@@ -119,22 +127,22 @@ impl BackgroundLookUpFeed {
             .filter(|at| MAX_INCIDENT_AGE.after(*at) > now)
             .collect();
         let ends = recent.iter().min().zip(recent.iter().max());
-        *incident = ends.map(|(&from, &to)| Window { from, to });
+        *incident = ends.map(|(&from, &to)| TimeWindow { from, to });
         *incident
     }
 }
 
 struct BackgroundLookUpTask {
     store: Arc<PgStore>,
-    providers: Vec<Arc<Account>>,
-    context: Context,
+    providers: Vec<Arc<ProviderAccountContext>>,
+    context: OperatorContext,
     published: watch::Sender<Arc<BackgroundProviderLookups>>,
     /// The provider look-up result of each payment, with the time at which that payment is looked up again.
     known: BTreeMap<RecordId, (PaymentLookupSummary, Instant)>,
 }
 
 impl BackgroundLookUpTask {
-    async fn run(mut self, mut wanted: watch::Receiver<Vec<Target>>) {
+    async fn run(mut self, mut wanted: watch::Receiver<Vec<VersionedRecordId>>) {
         let mut size = FIRST_BATCH_SIZE;
         let mut repeats_from = clock::now().0;
         while wanted.has_changed().is_ok() {
@@ -142,30 +150,34 @@ impl BackgroundLookUpTask {
             let now = clock::now().0;
             let listed: HashSet<&RecordId> = open.iter().map(|target| &target.id).collect();
             self.known.retain(|id, _| listed.contains(id));
-            let (mut new, old): (Vec<&Target>, Vec<&Target>) = open.iter().partition(|target| {
-                self.known
-                    .get(&target.id)
-                    .is_none_or(|(known, _)| known.version != target.version)
-            });
+            let (mut new, old): (Vec<&VersionedRecordId>, Vec<&VersionedRecordId>) =
+                open.iter().partition(|target| {
+                    self.known
+                        .get(&target.id)
+                        .is_none_or(|(known, _)| known.version != target.version)
+                });
             let is_repeat = new.is_empty();
             if is_repeat && now >= repeats_from {
-                let is_due = |target: &&Target| {
+                let is_due = |target: &&VersionedRecordId| {
                     self.known
                         .get(&target.id)
                         .is_some_and(|(_, due)| *due <= now)
                 };
                 new = old.into_iter().filter(is_due).collect();
             }
-            let batch: Vec<Target> = new.into_iter().take(size).cloned().collect();
+            let batch: Vec<VersionedRecordId> = new.into_iter().take(size).cloned().collect();
             let elapsed = clock::stopwatch();
             if batch.is_empty() {
                 size = FIRST_BATCH_SIZE;
                 clock::with_timeout(IDLE_SLEEP_DURATION, wanted.changed()).await;
-            } else if Box::pin(self.look_up_and_publish(&batch)).await.is_none() {
+            } else if Box::pin(self.look_up_payments_and_publish_results(&batch))
+                .await
+                .is_none()
+            {
                 clock::sleep_for(IDLE_SLEEP_DURATION).await;
             } else if is_repeat {
-                repeats_from =
-                    Seconds((elapsed() * RECHECK_PAUSE_FACTOR).as_secs()).after(clock::now().0);
+                repeats_from = Seconds((elapsed() * PAUSE_TO_BATCH_DURATION_RATIO).as_secs())
+                    .after(clock::now().0);
             } else {
                 size = size.saturating_mul(4).min(MAX_BATCH_SIZE);
             }
@@ -174,7 +186,10 @@ impl BackgroundLookUpTask {
 
     /// Looks up these payments at their providers and publishes the results. Returns `None` if the payments could not
     /// be read from the database.
-    async fn look_up_and_publish(&mut self, targets: &[Target]) -> Option<()> {
+    async fn look_up_payments_and_publish_results(
+        &mut self,
+        targets: &[VersionedRecordId],
+    ) -> Option<()> {
         let ids: Vec<RecordId> = targets.iter().map(|target| target.id.clone()).collect();
         let read = self.store.load_records_with_history(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
@@ -190,7 +205,7 @@ impl BackgroundLookUpTask {
         let mut results = BTreeMap::new();
         for facts in looked_up
             .into_iter()
-            .map(crate::look_up::RecordWithLookUp::into_record_with_latest_look_up)
+            .map(crate::look_up::RecordWithLookUp::merge_look_up_into_record)
         {
             if let Some(result) = PaymentLookupSummary::from_newest_lookup(&facts, &self.context) {
                 results.insert(
@@ -205,13 +220,13 @@ impl BackgroundLookUpTask {
                 .remove(&target.id)
                 .filter(|(result, _)| result.version == target.version);
             let (result, age) =
-                result.unwrap_or_else(|| (unknown_state_result(target, now), Seconds(0)));
+                result.unwrap_or_else(|| (summary_with_unknown_state(target, now), Seconds(0)));
             let least = if result.is_finishable {
                 FINAL_RESULT_RECHECK_DELAY
             } else {
                 OPEN_RESULT_RECHECK_DELAY
             };
-            let wait = Seconds(age.0 / 10).clamp(least, MAX_RECHECK_DELAY);
+            let wait = Seconds(age.0 / 10).clamp(least, MAX_REPEAT_LOOK_UP_DELAY);
             self.known
                 .insert(target.id.clone(), (result, wait.after(now)));
         }
@@ -222,7 +237,7 @@ impl BackgroundLookUpTask {
     }
 }
 
-fn unknown_state_result(target: &Target, at: Instant) -> PaymentLookupSummary {
+fn summary_with_unknown_state(target: &VersionedRecordId, at: Instant) -> PaymentLookupSummary {
     PaymentLookupSummary {
         id: target.id.clone(),
         version: target.version.clone(),

@@ -7,16 +7,16 @@ use tokio::sync::Mutex;
 
 use super::ask_provider::EvidenceFreshness;
 use super::executor::{
-    EvidenceStorage, ExecutionResult, FinalProviderCheck, find_stored_look_up, not_sent_outcome,
+    ExecutionResult, FinalProviderCheck, LookUpResultStorage, find_stored_look_up, not_sent_outcome,
 };
 use super::find_charge::search_database_then_providers;
 use super::inquiry::{self, SupportCaseData};
 use super::poller::ConnectedStoreReceiver;
-use super::refunds::{self, AffectedCustomerSearch};
-use super::session::Session;
-use crate::account::Account;
+use super::refunds::{self, AffectedCustomerSearchResult};
+use super::session::OperatorSession;
+use crate::account::ProviderAccountContext;
 use guard::acknowledgement::Acknowledgement;
-use guard::action::Change;
+use guard::action::GuardedChange;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedActionEvent};
 use guard::plan::Armed;
@@ -24,16 +24,16 @@ use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::Instant;
 use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
 use triage::search_term::SearchTerm;
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
 /// The outcome of an operator's action, and the idempotency record as it was read afterwards.
 #[derive(Debug)]
@@ -59,8 +59,8 @@ pub enum RefundSearchError {
 #[derive(Clone)]
 pub struct Worker {
     store: ConnectedStoreReceiver,
-    providers: Vec<Arc<Account>>,
-    context: Arc<Context>,
+    providers: Vec<Arc<ProviderAccountContext>>,
+    context: Arc<OperatorContext>,
     /// Locked during a search for refunds, because each search sends many requests to the provider.
     refund_search: Arc<Mutex<()>>,
 }
@@ -68,8 +68,8 @@ pub struct Worker {
 impl Worker {
     pub fn new(
         store: ConnectedStoreReceiver,
-        providers: Vec<Arc<Account>>,
-        context: Context,
+        providers: Vec<Arc<ProviderAccountContext>>,
+        context: OperatorContext,
     ) -> Self {
         #[cfg(debug_assertions)]
         super::fault::install_pause_hook();
@@ -82,19 +82,20 @@ impl Worker {
     }
 
     /// Returns the database handle, or an error if no poll has succeeded yet.
-    pub fn store(&self) -> Result<Arc<PgStore>, StoreError> {
+    pub fn connected_store(&self) -> Result<Arc<PgStore>, StoreError> {
         let store = self.store.borrow().clone();
         store.ok_or_else(|| StoreError::Unreachable {
             why: "not connected yet".to_owned(),
         })
     }
 
-    /// Returns a session for an action, a plan or a report.
-    pub async fn session(&self) -> Result<Session, StoreError> {
-        Session::connect(
-            self.store()?,
+    /// Opens a session with the database and the providers, in which an action is carried out or a plan or report is
+    /// made.
+    pub async fn session(&self) -> Result<OperatorSession, StoreError> {
+        OperatorSession::connect(
+            self.connected_store()?,
             self.providers.clone(),
-            Context::clone(&self.context),
+            OperatorContext::clone(&self.context),
         )
         .await
     }
@@ -105,7 +106,7 @@ impl Worker {
         id: &RecordId,
     ) -> Result<Option<Box<RecordWithHistory>>, StoreError> {
         Ok(self
-            .store()?
+            .connected_store()?
             .load_record_with_history(id)
             .await?
             .map(Box::new))
@@ -113,8 +114,13 @@ impl Worker {
 
     /// Reads an action's outcome from the audit log. It is used when the database's response to the
     /// action was lost.
-    pub async fn read_logged_outcome(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
-        self.store()?.resolve_unknown_outcome(intent).await
+    pub async fn read_outcome_from_audit_log(
+        &self,
+        intent: LogId,
+    ) -> Result<Option<LogEntry>, StoreError> {
+        self.connected_store()?
+            .resolve_unknown_outcome(intent)
+            .await
     }
 
     /// Searches the database for records that match a search term.
@@ -122,7 +128,7 @@ impl Worker {
         &self,
         term: &SearchTerm,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-        self.store()?.search_payments(term).await
+        self.connected_store()?.search_payments(term).await
     }
 
     /// Searches the database, and then asks the providers about a charge id that no row stores.
@@ -130,20 +136,23 @@ impl Worker {
         &self,
         term: &SearchTerm,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-        search_database_then_providers(&*self.store()?, &self.providers, term).await
+        search_database_then_providers(&*self.connected_store()?, &self.providers, term).await
     }
 
     /// Reads everything that the database holds about the order of a record.
-    pub async fn read_support_case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
-        self.store()?.load_support_case(id).await
+    pub async fn read_support_case(
+        &self,
+        id: &RecordId,
+    ) -> Result<Option<Box<SupportCase>>, StoreError> {
+        self.connected_store()?.load_support_case(id).await
     }
 
     /// Asks the providers about every payment of a record's order. Nothing is stored.
-    pub async fn look_up_order_payments(
+    pub async fn look_up_all_payments_of_order(
         &self,
         id: &RecordId,
     ) -> Result<TicketProviderLookups, StoreError> {
-        let store = self.store()?;
+        let store = self.connected_store()?;
         let Some(mut inquiry) =
             SupportCaseData::read_for_idempotency_records(&store, std::slice::from_ref(id)).await?
         else {
@@ -176,33 +185,33 @@ impl Worker {
         &self,
         id: &RecordId,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-        self.store()?.payments_of_customer(id).await
+        self.connected_store()?.payments_of_customer(id).await
     }
 
     /// Finds other customers who were affected by the same cause of double charges.
     pub async fn find_affected_customers(
         &self,
-        cause: Cause,
+        cause: DoubleChargeCause,
         since: Instant,
     ) -> Result<Vec<AffectedPurchase>, StoreError> {
-        self.store()?
+        self.connected_store()?
             .find_orders_with_same_cause(cause, since)
             .await
     }
 
-    /// Finds the charges to refund, for the purchase `asked` and for other purchases affected by
-    /// the same cause.
+    /// Finds the duplicate charges to refund, both for the purchase of the record `asked` and for other purchases that
+    /// were charged twice for the same cause.
     pub async fn find_refunds(
         &self,
-        cause: Cause,
+        cause: DoubleChargeCause,
         since: Instant,
         asked: &RecordId,
-    ) -> Result<(RefundSheet, AffectedCustomerSearch), RefundSearchError> {
+    ) -> Result<(RefundSheet, AffectedCustomerSearchResult), RefundSearchError> {
         let Ok(_running) = self.refund_search.try_lock() else {
             return Err(RefundSearchError::AlreadyRunning);
         };
-        let store = self.store()?;
-        let covered = AffectedCustomerSearch::search(&store, Some(cause), since).await?;
+        let store = self.connected_store()?;
+        let covered = AffectedCustomerSearchResult::search(&store, Some(cause), since).await?;
         let found = refunds::find_due_refunds(
             &store,
             &self.providers,
@@ -217,25 +226,25 @@ impl Worker {
     /// Writes to the audit log that the console refused a request, such as an attempt to delete a
     /// record.
     pub async fn log_refusal(&self, event: &RefusedActionEvent) -> Result<(), StoreError> {
-        self.store()?.log_refused_command(event).await
+        self.connected_store()?.log_refused_command(event).await
     }
 
     /// Writes to the audit log that an operator has acknowledged a reconciliation mismatch.
     pub async fn acknowledge_mismatch(&self, acknowledgement: Acknowledgement) -> Outcome {
-        match self.store() {
+        match self.connected_store() {
             Ok(store) => store.acknowledge_finding(acknowledgement).await,
             Err(error) => not_sent_outcome(&format!("{error}.")),
         }
     }
 
     /// Carries out a change that has passed all safety checks, and then rereads the record.
-    pub fn execute_change(
+    pub fn execute_change_and_reread_record(
         self,
         armed: Armed,
-        storage: EvidenceStorage,
+        storage: LookUpResultStorage,
     ) -> impl Future<Output = ActionReport> {
         let id = armed.record_id();
-        let sending = self.clone().send_change(armed, storage);
+        let sending = self.clone().execute_change_in_new_session(armed, storage);
         as_action(self.run_action_and_reread_record(id, sending))
     }
 
@@ -273,16 +282,20 @@ impl Worker {
         }
     }
 
-    async fn send_change(self, armed: Armed, storage: EvidenceStorage) -> ExecutionResult {
+    async fn execute_change_in_new_session(
+        self,
+        armed: Armed,
+        storage: LookUpResultStorage,
+    ) -> ExecutionResult {
         let session = match self.session().await {
             Ok(session) => session,
             Err(error) => return (not_sent_outcome(&format!("{error}.")), None),
         };
-        if armed.change() == &Change::LookUp {
+        if armed.authorised_change() == &GuardedChange::LookUp {
             return session.execute_look_up(armed, storage).await;
         }
         let mut results = session
-            .execute_payment_changes(
+            .execute_validated_changes(
                 vec![armed],
                 FinalProviderCheck::Separate(EvidenceFreshness::Fresh),
             )
@@ -294,7 +307,7 @@ impl Worker {
     }
 
     async fn send_approval_action(self, action: ApprovalAction) -> ExecutionResult {
-        match self.store() {
+        match self.connected_store() {
             Ok(store) => (store.submit_approval_action(action).await, None),
             Err(error) => (not_sent_outcome(&format!("{error}.")), None),
         }
@@ -304,7 +317,7 @@ impl Worker {
 /// Marks a future as part of an action, so that a test can stop it at every await.
 #[cfg(debug_assertions)]
 pub fn as_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    super::fault::pausable_action(work)
+    super::fault::make_pausable_by_test(work)
 }
 
 /// Returns the future unchanged, because release builds cannot inject faults.

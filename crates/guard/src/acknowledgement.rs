@@ -1,13 +1,15 @@
 //! Acknowledges a finding. The finding no longer raises an alarm, and the audit log records who
 //! decided that and why. No payment changes.
 
-use super::plan::{Command, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts};
+use super::plan::{
+    GuardedCallArguments, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts,
+};
 use super::server::DatabaseServerInfo;
 use payments::ids::RecordId;
-use payments::live::{Finding, FindingAcknowledgementKey};
+use payments::live::{FindingAcknowledgementKey, ReconciliationFinding};
 use payments::money::Money;
-use payments::policy::Context;
-use payments::settlement::Break;
+use payments::policy::OperatorContext;
+use payments::settlement::SettlementBreak;
 
 /// The scope under which the audit log stores acknowledgements of reconciliation findings. Each is stored under the key
 /// of its finding.
@@ -16,15 +18,15 @@ const ACKNOWLEDGEMENT_SCOPE: &str = "finding";
 /// The maximum length of a reconciliation finding's description in the audit log.
 const MAX_DESCRIPTION_LENGTH: usize = 1_000;
 
-/// A finding of live reconciliation, or a mismatch of a settlement report.
+/// A mismatch that an operator can acknowledge. It was found by live reconciliation or in a settlement report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FindingToAcknowledge {
     pub key: FindingAcknowledgementKey,
     pub description: String,
 }
 
-impl From<&Finding> for FindingToAcknowledge {
-    fn from(finding: &Finding) -> Self {
+impl From<&ReconciliationFinding> for FindingToAcknowledge {
+    fn from(finding: &ReconciliationFinding) -> Self {
         let money = finding.money.as_ref();
         let money = money.map(|money| format!(" ({money})")).unwrap_or_default();
         Self {
@@ -37,8 +39,8 @@ impl From<&Finding> for FindingToAcknowledge {
     }
 }
 
-impl From<&Break> for FindingToAcknowledge {
-    fn from(mismatch: &Break) -> Self {
+impl From<&SettlementBreak> for FindingToAcknowledge {
+    fn from(mismatch: &SettlementBreak) -> Self {
         let side = |money: Option<&Money>| money.map_or("nothing".to_owned(), ToString::to_string);
         let key = FindingAcknowledgementKey::for_settlement_break(mismatch);
         let charge = mismatch.provider_ref.as_ref();
@@ -60,11 +62,11 @@ impl From<&Break> for FindingToAcknowledge {
 /// one, and the store consumes it.
 #[derive(Debug)]
 pub struct Acknowledgement {
-    order: Command,
+    order: GuardedCallArguments,
 }
 
 impl Acknowledgement {
-    pub fn database_command(&self) -> &Command {
+    pub fn database_command(&self) -> &GuardedCallArguments {
         &self.order
     }
 }
@@ -75,7 +77,7 @@ pub fn acknowledge_finding(
     subject: &FindingToAcknowledge,
     input: &OperatorInput,
     facts: &DatabaseServerInfo,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<Acknowledgement, StepRefusal> {
     if let Some(why) = &facts.read_only {
         let way_out = "An acknowledgement has to be written to the audit log.";
@@ -110,11 +112,11 @@ pub fn acknowledge_finding(
     }
     let id = RecordId::new(ACKNOWLEDGEMENT_SCOPE, subject.key.as_str());
     let note = subject.description.chars().take(MAX_DESCRIPTION_LENGTH);
-    let order = Command {
+    let order = GuardedCallArguments {
         plan_hash: hash_plan_parts(&["acknowledge", subject.key.as_str()]),
         ticket: input.ticket.trim().to_owned(),
         note: Some(note.collect()),
-        ..Command::new("acknowledge", &id, &input.reason, context)
+        ..GuardedCallArguments::new("acknowledge", &id, &input.reason, context)
     };
     Ok(Acknowledgement { order })
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use payments::ids::{EvidenceId, PaymentId, ProviderRef, ResumeId};
 use payments::money::Money;
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::time::Seconds;
 
 /// An action that an operator can choose from the menu.
@@ -23,14 +23,15 @@ use payments::time::Seconds;
     strum::VariantArray,
 )]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub enum RequestedAction {
     /// Ask the provider what happened.
     LookUp,
-    /// Continue from the recovery point, as the recovery table decides.
+    /// Continues the payment from its recovery point, with the step that the recovery decision table chooses.
     Resume,
-    /// Take an expired lease for a while, so that no background job or retry takes it.
+    /// Takes over the expired lease of an idempotency record for a while, so that no background job or retry can take
+    /// it.
     Hold,
-    /// Release a hold.
+    /// Releases an operator's hold on the idempotency record, which frees its lease.
     Release,
     /// Withdraw a retry request or decision before a recoverer claims it.
     Withdraw,
@@ -40,26 +41,26 @@ pub enum Request {
     Escalate,
 }
 
-impl Request {
+impl RequestedAction {
     /// Every action that an operator can request, in the order of the menu.
     pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// Returns the action's title, which is the verb in menus and dialog titles.
     pub fn title(self) -> &'static str {
-        self.menu_texts_and_sql_function().0
+        self.label_help_and_sql_function().0
     }
 
     /// Returns the description that the menu shows beside the title.
     pub fn menu_description(self) -> &'static str {
-        self.menu_texts_and_sql_function().1
+        self.label_help_and_sql_function().1
     }
 
-    /// Returns the database function that the action needs.
+    /// Returns the name of the SQL function in schema `unstuck` that this action needs, or `None` if it needs none.
     pub fn database_function(self) -> Option<&'static str> {
-        self.menu_texts_and_sql_function().2
+        self.label_help_and_sql_function().2
     }
 
-    fn menu_texts_and_sql_function(self) -> (&'static str, &'static str, Option<&'static str>) {
+    fn label_help_and_sql_function(self) -> (&'static str, &'static str, Option<&'static str>) {
         match self {
             Self::LookUp => (
                 "Provider look-up",
@@ -96,29 +97,30 @@ impl Request {
     }
 }
 
-/// Two stored look-ups that agree that there is no charge.
+/// The ids of two stored provider look-ups that together prove that a payment has no charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoChargeProof {
     pub first: EvidenceId,
     pub latest: EvidenceId,
 }
 
-/// The limits on using a provider key, as passed to the database function.
+/// The time limits for reusing an idempotency key at the provider, as they are passed to the database function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderKeyLimits {
-    /// The time for which the provider remembers a key.
+    /// The time for which the provider remembers an idempotency key.
     pub retention: Seconds,
-    /// The time before the key's expiry in which it is no longer used.
+    /// The safety margin before the provider's idempotency key expires. Within this margin the key is no longer used.
     pub margin: Seconds,
     /// The longest time that a charge may take to appear, including clock skew.
     pub settle: Seconds,
 }
 
-/// The change a plan carries out: the request with everything the database function needs to re-check it.
+/// The change that a plan carries out. It consists of the requested action and everything that the database function
+/// needs to check that action again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case", tag = "change")]
 #[strum(serialize_all = "snake_case")]
-pub enum Change {
+pub enum GuardedChange {
     /// Look the payment up at its provider, and store one row of evidence.
     #[strum(serialize = "lookup")]
     LookUp,
@@ -127,7 +129,7 @@ pub enum Change {
         evidence: EvidenceId,
         payment: Option<PaymentId>,
         provider_ref: ProviderRef,
-        /// The amount on both sides.
+        /// The amount, which is the same in our database and at the provider.
         money: Money,
     },
     /// Mark the payment as failed, because the provider declined it.
@@ -142,7 +144,7 @@ pub enum Change {
     Reverse {
         evidence: EvidenceId,
         payment: Option<PaymentId>,
-        /// The refunded charge, whose id stays stored.
+        /// The provider's id of the refunded charge. The id stays stored after the payment is marked as failed.
         provider_ref: ProviderRef,
         money: Money,
     },
@@ -157,22 +159,22 @@ pub enum Change {
     #[serde(rename = "hand_back")]
     #[strum(serialize = "hand_back")]
     LetRetry {
-        /// The stored proof that nothing was charged yet.
+        /// The stored proof that the provider has not charged this payment yet.
         proof: NoChargeProof,
         payment: Option<PaymentId>,
-        /// The payment's amount, where it is stored: what may be charged.
+        /// The amount that the retry may charge, which is the payment's amount if one is stored.
         money: Option<Money>,
         terms: ProviderKeyLimits,
     },
-    /// Take an expired lease as an operator.
+    /// The operator takes over the idempotency record's expired lease, for the duration `length`.
     Hold { length: Seconds },
-    /// Release a hold.
+    /// Releases an operator's hold on the idempotency record.
     Release,
-    /// Withdraw a retry request or decision that no recoverer has claimed.
+    /// Withdraws a retry request or resume decision that no recovery worker has claimed yet.
     Withdraw { resume: ResumeId },
     /// Append a note to the audit log.
     Note,
-    /// Append an owner and a note. The record is listed as escalated until someone claims it.
+    /// Escalate the record by logging an owner and a note. The record is listed as escalated until someone claims it.
     #[serde(rename = "hand_over")]
     #[strum(serialize = "hand_over")]
     Escalate,
@@ -200,11 +202,11 @@ pub enum ApprovalRule {
     Never,
     /// Approval is needed for a large amount in production, and where the evidence is in doubt.
     ByRisk,
-    /// Approval is always needed. The value is the reason.
+    /// The change always needs approval. The text gives the reason.
     Always(&'static str),
 }
 
-impl Change {
+impl GuardedChange {
     /// Returns true if a plan for many payments may make this change. Such a change records a charge that the provider
     /// has reported, and cannot lead to a new charge.
     pub fn can_be_batched(&self) -> bool {
@@ -220,7 +222,7 @@ impl Change {
 
     /// Returns the payment, amount and provider evidence that this change applies to, or `None` if the change does not
     /// affect money.
-    pub fn payment_with_evidence(&self) -> Option<PaymentWithEvidence<'_>> {
+    pub fn affected_payment_and_evidence(&self) -> Option<PaymentWithEvidence<'_>> {
         match self {
             Self::Adopt {
                 evidence,
@@ -275,7 +277,9 @@ impl Change {
 
     /// Returns the id of the provider's charge with which this change marks the payment as paid or failed.
     pub fn charge_id(&self) -> Option<&ProviderRef> {
-        if let ChargeOrNoChargeProof::Charge(_, charge) = self.payment_with_evidence()?.basis {
+        if let ChargeOrNoChargeProof::Charge(_, charge) =
+            self.affected_payment_and_evidence()?.basis
+        {
             Some(charge)
         } else {
             None
@@ -299,7 +303,7 @@ impl Change {
     }
 
     /// Returns the confirmation that the change needs.
-    pub fn required_confirmation(&self) -> ConfirmationLevel {
+    pub fn required_confirmation_level(&self) -> ConfirmationLevel {
         match self {
             Self::LookUp => ConfirmationLevel::PlanLine,
             // Withdrawing can only prevent a charge, so it has to be quick.
@@ -314,9 +318,8 @@ impl Change {
         }
     }
 
-    /// Returns the parts of the change that go into the plan's hash. The ids of look-ups are left
-    /// out, so that a repeated look-up with the same result gives the same plan. The texts must not
-    /// change.
+    /// Returns the parts of the change that go into the plan's hash. The ids of provider look-ups are left out, so that
+    /// a repeated look-up with the same result gives the same plan. The format of the returned texts must never change.
     pub fn plan_hash_inputs(&self) -> Vec<String> {
         let key = |terms: &ProviderKeyLimits| {
             format!(
@@ -383,36 +386,36 @@ impl Change {
 /// The levels of confirmation, from the lightest to the strictest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConfirmationLevel {
-    /// The operator sees one line of the plan and presses Enter.
+    /// The operator confirms by pressing Enter on a one-line plan.
     PlanLine,
-    /// The operator sees the plan and enters a reason.
+    /// The operator reviews the plan, and must enter a reason to confirm it.
     Reason,
     /// The operator sees the plan, enters a reason with a ticket, and then types the confirmation phrase.
     Phrase,
 }
 
 /// Returns the menu title and the short name of a recovery step.
-fn step_title_and_short_name(step: &Step) -> (&'static str, &'static str) {
+fn step_title_and_short_name(step: &RecoveryStep) -> (&'static str, &'static str) {
     match step {
-        Step::Adopt { .. } => ("mark as paid, no new charge", "adopt"),
-        Step::FinishAsFailed { .. } => ("mark as failed", "fail"),
-        Step::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
-        Step::FinishAsNotCharged => ("mark as not charged", "not charged"),
-        Step::LetRetry => ("let the service retry (may charge)", "retry"),
-        Step::LookUpFirst { .. } => ("look up first", "lookup"),
-        Step::Wait { .. } => ("wait", "wait"),
-        Step::NothingToDo => ("nothing to do", "-"),
-        Step::Refuse(_) => ("not possible", "escalate"),
+        RecoveryStep::Adopt { .. } => ("mark as paid, no new charge", "adopt"),
+        RecoveryStep::FinishAsFailed { .. } => ("mark as failed", "fail"),
+        RecoveryStep::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
+        RecoveryStep::FinishAsNotCharged => ("mark as not charged", "not charged"),
+        RecoveryStep::LetRetry => ("let the service retry (may charge)", "retry"),
+        RecoveryStep::LookUpFirst { .. } => ("look up first", "lookup"),
+        RecoveryStep::Wait { .. } => ("wait", "wait"),
+        RecoveryStep::NothingToDo => ("nothing to do", "-"),
+        RecoveryStep::Refuse(_) => ("not possible", "escalate"),
     }
 }
 
 /// Returns the title of the recovery step that resuming the payment would take.
-pub fn recovery_step_title(step: &Step) -> &'static str {
+pub fn recovery_step_title(step: &RecoveryStep) -> &'static str {
     step_title_and_short_name(step).0
 }
 
 /// Returns the short name that a recovery step has in JSON and in exported files.
-pub fn recovery_step_short_name(step: &Step) -> &'static str {
+pub fn recovery_step_short_name(step: &RecoveryStep) -> &'static str {
     step_title_and_short_name(step).1
 }
 

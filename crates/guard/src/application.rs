@@ -3,23 +3,26 @@
 use crate::approval::ResumeDecisionKind;
 use crate::record_facts::RecordWithHistory;
 use payments::application::FinishViaAppInstruction;
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 
 impl RecordWithHistory {
     /// Returns the step that the application has to take, given the recovery table's `step` for this record.
     ///
     /// While a decision waits, its step is still named after the look-up has become too old for a new plan.
-    pub fn application_instruction(&self, step: &Step) -> Option<FinishViaAppInstruction> {
-        if matches!(step, Step::LookUpFirst { .. }) {
-            self.pending_decision_instruction()
+    pub fn instruction_for_application(
+        &self,
+        step: &RecoveryStep,
+    ) -> Option<FinishViaAppInstruction> {
+        if matches!(step, RecoveryStep::LookUpFirst { .. }) {
+            self.instruction_for_pending_resume()
         } else {
             FinishViaAppInstruction::for_recovery_step(&self.detail, step)
         }
     }
 
     /// Returns the instruction that tells the team's application how to carry out the pending resume decision.
-    pub fn pending_decision_instruction(&self) -> Option<FinishViaAppInstruction> {
-        let decision = self.decision_awaiting_service()?;
+    pub fn instruction_for_pending_resume(&self) -> Option<FinishViaAppInstruction> {
+        let decision = self.resume_request_awaiting_service()?;
         if decision.action != ResumeDecisionKind::Adopt {
             return FinishViaAppInstruction::for_failing_payment(&self.detail);
         }

@@ -12,14 +12,14 @@ pub mod request;
 mod retry_result;
 
 pub use action::{
-    ApprovalAction, approval_phrase, approve_request, dispute_look_up, refuse_approval_request,
-    withdraw_approval_request, withdraw_retry_request,
+    ApprovalAction, approval_phrase, approve_request, mark_look_up_as_disputed,
+    refuse_approval_request, withdraw_approval_request, withdraw_retry_request,
 };
 pub(super) use asked::{verify_approval_deadline, verify_request_state, verify_request_stored};
-pub use decision::{MAX_DECISIONS_PER_POLL, WAITING_FOR_SERVICE, verify_resume_decision_result};
+pub use decision::{MAX_DECISIONS_PER_POLL, WAITING_FOR_SERVICE, verify_resume_decision_applied};
 pub use progress::{ApprovalProgress, newest_own_approval_request};
 pub use request::{
-    ApprovalNeed, ApprovalRequest, ApprovalState, ResumeDecisionKind, ResumeRequest, ResumeState,
-    StoredPlan, approval_needed,
+    ApprovalRequest, ApprovalRequirement, ApprovalState, ResumeDecisionKind, ResumeRequest,
+    ResumeRequestState, StoredPlan, approval_needed,
 };
 pub use retry_result::{EffectVerification as CameOf, verify_retry_result};

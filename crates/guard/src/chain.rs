@@ -14,20 +14,20 @@ use payments::text::encode_hex;
 use payments::time::Instant;
 pub use walk::{
     HashChainBreak, HashChainFault, HashChainVerification, HashChainVerifier,
-    LoggedActionWithoutOutcome, SavedHashMatch,
+    LoggedActionWithoutOutcome, SavedAuditHashSearchResult,
 };
 
 /// The latest hash of an audit log. If it is kept elsewhere, it reveals rows that are later removed
 /// from the end.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ChainHeadHash(String);
+pub struct AuditChainHeadHash(String);
 
 /// The error for a malformed hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the latest hash must be 64 hexadecimal digits, as `unstuck audit verify` prints it")]
 pub struct MalformedHashError;
 
-impl ChainHeadHash {
+impl AuditChainHeadHash {
     /// Parses a hash that an operator saved.
     ///
     /// # Errors
@@ -43,7 +43,7 @@ impl ChainHeadHash {
     }
 
     /// Returns the start of every chain, which is the hash of the empty string.
-    pub fn empty_log_hash() -> Self {
+    pub fn for_empty_audit_log() -> Self {
         Self(encode_hex(&Sha256::digest(b"")))
     }
 
@@ -53,7 +53,7 @@ impl ChainHeadHash {
     }
 }
 
-impl fmt::Display for ChainHeadHash {
+impl fmt::Display for AuditChainHeadHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.0)
     }
@@ -87,12 +87,12 @@ pub struct AuditChainRow {
     pub evidence: Option<i64>,
     /// Additional data, exactly as the database formats it. The hash covers this text.
     pub data: Option<String>,
-    /// The hash of the row before, in hexadecimal.
+    /// The hash of the previous audit log row, in hexadecimal.
     pub prev_hash: Option<String>,
     /// The hash of this row, in hexadecimal.
     pub hash: Option<String>,
-    /// For a row too long to transfer, the hash of the whole row as computed by the database. Its
-    /// texts are truncated then.
+    /// The hash of the whole audit log row as the database computed it. It is set only for a row that is too long to
+    /// transfer, whose text columns are then truncated.
     pub whole: Option<String>,
 }
 
@@ -102,9 +102,10 @@ impl AuditChainRow {
         let text = |value: &Option<String>| {
             value
                 .as_ref()
-                .map_or_else(json_null, |text| json_string(text))
+                .map_or_else(json_null_text, |text| quote_as_json_string(text))
         };
-        let number = |value: Option<i64>| value.map_or_else(json_null, |number| number.to_string());
+        let number =
+            |value: Option<i64>| value.map_or_else(json_null_text, |number| number.to_string());
         let parts = [
             self.id.0.to_string(),
             text(&self.hashed_timestamp()),
@@ -123,7 +124,7 @@ impl AuditChainRow {
             text(&self.detail),
             number(self.intent.map(|intent| intent.0)),
             number(self.evidence),
-            self.data.clone().unwrap_or_else(json_null),
+            self.data.clone().unwrap_or_else(json_null_text),
         ];
         format!("[{}]", parts.join(", "))
     }
@@ -161,12 +162,12 @@ impl AuditChainRow {
     }
 }
 
-fn json_null() -> String {
+fn json_null_text() -> String {
     "null".to_owned()
 }
 
 /// Formats a text as a JSON string. PostgreSQL and this function escape the same characters in the same way.
-fn json_string(text: &str) -> String {
+fn quote_as_json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 

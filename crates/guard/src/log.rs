@@ -8,17 +8,17 @@ use payments::time::Instant;
 /// One row of the append-only log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogEntry {
-    /// Its number in the chain.
+    /// The row's sequence number in the audit log's hash chain.
     pub id: LogId,
-    /// The time by the database's clock.
+    /// The time of the audit log entry, by the database's clock.
     pub at: Instant,
-    /// `intent`, `outcome` or `event`.
+    /// The type of the audit log row: `intent`, `outcome` or `event`.
     pub entry: String,
     pub action: String,
     pub target: Option<RecordId>,
     /// The operator's name, as the console reported it.
     pub operator: Option<Operator>,
-    /// The database user.
+    /// The database user whose session wrote the audit log row.
     pub session_user: String,
     pub environment: String,
     pub plan_hash: Option<String>,
@@ -32,7 +32,7 @@ pub struct LogEntry {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "outcome")]
 pub enum Outcome {
-    /// Done, in one transaction with its log row.
+    /// The action was carried out, in the same transaction that wrote its audit log row.
     Done {
         log: Option<LogId>,
         /// The database function's description of what it did.
@@ -40,19 +40,20 @@ pub enum Outcome {
     },
     /// The database refused, and nothing changed.
     Refused {
-        /// The reason, and what to do instead.
+        /// The reason why the database refused the action, and what the operator should do instead.
         why: String,
     },
-    /// Another worker was first, or held a lock. Nothing changed.
+    /// Another worker changed the record first, or held a lock on it. The action changed nothing.
     Conflict {
-        /// The state that was found instead.
+        /// A description of the conflicting state that was found in place of the expected one.
         why: String,
     },
     /// The connection was lost after sending, so the change may or may not have been made. It has
     /// to be verified before it is repeated.
     Unknown {
         why: String,
-        /// The intent whose outcome shows the result.
+        /// The id of the audit log row that recorded the intent to act. The outcome that is logged for that row shows
+        /// whether the change was made.
         intent: Option<LogId>,
     },
 }

@@ -6,12 +6,12 @@
 
 use sha2::{Digest, Sha256};
 
-use super::action::{Change, ConfirmationLevel, Request};
-use super::approval::request::{ApprovalNeed, ApprovalRequest, ApprovalState, StoredPlan};
+use super::action::{ConfirmationLevel, GuardedChange, RequestedAction};
+use super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState, StoredPlan};
 use super::record_facts::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::ids::{Attempt, PlanHash, RecordId};
-use payments::policy::{Context, Policy};
+use payments::policy::{OperatorContext, Policy};
 use payments::record::Record;
 use payments::text::encode_hex;
 use payments::time::Instant;
@@ -26,16 +26,20 @@ mod last_look;
 mod pending_command;
 mod phrase;
 
-pub(super) use binding::{check_mapping_and_order_unchanged, mapping_and_order_hash_parts};
-pub use command::Command;
-pub use draw::{current_recovery_decision, decide_recovery_for_lease_holder, make_plan};
-pub(super) use draw::{describe_guarantees, order_id_hash_input, resume_change_for_lease_holder};
+pub(super) use binding::{
+    check_mapping_and_order_unchanged, plan_hash_inputs_for_mapping_and_order,
+};
+pub use command::GuardedCallArguments;
+pub use draw::{
+    current_recovery_decision, decide_recovery_for_lease_holder, plan_requested_action,
+};
+pub(super) use draw::{describe_guarantees, order_id_hash_input, plan_resume_as_lease_holder};
 pub use expect::{ExpectedPaymentValues, PlanAssumptions};
 pub(super) use finishing::{
-    expected_order_version, plan_lines_to_fail_uncharged, plan_lines_to_record_charge,
+    expected_order_version, plan_lines_for_uncharged_payment, plan_lines_to_record_charge,
 };
 pub use payments::recovery::StepRefusal;
-pub(super) use pending_command::{COMMAND_HASH_PREFIX, external_command_hash_input};
+pub(super) use pending_command::{COMMAND_HASH_PREFIX, plan_hash_part_for_external_command};
 pub use pending_command::{PendingExternalCommand, planned_external_command};
 pub use phrase::ConfirmationPhrase;
 
@@ -46,8 +50,8 @@ pub const PLAN_EXPIRED_MESSAGE: &str = "The plan has expired.";
 /// consumes it.
 #[derive(Debug)]
 pub struct Plan {
-    request: Request,
-    change: Change,
+    request: RequestedAction,
+    change: GuardedChange,
     record: Record,
     attempt: Option<Attempt>,
     promises: Vec<super::plan_line::PlanLine>,
@@ -57,22 +61,22 @@ pub struct Plan {
     /// The hash of the installed database functions that the plan was made for.
     mapping: Option<String>,
     rests_on: Option<Box<Evidence>>,
-    need: ApprovalNeed,
+    need: ApprovalRequirement,
     made_at: Instant,
     expires_at: Instant,
     phrase: ConfirmationPhrase,
 }
 
-/// The operator's input to a plan.
+/// The values that the operator types to confirm a plan, such as the reason, the ticket and the confirmation phrase.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OperatorInput {
     pub reason: String,
     pub ticket: String,
     pub phrase: String,
-    /// The person to escalate to. If it is empty, anyone can claim the record.
+    /// The person to whom the payment record is escalated. If this is empty, anyone can claim the record.
     pub owner: String,
-    /// The incident that justifies continuing without approval (break-glass, `adopt` only). Empty
-    /// otherwise.
+    /// The incident that justifies continuing without approval (break-glass), which is possible only for `adopt`. It is
+    /// empty in all other cases.
     pub incident: String,
 }
 
@@ -80,19 +84,19 @@ pub struct OperatorInput {
 /// it.
 #[derive(Debug)]
 pub struct Armed {
-    order: Command,
-    change: Change,
+    order: GuardedCallArguments,
+    change: GuardedChange,
     /// The provider look-up that the plan was based on.
     rests_on: Option<Box<Evidence>>,
 }
 
 impl Armed {
     /// Returns the arguments of the database function that executes this change.
-    pub fn database_command(&self) -> &Command {
+    pub fn database_command(&self) -> &GuardedCallArguments {
         &self.order
     }
 
-    pub fn change(&self) -> &Change {
+    pub fn authorised_change(&self) -> &GuardedChange {
         &self.change
     }
 
@@ -102,11 +106,11 @@ impl Armed {
 }
 
 impl Plan {
-    pub fn request(&self) -> Request {
+    pub fn request(&self) -> RequestedAction {
         self.request
     }
 
-    pub fn change(&self) -> &Change {
+    pub fn planned_change(&self) -> &GuardedChange {
         &self.change
     }
 
@@ -136,16 +140,16 @@ impl Plan {
     }
 
     /// Returns whether approval is needed, and why.
-    pub fn approval_need(&self) -> &ApprovalNeed {
+    pub fn approval_requirement(&self) -> &ApprovalRequirement {
         &self.need
     }
 
     /// Returns this operator's approval request for this plan: an approved one, or else the newest
     /// that is waiting.
-    pub fn own_approval_request<'f>(
+    pub fn operators_open_approval_request<'f>(
         &self,
         facts: &'f RecordWithHistory,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Option<&'f ApprovalRequest> {
         let mine = |request: &&ApprovalRequest| {
             request.plan_hash == self.hash
@@ -198,7 +202,7 @@ impl Plan {
         policy: &Policy,
     ) -> Result<(), StepRefusal> {
         let letters = count_alphanumerics(&input.reason);
-        if self.change.required_confirmation() == ConfirmationLevel::PlanLine {
+        if self.change.required_confirmation_level() == ConfirmationLevel::PlanLine {
             return Ok(());
         }
         if letters < policy.reason_min {
@@ -210,7 +214,7 @@ impl Plan {
                 "Describe what you observed, not the action.",
             ));
         }
-        if self.change.required_confirmation() == ConfirmationLevel::Phrase
+        if self.change.required_confirmation_level() == ConfirmationLevel::Phrase
             && !policy.ticket_pattern.accepts(input.ticket.trim())
         {
             return Err(StepRefusal::new(
@@ -234,7 +238,8 @@ pub fn hash_plan_parts(parts: &[&str]) -> PlanHash {
     PlanHash::new(encode_hex(&digest.finalize()))
 }
 
-/// Counts the letters and digits of a reason, as `reason_min` does.
+/// Counts the letters and digits in the reason that an operator gives. The policy setting `reason_min` is measured in
+/// the same way.
 pub fn count_alphanumerics(reason: &str) -> usize {
     reason
         .chars()

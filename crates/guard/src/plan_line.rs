@@ -6,13 +6,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
-use payments::application::CommandLine;
+use payments::application::ExternalResumeCommand;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Operator, OrderId, PlanHash, ProviderRef, ResumeId,
     Version,
 };
 use payments::payment::PaymentStatus;
-use payments::terms::{DirectWriteSupport, ResumeEffectOnOrder};
+use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
 use payments::time::{self, Instant, Seconds};
 
 mod order;
@@ -20,28 +20,29 @@ mod read_back;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PlanLine {
-    /// The provider is asked with GET, nothing else.
+    /// The payment is looked up at the provider with GET requests, and nothing else is sent.
     AskProvider {
-        /// The provider's name, as shown.
+        /// The provider's name, as the plan displays it.
         provider: String,
     },
-    /// A new look-up is stored.
+    /// The result of a new provider look-up is stored in the database.
     EvidenceKept { newest: Option<EvidenceId> },
-    /// The lease is taken: the fencing token grows by one.
+    /// The idempotency record's lease is taken over, which increments its fencing token.
     LeaseTaken { from: Attempt },
-    /// No charge is made, and the existing one is used.
+    /// The customer is not charged again, because the provider's existing charge is used.
     NoCharge {
         provider_ref: ProviderRef,
-        /// The provider's report about it, with its time.
+        /// What the provider reported about the charge, and when.
         #[serde(rename = "said")]
         reported: String,
     },
-    /// The payment ends in this state.
+    /// After the change, the payment has this status and this provider charge id.
     PaymentEnds {
         status: PaymentStatus,
         provider_ref: ProviderRef,
     },
-    /// The service writes its payment row last, so the row is inserted in this state.
+    /// The payment row is inserted with this status, because the service writes that row only when it completes a
+    /// payment.
     PaymentInserted {
         status: PaymentStatus,
         provider_ref: ProviderRef,
@@ -49,92 +50,94 @@ pub enum PlanLine {
     },
     /// The payment is already in this final state, and is not written.
     PaymentStays { status: PaymentStatus },
-    /// The effect on the operation's order.
+    /// The effect that the resume has on the order that the payment is for.
     Order {
         order: OrderId,
         effect: ResumeEffectOnOrder,
     },
-    /// A decision is stored; the service's own code ends the payment in this state.
+    /// A resume decision is stored, and the payment service's own code then gives the payment this final status.
     Decided {
         status: PaymentStatus,
-        /// The operation's newest decision before this one.
+        /// The id of the payment operation's newest resume decision before this one.
         #[serde(default)]
         newest: Option<ResumeId>,
     },
-    /// The application's own step follows the decision. It is free to refund the charge.
+    /// After the resume decision, the team's application completes the payment with its own code, which is free to
+    /// refund the charge.
     ApplicationMayRefund,
-    /// The team's command is run once, after the decision is stored.
+    /// The team's configured external command is run once, after the resume decision has been stored.
     RunCommand {
-        command: CommandLine,
-        /// The operation's newest decision before this one.
+        command: ExternalResumeCommand,
+        /// The id of the payment operation's newest earlier resume decision, if there is one.
         newest: Option<ResumeId>,
     },
-    /// The record is done and replays this code.
+    /// The idempotency record is marked as done, and a client's retry gets the response code `code`.
     RecordDone {
-        /// The code clients get from now on, where the mapping sets one.
+        /// The HTTP status code that the idempotency record replays to clients from now on, if the table mapping sets
+        /// one.
         code: Option<i32>,
     },
-    /// A person holds the lease.
+    /// An operator holds the idempotency record's lease for the given duration.
     HeldBy { holder: Holder, length: Seconds },
-    /// A person's hold is logged. The service's workers do not see it.
+    /// The operator's hold on the payment is written to the audit log, but the payment service's workers do not see it.
     AdvisoryHold {
         holder: Holder,
         length: Seconds,
-        /// Whether `[finish.hold]` could make the hold binding.
+        /// Whether configuring `[finish.hold]` could make the service's workers respect the operator's hold.
         #[serde(default)]
-        direct_writes: DirectWriteSupport,
+        direct_writes: ServiceRowWriteSupport,
     },
-    /// Nobody holds the lease.
+    /// The idempotency record's lease is free: nobody holds it.
     LeaseFree,
-    /// An advisory hold ends. The service's lease is not touched.
+    /// The operator's advisory hold on the payment ends. The payment service's own lease is not changed.
     AdvisoryHoldEnds,
-    /// Text is appended to the audit log.
+    /// The plan appends an entry with this text to the audit log.
     Written {
         what: String,
-        /// The action's word in the log.
+        /// The name under which the action appears in the audit log.
         action: String,
-        /// The database time at which the record was read for the plan. Older entries are not this
-        /// text.
+        /// The database time at which the record was read for the plan. Audit log entries older than this cannot be the
+        /// planned entry.
         after: Instant,
     },
-    /// The payment ends as FAILED, with no charge.
+    /// The payment is marked as FAILED, and the customer is not charged.
     EndsUncharged,
-    /// The service's recoverer may retry.
+    /// A retry request is stored, which allows the service's recovery worker to retry the payment.
     #[serde(rename = "HandedBack")]
     RetryRequested {
-        /// The newest retry request or decision before this one.
+        /// The id of the newest retry request or resume decision before this request.
         newest: Option<ResumeId>,
     },
-    /// No recoverer can claim the retry request any more.
+    /// The retry request is withdrawn, so no recovery worker can claim it any more.
     Withdrawn { resume: ResumeId },
-    /// A decision that ends the operation is no longer offered to the service.
+    /// A resume decision that would finish the payment is withdrawn, so the payment service can no longer claim it.
     DecisionWithdrawn { resume: ResumeId },
-    /// A plan is stored for approval.
+    /// The plan is stored in an approval request.
     Asked {
         plan: PlanHash,
-        /// The newest request before.
+        /// The id of the newest approval request that existed before this one was made, if any.
         newest: Option<ApprovalId>,
     },
-    /// Record and payment stay as they are.
+    /// The idempotency record and its payment remain unchanged.
     Untouched { version: Version },
-    /// An approval request is answered or withdrawn.
+    /// An approval request is approved, refused or withdrawn.
     Answered {
         request: ApprovalId,
         state: ApprovalState,
     },
-    /// The person who asked may carry the plan out.
+    /// The operator who requested approval is allowed to carry out the plan.
     MayAct {
         request: ApprovalId,
         asker: Operator,
     },
 }
 
-/// The result of verifying one effect after the change.
+/// The result of checking, after a change, whether one of its planned effects took place.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum EffectCheckResult {
+pub enum PlanEffectVerification {
     Yes(String),
     No(String),
-    /// The record does not show whether it happened.
+    /// The payment record does not show whether the planned effect took place.
     NotKnown(String),
 }
 
@@ -206,8 +209,10 @@ impl PlanLine {
                 direct_writes,
             } => {
                 let remedy = match direct_writes {
-                    DirectWriteSupport::Possible { .. } => " (the mapping has no [finish.hold])",
-                    DirectWriteSupport::Impossible => "",
+                    ServiceRowWriteSupport::Possible { .. } => {
+                        " (the mapping has no [finish.hold])"
+                    }
+                    ServiceRowWriteSupport::Impossible => "",
                 };
                 format!(
                     "advisory hold by {holder} for {}: it keeps other operators away, but NOT your service's workers{remedy}",

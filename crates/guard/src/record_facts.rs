@@ -3,29 +3,29 @@
 use serde::{Deserialize, Serialize};
 
 use super::approval::request::{ApprovalRequest, ResumeRequest};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::evidence::Evidence;
 use payments::evidence::reported::ReportedChargeChange;
 use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 
-/// One record with its evidence, read in one transaction. Plans are made from it and checked
-/// against it.
+/// An idempotency record with its provider look-ups and history, all read in one transaction. Plans are made from this
+/// data and checked against it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordWithHistory {
     pub detail: RecordDetail,
-    /// Its evidence, newest first.
+    /// The provider look-ups of the idempotency record, newest first.
     pub evidence: Vec<Evidence>,
-    /// Everything known about it in time order.
-    pub timeline: Answer<Vec<TimelineEntry>>,
-    /// Requests for approval of it, newest first.
+    /// All known events of the payment record, in time order.
+    pub timeline: DatabaseQueryOutcome<Vec<TimelineEntry>>,
+    /// The approval requests for changes to this record, newest first.
     pub approvals: Vec<ApprovalRequest>,
-    /// Its retry requests and decisions, newest first.
+    /// The record's retry requests and resume decisions, newest first.
     pub resumes: Vec<ResumeRequest>,
-    /// The environment's name as the database knows it; `None` without schema `unstuck`.
+    /// The environment name that is stored in the database, or `None` if schema `unstuck` is not installed.
     pub environment: Option<String>,
-    /// The database's clock at the re-read.
+    /// The database's time at which this record was read.
     pub at: Instant,
 }
 
@@ -35,7 +35,7 @@ impl RecordWithHistory {
         self.timeline
             .value()
             .map(Vec::as_slice)
-            .map(ReportedChargeChange::from_timeline)
+            .map(ReportedChargeChange::from_payment_timeline)
             .unwrap_or_default()
     }
 

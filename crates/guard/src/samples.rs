@@ -1,7 +1,7 @@
 //! Re-read records for tests of the guard.
 
 use super::record_facts::RecordWithHistory;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::evidence::Evidence;
 use payments::record::RecordDetail;
 use payments::samples::sample_now;
@@ -14,7 +14,7 @@ pub fn sample_record_with_look_ups(
     RecordWithHistory {
         detail,
         evidence,
-        timeline: Answer::not_known("not read"),
+        timeline: DatabaseQueryOutcome::not_known("not read"),
         approvals: Vec::new(),
         resumes: Vec::new(),
         environment: Some("prod".to_owned()),

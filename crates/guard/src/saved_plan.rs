@@ -20,13 +20,13 @@ use serde::{Deserialize, Serialize};
 use crate::plan::StepRefusal;
 use crate::plan_line::PlanLine;
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{Instant, Now};
 
-pub use completion::PlanStepVerification;
+pub use completion::VerifiedPlanStepOutcome;
 pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
 pub use file::PlanFileError;
-pub use progress::Progress;
+pub use progress::BulkTaskProgress;
 pub use proposal::{ProposedRecoveryStep, exclude_unbatchable_steps};
 pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
 pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};
@@ -38,7 +38,8 @@ pub const MAX_PLAN_STEPS: usize = 10_000;
 /// The number of hexadecimal digits in a plan's id.
 const PLAN_ID_HEX_DIGITS: usize = 16;
 
-/// The first digits of the SHA-256 of a plan's file. Typing this id takes the place of the confirmation phrase.
+/// The id of a saved plan, which is the first digits of the SHA-256 hash of its file. The operator types this id in
+/// place of the confirmation phrase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlanId(String);
 
@@ -67,26 +68,26 @@ impl fmt::Display for PlanId {
 impl PlanId {
     /// Appends the plan id to the reason text of an approval request, so that an approver finds the request in the
     /// database.
-    pub fn append_to_reason(&self, reason: &str) -> String {
+    pub fn append_to_approval_reason(&self, reason: &str) -> String {
         format!("{} [plan {self}]", reason.trim())
     }
 
-    /// Returns the plan id in an approval request's reason text, if [`PlanId::append_to_reason`] appended one.
+    /// Returns the plan id in an approval request's reason text, if [`PlanId::append_to_approval_reason`] appended one.
     pub fn parse_from_reason(reason: &str) -> Option<Self> {
         let (_, id) = reason.strip_suffix(']')?.rsplit_once(" [plan ")?;
         id.parse().ok()
     }
 
-    /// Returns a reason without the plan id that [`PlanId::append_to_reason`] appended.
+    /// Returns a reason without the plan id that [`PlanId::append_to_approval_reason`] appended.
     pub fn strip_from_reason<'r>(&self, reason: &'r str) -> &'r str {
         reason
-            .strip_suffix(&self.append_to_reason(""))
+            .strip_suffix(&self.append_to_approval_reason(""))
             .unwrap_or(reason)
     }
 
-    /// Whether `reason` was made by [`PlanId::append_to_reason`] with this id.
-    pub fn is_appended_to_reason(&self, reason: &str) -> bool {
-        reason.ends_with(&self.append_to_reason(""))
+    /// Whether `reason` was made by [`PlanId::append_to_approval_reason`] with this id.
+    pub fn is_suffix_of_audit_reason(&self, reason: &str) -> bool {
+        reason.ends_with(&self.append_to_approval_reason(""))
     }
 }
 
@@ -101,7 +102,7 @@ pub struct PlanOrigin {
 }
 
 impl PlanOrigin {
-    pub fn new(database: &str, context: &Context) -> Self {
+    pub fn new(database: &str, context: &OperatorContext) -> Self {
         Self {
             database: database.to_owned(),
             environment: context.environment.name.clone(),
@@ -121,24 +122,26 @@ impl fmt::Display for PlanOrigin {
     }
 }
 
-/// One change of one record.
+/// One step of a saved plan, which makes one change to one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlanStep {
     pub id: RecordId,
-    /// The name of the change, such as `adopt`.
+    /// The name of the planned change, such as `adopt`, which marks the payment as paid.
     pub step: String,
     pub version: Version,
-    /// The order as it was known when the step was planned.
+    /// The id of the payment's order, as it was known when this step was planned.
     pub order: Option<OrderId>,
-    /// The order, if it was the operator who named it.
+    /// The payment's order id, if the operator supplied it by hand.
     pub named_order: Option<OrderId>,
-    /// Covers the versions of the rows, the mapping, the change and what the provider reported.
+    /// The hash of this step's plan. It covers the row versions, the table mapping, the change and what the provider
+    /// reported.
     pub hash: PlanHash,
     pub promises: Vec<PlanLine>,
-    /// The database's time when the step was planned. An equal step from before belongs to another plan.
+    /// The time at which the step was planned, by the database's clock. An identical step that was carried out before
+    /// this time belongs to another plan.
     #[serde(default)]
     pub planned_at: Instant,
-    /// The hash of the installed functions that the step was planned for.
+    /// The hash of the guarded database functions that were installed when this step was planned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mapping: Option<String>,
 }
@@ -161,7 +164,7 @@ impl SavedPlan {
     pub fn new(
         origin: PlanOrigin,
         proposals: &[ProposedRecoveryStep],
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Self {
         let steps = proposals

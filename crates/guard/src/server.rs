@@ -5,36 +5,37 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::action::Request;
-use payments::answer::Answer;
+use crate::action::RequestedAction;
+use payments::answer::DatabaseQueryOutcome;
 use payments::environment::Environment;
 
-/// The facts that are read on connecting. The status bar and `doctor` show them.
+/// Information about the database server and the user's privileges, which is read on connecting. The status bar and
+/// `doctor` show it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DatabaseServerInfo {
     pub profile: String,
-    /// `PostgreSQL 15.18`.
+    /// The server's product name and version, such as `PostgreSQL 15.18`.
     pub server: String,
     pub database: String,
     /// The role the console logged in as.
     pub role: String,
     /// The role that this database's operators must be members of.
     pub operator_role: String,
-    /// The environment as the database knows it; `None` without schema `unstuck`.
+    /// The environment that is stored in the database, or `None` if schema `unstuck` is not installed.
     pub environment: Option<Environment>,
     /// The role's privileges beyond SELECT and EXECUTE. There should be none.
-    pub excess_rights: Answer<Vec<String>>,
+    pub excess_rights: DatabaseQueryOutcome<Vec<String>>,
     /// The queries that are turned off, each with the reason.
     pub off: Vec<DisabledQuery>,
     /// The SQL of each query as it is sent. The `s` key shows it, so that every number can be
     /// checked.
     #[serde(skip)]
     pub sql: Arc<BTreeMap<String, Arc<str>>>,
-    /// The reason why nothing can be changed here, such as a missing schema `unstuck` or a
-    /// different environment.
+    /// The reason why the console cannot make changes in this database, such as a missing schema `unstuck` or an
+    /// environment that differs from the configured one.
     pub read_only: Option<String>,
-    /// The actions that this database user cannot take on these tables, each with the reason.
-    pub closed: BTreeMap<Request, String>,
+    /// The actions that are unavailable to this database user on the mapped tables, each with the reason.
+    pub closed: BTreeMap<RequestedAction, String>,
     /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmapped_key_stores: Vec<String>,
@@ -51,7 +52,8 @@ pub fn unmapped_key_table_warning(table: &str) -> String {
     format!("Table {table} {UNMAPPED_KEY_TABLE_MESSAGE}. To fix it, {UNMAPPED_KEY_TABLE_ADVICE}.")
 }
 
-/// Returns the statement that removes an excess privilege, if it is the right of every role to call a function.
+/// Returns the REVOKE statement for an excess privilege, if that privilege is the right to execute a function that was
+/// granted to PUBLIC. Returns `None` for any other privilege.
 pub fn revoke_from_public_sql(right: &str) -> Option<String> {
     let function = right
         .strip_prefix("EXECUTE as its owner on function ")?
@@ -71,8 +73,8 @@ pub struct DisabledQuery {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum QueryDisabledReason {
-    /// The mapping lacks the tables for the query. This raises no alarm.
+    /// The table mapping lacks the tables that the query needs. This raises no alarm.
     Off,
-    /// The server refused the query, so its result is not known.
+    /// The database server rejected the query, so its result is not known.
     Failed,
 }

@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_has_no_mistake() {
+    fn built_in_mapping_files_are_valid() {
         for (file, name) in [
             (REFERENCE_MAPPING_TOML, REFERENCE_MAPPING_NAME),
             (IDEMPOTENCY_ONLY_MAPPING_TOML, IDEMPOTENCY_ONLY_MAPPING_NAME),
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named_unless_it_is_nearly_everything() {
+    fn missing_columns_are_listed_unless_nearly_all_are_missing() {
         let mut catalog = catalog::catalog_from_create_table_sql(
             library::sql_file_text("reference/schema.sql").unwrap(),
         );

@@ -22,13 +22,13 @@ pub(super) type Catalog = BTreeMap<String, CatalogTable>;
 pub(super) struct CatalogTable {
     pub schema: String,
     pub name: String,
-    /// False for a view or a foreign table.
+    /// Whether this is a real table, as opposed to a view or a foreign table.
     pub is_table: bool,
     pub is_remote: bool,
     /// Citus keeps several copies of each row, and each copy has a row version of its own.
     #[serde(default)]
     pub is_replicated: bool,
-    /// Whether it has triggers of the team, which may write more than `[finish]` says.
+    /// Whether the table has user-defined triggers, which may write more than the `[finish]` section says.
     pub has_triggers: bool,
     pub columns: Vec<CatalogColumn>,
 }
@@ -38,13 +38,14 @@ pub(super) struct CatalogColumn {
     pub name: String,
     /// The base type in the catalogue's spelling, such as `int8`.
     pub type_name: String,
-    /// The type as a cast would name it.
+    /// The column's type, spelled as it would be in an SQL cast.
     pub declared_type: String,
     pub is_nullable: bool,
     pub has_default: bool,
 }
 
-/// Whether the database server can write a row of the payment service and the audit log in one commit.
+/// Whether the database is one server or a distributed cluster. This decides whether a row of the payment service and
+/// the audit log can be written in one commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DatabaseTopology {
     OneServer,
@@ -112,7 +113,8 @@ pub async fn read_table_columns(
     Ok(with_columns.collect())
 }
 
-/// The tables of a script of `CREATE TABLE` statements with one column a line, as they would be in schema `public`.
+/// Builds a catalogue from a script of `CREATE TABLE` statements that has one column on each line. All tables are
+/// placed in schema `public`.
 pub(super) fn catalog_from_create_table_sql(script: &str) -> Catalog {
     let tables = script
         .split("CREATE TABLE ")

@@ -10,7 +10,8 @@ use crate::statement::Checked;
 /// The columns of a result, by name, each with the name of its PostgreSQL type.
 pub type ResultColumnTypes = BTreeMap<String, String>;
 
-/// A read-only transaction. Where a method takes `arrays`, each is one `text[]` parameter.
+/// The read-only database transaction in which a table mapping is checked. Where a method takes `arrays`, each array is
+/// bound as one `text[]` parameter.
 pub trait Database {
     /// Runs a statement that returns one column of text.
     fn fetch_texts(
@@ -19,21 +20,23 @@ pub trait Database {
         arrays: &[Vec<String>],
     ) -> impl Future<Output = Result<Vec<String>, StoreError>> + Send;
 
-    /// Runs a statement that returns one column of positions.
+    /// Runs a statement that returns one column of integers, which are indexes into the `arrays` that were passed to
+    /// it.
     fn fetch_positions(
         &mut self,
         sql: &'static str,
         arrays: &[Vec<String>],
     ) -> impl Future<Output = Result<Vec<usize>, StoreError>> + Send;
 
-    /// Runs a statement that always returns one JSON document.
+    /// Runs an SQL statement that always yields exactly one JSON document, and returns that document.
     fn fetch_document(
         &mut self,
         sql: &'static str,
         arrays: &[Vec<String>],
     ) -> impl Future<Output = Result<Value, StoreError>> + Send;
 
-    /// Runs a generated statement without parameters that always returns one JSON document.
+    /// Runs a generated SQL statement that has no parameters, and returns its result, which is always one JSON
+    /// document.
     fn fetch_generated(
         &mut self,
         checked: &Checked,

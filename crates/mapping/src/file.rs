@@ -6,21 +6,21 @@ mod table;
 
 use std::collections::BTreeMap;
 
-use declared::Section;
+use declared::TomlSection;
 
 use super::{Mapping, PlanCacheMode, Relation};
 
 pub use application::MAX_COMMAND_TIMEOUT;
 
 /// Parses the table mapping of every `[schemas.NAME]` section. `file` is the configuration's name in error messages.
-pub fn parse_mappings(file: &str, section: Section<'_>) -> Vec<Mapping> {
+pub fn parse_mappings(file: &str, section: TomlSection<'_>) -> Vec<Mapping> {
     let named = section.into_named_subtables().into_iter();
     named
         .map(|(name, section)| parse_mapping(file, name.into_inner(), section))
         .collect()
 }
 
-fn parse_mapping(file: &str, name: String, mut section: Section<'_>) -> Mapping {
+fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapping {
     let not_confirmed = section
         .read_string_list("not_confirmed")
         .map(toml::Spanned::into_inner)
@@ -38,7 +38,7 @@ fn parse_mapping(file: &str, name: String, mut section: Section<'_>) -> Mapping 
     let mut tables = BTreeMap::new();
     for (name, section) in section
         .read_subtable("tables")
-        .map(Section::into_named_subtables)
+        .map(TomlSection::into_named_subtables)
         .unwrap_or_default()
     {
         match name.get_ref().parse::<Relation>().ok() {

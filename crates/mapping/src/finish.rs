@@ -21,13 +21,13 @@ use super::schema::column_sql;
 use super::sql::quote_literal;
 use super::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
 use payments::application::FinishViaApplicationConfig;
-use payments::terms::ChargeModesAllowedInStaging;
+use payments::terms::NonProductionChargeModes;
 use payments::time::Seconds;
 
-pub(super) use check::check_finish_config;
-pub(super) use effects::direct_write_effects;
+pub(super) use check::validate_resume_writes_config;
+pub(super) use effects::describe_direct_write_effects;
 pub use expression::{ALLOWED_FUNCTIONS, Expression};
-pub(super) use fit::{constant_checks_sql, fetch_expression_types};
+pub(super) use fit::{fetch_expression_types, sql_checking_constants_fit_columns};
 pub use function::target_row_condition;
 pub(super) use function::{
     can_write_function_body, lock_rows_function_body, write_rows_function_body,
@@ -36,22 +36,23 @@ pub use rehearsal::{DryRunColumnQuery, DryRunStatementQueries};
 pub use render::{ColumnValue, PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
 pub(super) use same_row::DuplicateRowCheck;
 pub use statement::{WriteStatement, WriteTarget, direct_write_statements};
-pub(super) use statement::{find_table_with_lease, payment_row_insert_timing};
+pub(super) use statement::{find_table_with_lease_columns, payment_row_insert_timing};
 pub use value::{ConfiguredValue, Placeholder, TemplatePiece, split_template};
 pub(super) use warnings::finish_config_warnings;
 
-/// The internal column role of the payments table that holds, as JSON text, the columns which the application's
-/// instruction or command refers to. No configuration sets it.
-pub(super) const INSTRUCTION_COLUMNS_ROLE: &str = "step_columns";
+/// An internal column role of the payments table, which no configuration sets. It holds, as JSON text, the columns that
+/// the instruction or command for the team's application refers to.
+pub(super) const APP_INSTRUCTION_COLUMNS_ROLE: &str = "step_columns";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FinishConfig {
+pub struct ResumeWritesConfig {
     pub late_worker: LateWorkerBehaviour,
-    pub staging_charges: ChargeModesAllowedInStaging,
-    pub steps: BTreeMap<DirectWriteAction, ConfiguredTableWrites>,
-    /// How the team's application marks a payment as paid itself. This takes the place of `[finish.adopt]`.
+    pub staging_charges: NonProductionChargeModes,
+    pub steps: BTreeMap<DirectWriteAction, FinishStepWrites>,
+    /// The settings for a team whose application marks payments as paid itself. They are used instead of
+    /// `[finish.adopt]`.
     pub application: Option<FinishViaApplicationConfig>,
-    /// The keys and values of the `[finish]` section, without their layout.
+    /// The keys and values of the `[finish]` section as text, independent of how the file is formatted.
     pub definition: String,
 }
 
@@ -59,9 +60,11 @@ pub struct FinishConfig {
 /// detect this, so the table mapping declares it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LateWorkerBehaviour {
-    /// The late worker's last write checks the status, hits a unique index or is SERIALIZABLE.
+    /// The late worker cannot overwrite the resume, because its last write checks the status, hits a unique index or is
+    /// SERIALIZABLE.
     Guarded,
-    /// The late worker would overwrite the resume, and has stopped this long after its lease ended.
+    /// A worker that lost its lease would overwrite the resume, but is known to have stopped by this long after the
+    /// lease expired.
     LivesFor(Seconds),
 }
 
@@ -71,7 +74,7 @@ pub enum LateWorkerBehaviour {
 #[strum(serialize_all = "snake_case")]
 pub enum DirectWriteAction {
     Adopt,
-    /// Also finishes a payment as reversed or as not charged.
+    /// Marks a payment as failed. This step also finishes a payment that was reversed or never charged.
     Fail,
     Hold,
     Release,
@@ -79,25 +82,25 @@ pub enum DirectWriteAction {
 
 /// The updates and inserts that one step of `[finish]` makes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ConfiguredTableWrites {
-    pub updates: BTreeMap<Relation, RowValues>,
+pub struct FinishStepWrites {
+    pub updates: BTreeMap<Relation, ConfiguredRowValues>,
     pub inserts: Vec<RowInsert>,
     pub line: usize,
 }
 
-/// The values that `[finish]` writes to one row, by column name.
+/// The values that the `[finish]` configuration makes a resume write to one row, by column name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RowValues {
+pub struct ConfiguredRowValues {
     pub values: BTreeMap<String, ConfiguredValue>,
     pub line: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowInsert {
-    /// The table as SQL names it.
+    /// The name of the table to insert into, as it is written in SQL.
     pub table: String,
-    pub row: RowValues,
-    /// The states of the payment from which the row is inserted; empty for all.
+    pub row: ConfiguredRowValues,
+    /// The row is inserted only if the payment was in one of these states. An empty list allows every state.
     pub only_from: Vec<String>,
 }
 
@@ -111,7 +114,7 @@ impl DirectWriteAction {
     }
 }
 
-impl FinishConfig {
+impl ResumeWritesConfig {
     /// Returns the tables that `[finish]` inserts rows into, each with its line in the configuration.
     pub(super) fn insert_target_tables(&self) -> impl Iterator<Item = (usize, &str)> {
         let inserts = self.steps.values().flat_map(|writes| &writes.inserts);
@@ -127,9 +130,9 @@ pub(super) fn application_mark_paid_config(
     mapping.finish.as_ref()?.application.as_ref()
 }
 
-/// Adds the column role [`INSTRUCTION_COLUMNS_ROLE`] to the table mapping, so that its columns are checked and read like those
-/// of any other role.
-pub(super) fn add_instruction_columns_role(mapping: &mut Mapping) {
+/// Adds the column role [`APP_INSTRUCTION_COLUMNS_ROLE`] to the table mapping. The columns that the application's
+/// instruction or command refers to are then checked and read like any other mapped column.
+pub(super) fn map_columns_of_finish_instruction(mapping: &mut Mapping) {
     let columns: BTreeSet<&str> = application_mark_paid_config(mapping)
         .into_iter()
         .flat_map(FinishViaApplicationConfig::referenced_payment_columns)
@@ -150,20 +153,20 @@ pub(super) fn add_instruction_columns_role(mapping: &mut Mapping) {
         };
         payments
             .roles
-            .insert(INSTRUCTION_COLUMNS_ROLE.to_owned(), placed);
+            .insert(APP_INSTRUCTION_COLUMNS_ROLE.to_owned(), placed);
     }
 }
 
 /// The tables that `[finish]` inserts into, whether or not they are mapped.
-pub(super) fn configured_insert_table_names(mapping: &Mapping) -> impl Iterator<Item = String> {
+pub(super) fn tables_that_resume_inserts_into(mapping: &Mapping) -> impl Iterator<Item = String> {
     mapping
         .finish
         .iter()
-        .flat_map(FinishConfig::insert_target_tables)
+        .flat_map(ResumeWritesConfig::insert_target_tables)
         .map(|(_, table)| table.to_owned())
 }
 
-/// Whether `[finish.adopt]` has `insert.payments`, which says that a record may have no payment row yet.
+/// Whether `[finish.adopt]` has `insert.payments`, which means that an idempotency record may have no payment row yet.
 pub(super) fn declares_payment_insert(mapping: &Mapping) -> bool {
     let adopt = mapping
         .finish

@@ -11,15 +11,15 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Tokenizer, Whitespace};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SqlTextKind {
+pub enum UserSqlKind {
     Select,
     Condition,
     /// The name of a table or view.
     Table,
     /// A rule file: one SELECT that may use `$1`, `$2` and `$3`, and may end with a semicolon.
     Rule,
-    /// A file that replaces a built-in query. It is like a rule file, but may use the parameters `$1` to `$9`, which it
-    /// casts itself.
+    /// The SQL is a team's file that replaces a built-in query. It is validated like a rule file, but may use the
+    /// parameters `$1` to `$9`, which it has to cast itself.
     Query,
 }
 
@@ -73,14 +73,14 @@ const WRITE_KEYWORDS: &str =
 ///
 /// # Errors
 /// It is not one SELECT, condition or name, or holds what PostgreSQL could read in another way.
-pub fn validate_sql(form: SqlTextKind, text: &str) -> Result<ValidatedSql, SqlRejection> {
+pub fn validate_sql(form: UserSqlKind, text: &str) -> Result<ValidatedSql, SqlRejection> {
     // Texts stay as they are written, with their doubled quotes.
     let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
         .with_unescape(false)
         .tokenize_with_location();
     let mut tokens =
         tokens.map_err(|error| sql_rejection_at_position(error.location, error.message))?;
-    if matches!(form, SqlTextKind::Rule | SqlTextKind::Query) {
+    if matches!(form, UserSqlKind::Rule | UserSqlKind::Query) {
         remove_final_semicolon(&mut tokens);
     }
     check_length_and_depth(&tokens)?;
@@ -111,10 +111,10 @@ fn remove_final_semicolon(tokens: &mut Vec<TokenWithSpan>) {
 
 /// Returns the rule parameter, such as `$1`, that a token stands for, if this kind of SQL text may have it.
 fn rule_parameter_for_token(
-    form: SqlTextKind,
+    form: UserSqlKind,
     token: &Token,
 ) -> Option<(u16, &'static str, &'static str)> {
-    let (SqlTextKind::Rule, Token::Placeholder(written)) = (form, token) else {
+    let (UserSqlKind::Rule, Token::Placeholder(written)) = (form, token) else {
         return None;
     };
     RULE_PARAMETERS
@@ -155,10 +155,10 @@ fn check_length_and_depth(tokens: &[TokenWithSpan]) -> Result<(), SqlRejection> 
     Ok(())
 }
 
-/// Joins the tokens into one text, provided that PostgreSQL tokenises it the same way under any
+/// Joins the tokens into one SQL text. Fails if PostgreSQL could tokenise that text differently depending on its
 /// settings.
 fn rebuild_sql_from_tokens(
-    form: SqlTextKind,
+    form: UserSqlKind,
     tokens: &[TokenWithSpan],
 ) -> Result<String, SqlRejection> {
     let (mut text, mut unquoted) = (String::new(), String::new());
@@ -196,17 +196,17 @@ fn rebuild_sql_from_tokens(
 }
 
 /// Returns why a token is ambiguous or not allowed here. `before` is the text that precedes it.
-fn token_rejection_reason(form: SqlTextKind, token: &Token, before: &str) -> Option<String> {
-    if let (SqlTextKind::Query, Token::Placeholder(name)) = (form, token) {
+fn token_rejection_reason(form: UserSqlKind, token: &Token, before: &str) -> Option<String> {
+    if let (UserSqlKind::Query, Token::Placeholder(name)) = (form, token) {
         let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);
         return (!is_parameter).then(|| format!("a query has no parameter {token}"));
     }
-    if form == SqlTextKind::Rule && *token == Token::SemiColon {
+    if form == UserSqlKind::Rule && *token == Token::SemiColon {
         return Some(
             "a rule must be a single SELECT. Put the second query in its own file".to_owned(),
         );
     }
-    if form == SqlTextKind::Rule && matches!(token, Token::Placeholder(_)) {
+    if form == UserSqlKind::Rule && matches!(token, Token::Placeholder(_)) {
         return Some(format!("a rule has no parameter {token}. Use $1, $2 or $3"));
     }
     if let Token::SingleQuotedString(text) = token {
@@ -228,9 +228,9 @@ fn token_rejection_reason(form: SqlTextKind, token: &Token, before: &str) -> Opt
     }
     let word = word.value.to_uppercase();
     let what = match form {
-        SqlTextKind::Rule => "rule",
-        SqlTextKind::Query => "query",
-        SqlTextKind::Select | SqlTextKind::Condition | SqlTextKind::Table => "description",
+        UserSqlKind::Rule => "rule",
+        UserSqlKind::Query => "query",
+        UserSqlKind::Select | UserSqlKind::Condition | UserSqlKind::Table => "description",
     };
     WRITE_KEYWORDS.split(' ').any(|verb| verb == word).then(|| {
         format!(
@@ -291,14 +291,14 @@ fn collect_function_calls(tokens: &[TokenWithSpan]) -> Vec<SqlFunctionCall> {
 
 /// Parses the tokens, and checks that the whole text is exactly one SELECT, condition or table name, as `form`
 /// requires.
-fn check_syntax(form: SqlTextKind, tokens: Vec<TokenWithSpan>) -> Result<(), SqlRejection> {
+fn check_syntax(form: UserSqlKind, tokens: Vec<TokenWithSpan>) -> Result<(), SqlRejection> {
     let mut parser = Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens);
     let (parsed, wanted) = match form {
-        SqlTextKind::Select | SqlTextKind::Rule | SqlTextKind::Query => {
+        UserSqlKind::Select | UserSqlKind::Rule | UserSqlKind::Query => {
             (parser.parse_query().map(drop), "one SELECT")
         }
-        SqlTextKind::Condition => (parser.parse_expr().map(drop), "one condition"),
-        SqlTextKind::Table => (
+        UserSqlKind::Condition => (parser.parse_expr().map(drop), "one condition"),
+        UserSqlKind::Table => (
             parser.parse_object_name(false).map(drop),
             "the name of a table or view, or one SELECT",
         ),

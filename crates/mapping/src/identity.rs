@@ -7,8 +7,8 @@ use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
 use super::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation, RelationMapping};
 
 impl Mapping {
-    /// Returns a text that identifies the mapped tables and their roles. A `mapping` of `None` means the built-in
-    /// mapping.
+    /// Returns a fingerprint of the table mapping, as a text that identifies the mapped tables and their column roles.
+    /// If `mapping` is `None`, the built-in mapping is meant.
     pub fn fingerprint_text(
         mapping: Option<&Self>,
         format: ReconciliationStateKeyFormat,

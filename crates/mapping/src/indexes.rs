@@ -9,8 +9,8 @@ use crate::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
-/// The indexes that the queries need. Each entry has the relation, the indexed role, the states of the indexed rows
-/// (empty for all rows), and what needs the index.
+/// The indexes that the console's queries need. Each entry has the mapped table, the role of the indexed column, the
+/// row states of a partial index (empty for all rows), and the activity that needs the index.
 const REQUIRED_INDEXES: &[(Relation, &str, &[&str], &str)] = &[
     (
         Relation::Payments,
@@ -90,8 +90,8 @@ const DISABLE_WORKER_SEQSCAN_SQL: [&str; 2] = [
     "SET LOCAL enable_seqscan = off",
 ];
 
-/// The cost that the planner adds to a scan that it was told to avoid. `SMALL_TABLE_SCAN_COST` is the cost of about
-/// 10,000 rows, below which no index is needed.
+/// The cost that PostgreSQL's planner adds to a scan that it was told to avoid. `SMALL_TABLE_SCAN_COST` is the
+/// planner's cost of scanning about 10,000 rows, below which a table needs no index.
 const DISABLED_SCAN_COST: f64 = 1e10;
 const SMALL_TABLE_SCAN_COST: f64 = 200.0;
 
@@ -123,7 +123,7 @@ pub async fn missing_indexes(
         if !schema.remote_tables().is_empty() {
             return Ok(Vec::new());
         }
-        let mut missing = missing_indexes_by_name(script, reading).await?;
+        let mut missing = find_missing_indexes_of_script(script, reading).await?;
         // Citus refuses a unique index that lacks the distribution column.
         missing.retain(|index| {
             !(schema.is_citus_coordinator() && index.definition.contains(" UNIQUE "))
@@ -253,9 +253,9 @@ async fn missing_indexes_by_explain(
     Ok(missing.collect())
 }
 
-/// Returns the indexes of an SQL script that the database lacks. The script has a comment and a statement for each
-/// index.
-async fn missing_indexes_by_name(
+/// Returns those indexes of an SQL script that do not exist in the database. For each index, the script has one comment
+/// line followed by one statement.
+async fn find_missing_indexes_of_script(
     script: &str,
     reading: &mut impl Database,
 ) -> Result<Vec<MissingIndex>, StoreError> {
@@ -308,7 +308,8 @@ fn large_seq_scanned_tables(plan: &[String]) -> Vec<String> {
     tables
 }
 
-/// The table and the cost of a line such as `Seq Scan on transfers t  (cost=0.00..2041.00 rows=3 width=9)`.
+/// Parses the table name and the cost from an EXPLAIN line such as
+/// `Seq Scan on transfers t (cost=0.00..2041.00 rows=3 width=9)`.
 fn parse_seq_scan_line(line: &str) -> Option<(&str, f64)> {
     let (table, rest) = line.split_once("Seq Scan on ")?.1.split_once(' ')?;
     let cost: f64 = rest.split_once("..")?.1.split(' ').next()?.parse().ok()?;
@@ -328,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_on_one_server_keeps_its_name() {
+    fn seq_scan_of_local_partition_is_reported_under_partition_name() {
         let plan = ["Seq Scan on payments_2024 t  (cost=0.00..2041.00 rows=3 width=9)".to_owned()];
         assert_eq!(large_seq_scanned_tables(&plan), ["payments_2024"]);
     }

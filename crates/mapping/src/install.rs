@@ -17,8 +17,8 @@ use super::{Relation, Schema, catalog::CatalogTable};
 use crate::library;
 use crate::profile::SchemaInstallLevel;
 
-/// The files of `queries/install/service` that are functions, with their argument types and result types. Each is
-/// listed after those that it calls.
+/// The name, argument types and result type of each SQL function that is defined by a file in
+/// `queries/install/service`. Each function is listed after the functions that it calls.
 const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_version", "text, text", "text"),
     ("service_target", "text, text, text", "unstuck.target"),
@@ -37,8 +37,8 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ),
 ];
 
-/// The session settings of the installed functions. The console reads with the same settings, because a version is a
-/// hash of rows as text.
+/// The session settings under which the installed database functions run. The console reads with the same settings,
+/// because a record's version is a hash of its rows as text, and the settings affect that text.
 const FUNCTION_SESSION_SETTINGS: &str = "SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = 'ISO, MDY' \
     SET intervalstyle = 'postgres' SET extra_float_digits = 1 SET bytea_output = 'hex' SET jit = off";
 
@@ -48,15 +48,15 @@ pub struct GeneratedInstallSql<'s> {
     schema: &'s Schema,
     functions: Vec<GeneratedFunction>,
     statements: Vec<WriteStatement>,
-    /// A hash of the generated functions, which each of them carries as a comment. The console makes changes only where
-    /// the installed functions carry the hash that it computes.
+    /// A hash of the generated database functions, which is stored as a comment on each of them. The console makes
+    /// changes only if the installed functions have the same hash that it computes.
     mark: String,
 }
 
 #[derive(Debug)]
 struct GeneratedFunction {
     name: &'static str,
-    /// The part of the function's definition between its name and its body.
+    /// The part of the SQL function's definition between its name and its body, such as its parameters and return type.
     head: String,
     body: String,
 }
@@ -166,16 +166,17 @@ impl<'s> GeneratedInstallSql<'s> {
         format!("\n-- mapping {}\n{}\n", self.mark, function.body.trim())
     }
 
-    /// The rights to write the service's tables, as `installed.sql` lists them.
+    /// Returns the column privileges that are needed to write the service's tables, as a comma-separated list in the
+    /// format of `installed.sql`.
     pub fn write_privileges_list(&self) -> String {
-        let rights =
-            self.written_columns()
-                .into_iter()
-                .flat_map(|((privilege, _), (table, columns))| {
-                    columns.into_iter().map(move |column| {
-                        format!("unstuck_books {privilege} {} {column}", table.name)
-                    })
-                });
+        let rights = self
+            .columns_needing_write_privileges()
+            .into_iter()
+            .flat_map(|((privilege, _), (table, columns))| {
+                columns
+                    .into_iter()
+                    .map(move |column| format!("unstuck_books {privilege} {} {column}", table.name))
+            });
         rights
             .collect::<BTreeSet<_>>()
             .into_iter()
@@ -183,8 +184,11 @@ impl<'s> GeneratedInstallSql<'s> {
             .join(",")
     }
 
-    /// The columns that are written, by privilege and table.
-    fn written_columns(&self) -> BTreeMap<(&'static str, String), (&CatalogTable, BTreeSet<&str>)> {
+    /// Returns the columns of the service's tables that the generated functions write, grouped by required privilege
+    /// and table.
+    fn columns_needing_write_privileges(
+        &self,
+    ) -> BTreeMap<(&'static str, String), (&CatalogTable, BTreeSet<&str>)> {
         let mut written = BTreeMap::new();
         for statement in &self.statements {
             let Some(table) = statement.catalog_table(self.schema) else {
@@ -198,7 +202,7 @@ impl<'s> GeneratedInstallSql<'s> {
         written
     }
 
-    /// The statements that create the functions.
+    /// Returns the SQL that creates the generated functions which read and write the service's tables.
     pub fn create_functions_sql(&self) -> String {
         let mut script = "-- The functions that read and write the service's tables. They are generated from the mapping.\n\n".to_owned();
         for function in &self.functions {
@@ -211,22 +215,22 @@ impl<'s> GeneratedInstallSql<'s> {
             )
             .ok();
         }
-        script + &self.constant_type_check_sql()
+        script + &self.sql_to_check_constants_fit_columns()
     }
 
     /// Returns a `DO` block that fails when a constant of `[finish]` does not fit its column, such as a value that an
     /// enum type lacks.
-    fn constant_type_check_sql(&self) -> String {
+    fn sql_to_check_constants_fit_columns(&self) -> String {
         let all = self.statements.iter();
         let checks: String = all
-            .map(|statement| finish::constant_checks_sql(self.schema, statement))
+            .map(|statement| finish::sql_checking_constants_fit_columns(self.schema, statement))
             .collect();
         let quote = unused_dollar_quote_tag(&checks);
         format!("DO {quote}\nBEGIN\n{checks}END\n{quote};\n")
     }
 
-    /// Returns the statements that grant privileges on the service's tables. Readers may read all mapped tables, and
-    /// the functions get only what they use.
+    /// Returns the GRANT statements for the service's tables. The reader role may read all mapped tables, and the role
+    /// of the installed functions gets only the privileges that they use.
     pub fn grant_privileges_sql(&self) -> String {
         let mut script = library::install_script_parts(&["service/revoke"]) + "\n";
         let [used, _] = self.read_and_updated_tables();
@@ -247,7 +251,7 @@ impl<'s> GeneratedInstallSql<'s> {
         for step in DirectWriteAction::VARIANTS {
             for statement in finish::direct_write_statements(self.schema, *step) {
                 if let (DuplicateRowCheck::Where { columns, .. }, Some(table)) = (
-                    statement.duplicate_row_check(self.schema, *step),
+                    statement.how_to_detect_existing_row(self.schema, *step),
                     statement.catalog_table(self.schema),
                 ) {
                     let columns: BTreeSet<String> =
@@ -263,7 +267,7 @@ impl<'s> GeneratedInstallSql<'s> {
             }
         }
         let mut written = Vec::new();
-        for ((privilege, name), (table, columns)) in self.written_columns() {
+        for ((privilege, name), (table, columns)) in self.columns_needing_write_privileges() {
             let columns: Vec<String> = columns.into_iter().map(quote_identifier).collect();
             writeln!(
                 script,
@@ -316,8 +320,8 @@ fn tables_used_by_functions(schema: &Schema, functions: &[GeneratedFunction]) ->
     ]
 }
 
-/// Returns the body of `service_hidden()`, which names the tables in which row security may hide rows from the
-/// functions, or returns NULL.
+/// Returns the body of the SQL function `service_hidden()`. That function lists the tables in which row-level security
+/// may hide rows from the installed functions, or returns NULL if there are none.
 fn row_security_check_function_body(schema: &Schema, functions: &[GeneratedFunction]) -> String {
     let [read, updated] = tables_used_by_functions(schema, functions).map(|names| {
         let names: Vec<String> = names.iter().map(|name| quote_literal(name)).collect();
@@ -326,7 +330,7 @@ fn row_security_check_function_body(schema: &Schema, functions: &[GeneratedFunct
     row_security_tables_sql(&read, &updated)
 }
 
-/// A dollar quote that does not occur in a text.
+/// Returns a PostgreSQL dollar-quote tag, such as `$body$`, that does not occur in `text`.
 fn unused_dollar_quote_tag(text: &str) -> String {
     let mut quote = "$body$".to_owned();
     while text.contains(&quote) {

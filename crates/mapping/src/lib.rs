@@ -39,7 +39,7 @@ use strum::VariantArray as _;
 use triage::case::PaymentsAllowedPerOrder;
 
 pub use catalog::{DatabaseTopology, read_table_columns};
-use finish::FinishConfig;
+use finish::ResumeWritesConfig;
 pub use indexes::{MissingIndex, missing_indexes};
 pub use relation::ASSUMED_LEASE_SECONDS;
 pub use schema::Schema;
@@ -51,26 +51,28 @@ pub struct Mapping {
     pub name: String,
     pub file: String,
     pub tables: BTreeMap<Relation, RelationMapping>,
-    /// What the installed database function writes to the team's tables. Without this, every resume decision is left to
-    /// the payment service.
-    pub finish: Option<FinishConfig>,
+    /// The `[finish]` section, which says what the installed database function writes to the team's tables. Without it,
+    /// the payment service has to carry out every resume decision itself.
+    pub finish: Option<ResumeWritesConfig>,
     pub plans: PlanCacheMode,
     /// The column roles that `init` proposed and nobody has confirmed, such as `payments.provider_ref`.
     pub not_confirmed: Vec<String>,
-    /// Tables that look like stores of idempotency keys, and have nothing to do with payments.
+    /// The tables to ignore, because they look like idempotency key tables but have nothing to do with payments.
     pub ignored_tables: Vec<String>,
 }
 
 /// Whether PostgreSQL may plan the polling queries once and reuse the query plans.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum PlanCacheMode {
-    /// PostgreSQL decides when to plan a query again. This is safe for tables whose query plans nobody has measured.
+    /// PostgreSQL decides when to plan a polling query again. This is the safe choice for tables on which nobody has
+    /// measured the query plans.
     #[default]
     AsNeeded,
     Kept,
 }
 
-/// A kind of table that the queries know. Records come first, because payments may refer to them.
+/// A kind of table that a table mapping can describe and the queries can use. Idempotency records come first, because
+/// payments may refer to them.
 #[derive(
     Debug,
     Clone,
@@ -102,7 +104,8 @@ pub enum Relation {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RelationMapping {
-    /// The source of the rows: a table or view, `@payments`, or one SELECT.
+    /// The source of the relation's rows. It is a table or view, one SELECT, or `@payments` if the payments table holds
+    /// these rows too.
     pub from: String,
     /// The column, expression or value that fills each column role, by the role's name.
     pub roles: BTreeMap<String, ColumnSourceWithConfigLine>,
@@ -119,20 +122,21 @@ pub struct ColumnSourceWithConfigLine {
 /// Where the value of a column role in the table mapping comes from, such as a column, a constant or an SQL expression.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ColumnRoleSource {
-    /// One column or, if the role is a state, one value of the status column.
+    /// The name of one column or, if the role is a state such as paid, one value of the status column.
     One(String),
-    /// Several columns or, if the role is a state, several values of the status column.
+    /// The value comes from several columns. If the column role is a state, the list instead holds the values of the
+    /// status column that mean that state.
     Many(Vec<String>),
-    /// The same value for every row.
+    /// The column role has this constant value in every row.
     Value(String),
-    /// A condition over the table's columns.
+    /// The value is given by an SQL condition over the table's columns.
     Where(String),
     /// An expression over the table's columns.
     Sql(String),
     /// A template with the names of other column roles in braces, such as `pay:{scope}:{key}`.
     Template(String),
-    /// Named parts, each with its columns or values. They describe a payment's link to its idempotency record, or the
-    /// recovery points.
+    /// The setting consists of named parts, each with its columns or values. This form is used for a payment's link to
+    /// its idempotency record, and for the recovery points.
     Parts(BTreeMap<String, Vec<String>>),
 }
 
@@ -141,7 +145,7 @@ pub enum ColumnRoleSource {
 pub enum ColumnRoleKind {
     /// An id. It is compared in the column's own type and shown as text.
     Id,
-    /// A number that is compared and shown in the column's own type.
+    /// The column holds a number that keeps the column's own SQL type, both when it is compared and when it is shown.
     Serial,
     /// The scope of an idempotency key: one id made of one or more columns.
     Scope,
@@ -151,27 +155,27 @@ pub enum ColumnRoleKind {
     Amount,
     Number,
     Time,
-    /// A state, given as values of the status column or as a condition.
+    /// The role describes a state of the row, and is configured as values of the status column or as an SQL condition.
     State,
-    /// Status values that occur in rows but are not mapped to a state.
+    /// The setting lists status values that occur in the table's rows but are not mapped to a state.
     Words,
     /// A setting whose value is one of these words. It does not name a column.
     Setting(&'static [&'static str]),
     /// The time zone of timestamps that are stored without a zone.
     Zone,
-    /// A fixed duration such as "60s". It does not name a column.
+    /// The value is a fixed duration such as "60s", and not the name of a column.
     Duration,
-    /// An SQL condition that a row must meet for the console to read it at all.
+    /// The column role is an SQL condition that a row must meet for the console to read it at all.
     Filter,
     /// The columns of a payment that identify its idempotency record.
     Link,
-    /// The names that the payment service uses for its recovery points.
+    /// The value lists the names that the payment service uses for its recovery points.
     Points,
 }
 
 impl ColumnRoleKind {
-    /// Returns true if a name configured for this kind of role refers to a column, and not to a status value or a
-    /// setting.
+    /// Returns true if the value that is configured for this kind of column role is a column name, and not a status
+    /// value or a setting.
     pub fn refers_to_column(self) -> bool {
         !matches!(
             self,
@@ -201,13 +205,13 @@ impl Relation {
 }
 
 /// The value of `from` which says that the payments table also holds the idempotency keys.
-pub const PAYMENTS_TABLE_MARKER: &str = "@payments";
+pub const KEYS_IN_PAYMENTS_TABLE_MARKER: &str = "@payments";
 
-/// The states of a payment in which the provider's answer is not stored.
+/// The payment states in which the provider's final response has not been stored yet.
 const UNFINISHED_PAYMENT_STATES: &[&str] = &["created", "open", "unknown"];
 
 impl ColumnRoleSource {
-    /// Whether the source is this column, or SQL that names this column.
+    /// Whether the column role is mapped to `column`, or to SQL that mentions `column`.
     fn reads_column(&self, column: &str) -> bool {
         match self {
             Self::One(own) => own == column,
@@ -216,7 +220,8 @@ impl ColumnRoleSource {
         }
     }
 
-    /// Returns the columns or status values that the source names.
+    /// Returns the column names or status values that this mapping entry lists. The result is empty for other kinds of
+    /// entry, such as an SQL expression.
     pub fn column_names_or_status_values(&self) -> &[String] {
         match self {
             Self::One(word) => std::slice::from_ref(word),
@@ -229,7 +234,7 @@ impl ColumnRoleSource {
 }
 
 impl RelationMapping {
-    /// Whether the rows come from a SELECT instead of a table or view.
+    /// Whether the `from` setting is a SELECT statement instead of the name of a table or view.
     pub(crate) fn is_select(&self) -> bool {
         let mut words = self
             .from
@@ -257,7 +262,7 @@ impl RelationMapping {
         }
     }
 
-    /// The value of a role of the kind [`ColumnRoleKind::Duration`].
+    /// Parses the duration that the table mapping sets for a role of the kind [`ColumnRoleKind::Duration`].
     fn duration_setting(&self, role: &str) -> Option<Seconds> {
         parse_duration_setting(role, self.column_name_for_role(role)?).ok()
     }
@@ -266,7 +271,7 @@ impl RelationMapping {
         self.has_column_role("lease_until") || self.has_column_role("locked_at")
     }
 
-    fn maps_unfinished_payment_state(&self) -> bool {
+    fn has_unfinished_state_mapping(&self) -> bool {
         UNFINISHED_PAYMENT_STATES
             .iter()
             .any(|state| self.has_column_role(state))
@@ -337,13 +342,14 @@ impl Mapping {
     }
 
     /// Whether the payment row carries its own idempotency key.
-    pub fn payments_hold_idempotency_key(&self) -> bool {
+    pub fn is_idempotency_key_on_payment_row(&self) -> bool {
         self.tables
             .get(&Relation::IdempotencyKeys)
-            .is_some_and(|table| table.from == PAYMENTS_TABLE_MARKER)
+            .is_some_and(|table| table.from == KEYS_IN_PAYMENTS_TABLE_MARKER)
     }
 
-    /// The name of a relation's section, as messages give it.
+    /// Returns the header of the configuration section that maps a table, such as `[schemas.shop.tables.payments]`, for
+    /// use in messages.
     fn config_section_name(&self, relation: Relation) -> String {
         format!("[schemas.{}.tables.{}]", self.name, relation.as_str())
     }

@@ -3,7 +3,7 @@
 // `const FILES: &[(&str, &str)]`, written by build.rs: every file below queries/, by its path there.
 include!(concat!(env!("OUT_DIR"), "/queries.rs"));
 
-/// The text of a file, by its path below `queries/`.
+/// Returns the text of a built-in SQL file, given its path relative to `queries/`.
 pub fn sql_file_text(path: &str) -> Option<&'static str> {
     FILES
         .iter()
@@ -11,7 +11,8 @@ pub fn sql_file_text(path: &str) -> Option<&'static str> {
         .map(|(_, text)| *text)
 }
 
-/// Returns the text of a file, with each line such as `{its_payment}` replaced by that file of `questions/parts`.
+/// Returns the text of a built-in SQL file with its includes expanded: a line such as `{its_payment}` is replaced by
+/// the file of that name in `questions/parts`.
 pub(crate) fn sql_file_with_includes(path: &str) -> Option<String> {
     let part = |line: &str| {
         sql_file_with_includes(&format!(
@@ -52,7 +53,7 @@ mod tests {
     use crate::named_query::NamedQuery;
 
     #[test]
-    fn every_query_has_its_file_and_every_file_is_used() {
+    fn named_queries_and_sql_files_match_one_to_one() {
         let known: BTreeSet<String> = NamedQuery::all()
             .map(|one| format!("questions/{}.sql", one.as_str()))
             .collect();

@@ -5,11 +5,11 @@ use super::schema::{PAYMENT_IDEMPOTENCY_KEY_ROLE, column_or_expression_sql};
 use super::sql::cast_id_for_comparison;
 use super::{ColumnRoleSource, Relation, Schema};
 
-/// The column roles of an idempotency record by which a payment may refer to it instead of by its key.
+/// The column roles of an idempotency record, other than its key, through which a payment row may refer to that record.
 pub(super) const NON_KEY_RECORD_LINK_FIELDS: &[&str] = &["id", "payment_id", "provider_ref"];
 
 /// The idempotency scope that is used for a payment without an idempotency record. The payment's id serves as its key.
-const UNLINKED_PAYMENT_SCOPE: &str = "'payment'::text";
+const KEYLESS_PAYMENT_SCOPE_SQL: &str = "'payment'::text";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum PaymentToRecordLink {
@@ -19,16 +19,17 @@ pub(super) enum PaymentToRecordLink {
         scope: Option<ColumnRoleSource>,
         key: ColumnRoleSource,
     },
-    /// A column or expression of the payment holds the same value as a mapped column of the idempotency record.
+    /// A payment is linked to its idempotency record by a shared value: a column or expression of the payment equals a
+    /// mapped column of the record.
     Shared {
         role: &'static str,
         value: ColumnRoleSource,
     },
 }
 
-/// Returns the column role under which an SQL expression of the payment's link to its idempotency record is stored, so
-/// that it is validated like any other expression.
-pub(super) fn role_name_for_link_expression(part: &str) -> String {
+/// Returns the role name `record.PART` for an SQL expression that links a payment to its idempotency record. Storing
+/// the expression as a column role means that it is validated like any other.
+pub(super) fn column_role_for_record_link_sql(part: &str) -> String {
     format!("record.{part}")
 }
 
@@ -40,7 +41,7 @@ impl Schema {
         };
         let part = |role: &str| match parts.get(role)?.as_slice() {
             [] => payments
-                .column_role_source(&role_name_for_link_expression(role))
+                .column_role_source(&column_role_for_record_link_sql(role))
                 .cloned(),
             [only] => Some(ColumnRoleSource::One(only.clone())),
             several => Some(ColumnRoleSource::Many(several.to_vec())),
@@ -129,14 +130,20 @@ impl Schema {
         }
     }
 
-    /// The condition that the payment `alias` belongs to the operation with this scope and key, with or without a record.
-    pub(super) fn belongs_to_operation_sql(&self, alias: &str, scope: &str, key: &str) -> String {
+    /// Returns the SQL condition that the payment row `alias` belongs to the payment operation with this scope and key,
+    /// whether or not that operation has an idempotency record.
+    pub(super) fn payment_has_scope_and_key_sql(
+        &self,
+        alias: &str,
+        scope: &str,
+        key: &str,
+    ) -> String {
         let linked = self.belongs_to_record_sql(Relation::Payments, alias, scope, key);
         let id = self
             .mapped_relation(Relation::Payments)
             .cast_to_mapped_column_type(key, "id");
         let alone = format!(
-            "({scope}::text = {UNLINKED_PAYMENT_SCOPE} AND {alias}.id_raw = {id} AND NOT {alias}.has_record)"
+            "({scope}::text = {KEYLESS_PAYMENT_SCOPE_SQL} AND {alias}.id_raw = {id} AND NOT {alias}.has_record)"
         );
         match self.payment_to_record_link() {
             PaymentToRecordLink::None => alone,
@@ -167,7 +174,7 @@ impl MappedRelation<'_> {
         let no_record = "false".to_owned();
         match self.schema.payment_to_record_link() {
             PaymentToRecordLink::None => vec![
-                ("scope", UNLINKED_PAYMENT_SCOPE.to_owned()),
+                ("scope", KEYLESS_PAYMENT_SCOPE_SQL.to_owned()),
                 ("key", id),
                 ("has_record", no_record.clone()),
                 ("needs_record", no_record),
@@ -192,7 +199,7 @@ impl MappedRelation<'_> {
                     let has_record =
                         format!("(({key_text} <> '' AND {scope_text} IS NOT NULL) IS TRUE)");
                     let scope = format!(
-                        "CASE WHEN {has_record} THEN {scope_text} ELSE {UNLINKED_PAYMENT_SCOPE} END"
+                        "CASE WHEN {has_record} THEN {scope_text} ELSE {KEYLESS_PAYMENT_SCOPE_SQL} END"
                     );
                     let key = format!("CASE WHEN {has_record} THEN {key_text} ELSE {id} END");
                     (has_record, scope, key)
@@ -246,7 +253,10 @@ impl MappedRelation<'_> {
                 vec![
                     (
                         "scope",
-                        format!("coalesce({}, {UNLINKED_PAYMENT_SCOPE})", of_record("scope")),
+                        format!(
+                            "coalesce({}, {KEYLESS_PAYMENT_SCOPE_SQL})",
+                            of_record("scope")
+                        ),
                     ),
                     ("key", format!("coalesce({}, {id})", of_record("key"))),
                     ("has_record", format!("({} IS NOT NULL)", of_record("key"))),

@@ -3,100 +3,102 @@
 use strum::IntoEnumIterator as _;
 
 use super::profile::SchemaInstallLevel;
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
-/// A query of the console. Its SQL is in `<word>.sql`.
+/// One of the console's fixed SQL queries. Its SQL is in a `.sql` file that is named after the query.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::EnumIter, strum::IntoStaticStr,
 )]
 #[strum(serialize_all = "snake_case", prefix = "get_")]
 pub enum NamedQuery {
-    /// One line per signal and currency.
+    /// The query that counts the health signals, such as stuck payments. It returns one row for each signal and
+    /// currency.
     Pulse,
-    /// A checksum of the rows that the signals count.
+    /// Computes a checksum of the rows that the health signals count, such as stuck records.
     Checksum,
     Stuck,
-    /// The oldest unresolved payments.
+    /// Lists the oldest payments whose outcome is unknown.
     Unknown,
-    /// The newest open payments that put no money at risk.
+    /// The query that lists the newest open payments that put no money at risk, such as abandoned checkouts.
     SetAside,
-    /// Requests per minute since a watermark.
+    /// Counts the HTTP requests per minute, starting after the last row that was already read.
     Rates,
     RatesStart,
-    /// How many payments were made since a time.
+    /// Counts the payments that were created since a given time.
     Made,
     Providers,
     Recoverer,
     Offenders,
     Record,
-    /// The operations that send some provider keys.
+    /// Finds the payment operations that send the given idempotency keys to the provider.
     KeyOwners,
-    /// The newest paid payments, for calibration.
+    /// Reads the newest paid payments, which are used to test (calibrate) the provider look-ups.
     Paid,
-    /// The rows that a provider's charges belong to.
+    /// Finds the database rows that the given provider charges belong to.
     Owners,
-    /// The values under which a provider knows some payments.
+    /// The query that returns, for the given payments, the ids that the service sent to the provider.
     SentNames,
     Evidence,
-    /// Everything known about one record in time order.
+    /// Reads everything that is known about one idempotency record, in time order.
     Timeline,
-    /// Any id a person may have.
+    /// Searches for payments by any id that a person may have.
     Find,
-    /// The order numbers and customers of some payments.
+    /// Reads the order numbers and customers of the given payments.
     Names,
-    /// Payments of an amount within a time.
+    /// Searches for payments by their amount within a time range.
     FindPaid,
-    /// The payments that a provider's charges belong to.
+    /// Finds the payments that the given provider charges belong to.
     Booked,
-    /// The paid payments of a time.
+    /// Lists the paid payments in a time range.
     PaidRows,
-    /// The newest unfinished payments that store a provider's id.
+    /// Reads the newest unfinished payments that store a provider's id.
     OpenRows,
-    /// The payments to ask a provider about that has no list by time.
+    /// Selects the payments to look up one by one at a provider that cannot list its charges by time.
     RowsToAsk,
-    /// The payment methods and provider accounts in use.
+    /// The query that returns the payment methods and provider accounts that the payment rows use.
     RowGroups,
     /// Which findings an operator has acknowledged.
     Acknowledged,
-    /// What live reconciliation stored after its last round.
+    /// Reads the state that live reconciliation saved after it last compared our payments with the provider's charges.
     LiveState,
-    /// The rows about an order, for a support case.
+    /// Reads the database rows that concern one order, for a support case.
     Case,
-    /// The order statuses that follow payment and are not mapped as paid.
+    /// Finds the order statuses that come after payment, but that the table mapping does not list as paid.
     LaterStatuses,
-    /// The other customers whom one cause of double charges affects. There is none for [`Cause::Unknown`].
+    /// Finds the other customers who are affected by the same cause of double charges. There is no such query for
+    /// [`DoubleChargeCause::Unknown`].
     #[strum(disabled)]
-    Others(Cause),
+    Others(DoubleChargeCause),
     Changes,
     /// The newest rows of the action log.
     Log,
-    /// Complete rows of the action log, as its hash chain covers them.
+    /// Selects complete audit log rows, with all the data that the log's hash chain covers.
     Chain,
     Outcome,
-    /// What earlier runs of a plan have done.
+    /// The query that reads from the audit log which steps of a saved plan earlier runs have carried out.
     Applied,
-    /// The results that contradicted their plans.
+    /// Selects the logged changes whose result contradicted their plan.
     Contradictions,
-    /// The actions of a time or a ticket, for an incident report.
+    /// Lists the operator actions of a period or a ticket, for an incident report.
     Actions,
     /// The environment that is recorded in the database.
     Environment,
-    /// Rights beyond what the console needs.
+    /// Lists the database privileges that go beyond what the console needs.
     Rights,
     HandedOver,
     Reports,
-    /// The breaks between settlement reports and our database.
+    /// Lists the discrepancies (breaks) between settlement reports and our database.
     Breaks,
     /// Pending and recent approval requests.
     Approvals,
-    /// Decisions that were left to the service, and what became of them.
+    /// Lists the resume decisions that were left for the service to carry out, with their current states.
     Requests,
 }
 
 impl NamedQuery {
     /// Every query of the console.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::iter().chain(Cause::detectable_causes().map(Self::Others))
+        Self::iter().chain(DoubleChargeCause::detectable_causes().map(Self::Others))
     }
 
     /// Returns the name of the query's file, without `.sql`.
@@ -108,7 +110,7 @@ impl NamedQuery {
         }
     }
 
-    /// Whether the query may return so many rows that it gets the longer timeout of an audit.
+    /// Whether the query may return so many rows that it needs the longer timeout that audits use.
     pub fn needs_long_timeout(self) -> bool {
         matches!(
             self,

@@ -8,52 +8,53 @@ mod header;
 mod replacement;
 mod statement;
 
-pub use replacement::{QueryFile, QueryFileOutcome};
+pub use replacement::{QueryFileOutcome, ReplacementQueryFile};
 
 use crate::database::Database;
-use crate::gate::{self, SqlTextKind, ValidatedSql};
+use crate::gate::{self, UserSqlKind, ValidatedSql};
 use crate::library;
-use crate::profile::{self, PreparedRule, QueryProfile, RuleRowCoverage};
+use crate::profile::{self, PreparedRule, QueryProfile, RowsCheckedPerRuleRun};
 use crate::statement::Checked;
 use payments::policy::RuleParameters;
-use payments::rule::Rule;
+use payments::rule::RuleMetadata;
 
-/// The `[rules]` section of the configuration, with the files of its folder.
+/// The `[rules]` section of the configuration, together with the rule files from the folder that it names.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RuleSettings {
     pub own: Vec<CustomRule>,
     pub off: Vec<DisabledRule>,
     /// The files from the `--queries` folder, which replace built-in queries and rules.
-    pub replacements: Vec<QueryFile>,
+    pub replacements: Vec<ReplacementQueryFile>,
 }
 
 /// A rule that the configuration switches off.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DisabledRule {
     pub id: String,
-    /// The reason that is shown beside the rule. It names the line of the configuration.
+    /// The explanation that is shown beside the disabled rule. It names the configuration line that switches the rule
+    /// off.
     pub reason: String,
 }
 
 /// A team's own rule file, whose header is complete and whose query has passed SQL validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CustomRule {
-    pub rule: Rule,
+    pub rule: RuleMetadata,
     /// The line number of `-- id:` in the rule file.
     pub id_line: usize,
-    /// The keys of `[policy.rules]` without which the rule cannot be checked.
+    /// The keys that must be set in `[policy.rules]` before this rule can be checked.
     needs: Vec<String>,
     query: ValidatedSql,
-    /// The file as it was written, for line numbers in messages.
+    /// The original text of the rule file, which is kept so that error messages can give line numbers.
     text: String,
 }
 
-/// Something wrong in a rule file.
+/// A mistake in a team's own rule file, with its line number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleFileError {
     /// The line of the mistake, counted from 1.
     pub line: usize,
-    /// Says what is wrong and what to write instead.
+    /// The error message, which says what is wrong in the rule file and what to write instead.
     pub message: String,
 }
 
@@ -78,7 +79,7 @@ impl CustomRule {
     }
 
     fn new(
-        rule: Rule,
+        rule: RuleMetadata,
         id_line: usize,
         mut needs: Vec<String>,
         query: ValidatedSql,
@@ -109,11 +110,11 @@ impl CustomRule {
         })
     }
 
-    fn row_coverage(&self) -> RuleRowCoverage {
+    fn rows_checked_per_run(&self) -> RowsCheckedPerRuleRun {
         if self.query.parameters.contains(&1) {
-            RuleRowCoverage::Window
+            RowsCheckedPerRuleRun::Window
         } else {
-            RuleRowCoverage::AllRows
+            RowsCheckedPerRuleRun::AllRows
         }
     }
 }
@@ -139,7 +140,7 @@ pub async fn apply_rule_settings(
         reading,
     ))
     .await;
-    let is_off = |rule: &Rule| settings.off.iter().any(|off| off.id == rule.id);
+    let is_off = |rule: &RuleMetadata| settings.off.iter().any(|off| off.id == rule.id);
     for own in &settings.own {
         if is_off(&own.rule) {
             profile.rules_off.push((own.rule.clone(), String::new()));
@@ -158,7 +159,7 @@ pub async fn apply_rule_settings(
             needs: own.needs.clone(),
             checked,
             proof: None,
-            coverage: own.row_coverage(),
+            coverage: own.rows_checked_per_run(),
             unfit,
         });
     }
@@ -183,7 +184,7 @@ fn parse_rule_query(text: &str) -> Result<ValidatedSql, RuleFileError> {
                     .to_owned(),
         });
     }
-    gate::validate_sql(SqlTextKind::Rule, text).map_err(|refused| RuleFileError {
+    gate::validate_sql(UserSqlKind::Rule, text).map_err(|refused| RuleFileError {
         line: usize::try_from(refused.at.line).unwrap_or(1),
         message: refused.why,
     })
@@ -219,7 +220,8 @@ fn numbered_sql_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .filter(|(_, line)| !line.is_empty() && !line.starts_with("--"))
 }
 
-/// The first line of the query that has this name, or else the line on which the query begins.
+/// Returns the number of the first line of a rule's query that contains the identifier `name`, or else of the line on
+/// which the query begins.
 fn line_number_of_sql_name(text: &str, name: &str) -> usize {
     let has_name = |line: &str| {
         line.split(|c: char| !c.is_alphanumeric() && c != '_')

@@ -14,10 +14,10 @@ use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
 use payments::application::FinishViaApplicationConfig;
 use payments::policy::RuleParameters;
-use payments::rule::Rule;
+use payments::rule::RuleMetadata;
 use payments::terms::{
-    ChargeModesAllowedInStaging, ColumnWriteOnResume, DirectWriteSupport, IdempotencyRecordWrite,
-    OrderPaymentModel, PaymentRowInsertTiming, TableMappingVersion,
+    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, NonProductionChargeModes,
+    OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport, TableMappingVersion,
 };
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
@@ -36,34 +36,36 @@ const NO_READ_ACCESS_MESSAGE: &str = "This database user may not read schema uns
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreparedRule {
-    pub rule: Rule,
-    /// The values of `[policy.rules]` without which the rule cannot be checked.
+    pub rule: RuleMetadata,
+    /// The settings that must be present in `[policy.rules]` before this rule can be checked.
     pub needs: Vec<String>,
     /// The query that finds violations of the rule. Its result must be empty.
     pub checked: Checked,
     /// The unique index that makes a violation of the rule impossible.
-    pub proof: Option<RuleEnforcingIndex>,
-    pub coverage: RuleRowCoverage,
+    pub proof: Option<UniqueIndexEnforcingRule>,
+    pub coverage: RowsCheckedPerRuleRun,
     /// The reason why the server rejects the rule's query.
     pub unfit: Option<StoreError>,
 }
 
 /// The rows that one run of a rule's query checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RuleRowCoverage {
-    /// A run checks the rows touched between `$1` and `$2`. Older rows are checked in the background.
+pub enum RowsCheckedPerRuleRun {
+    /// Each run of the rule's query checks the rows that changed between the times `$1` and `$2`. Older rows are
+    /// checked in the background.
     Window,
-    /// A run checks all rows, because the query does not use `$1`.
+    /// Each run of the rule's query checks all rows, because the query does not use the start time `$1`.
     AllRows,
 }
 
-/// A unique index that makes a violation of a rule impossible. An index over fewer of the columns, or over all rows,
-/// does so too.
+/// Describes a unique index that would make a violation of a rule impossible. A unique index over only some of these
+/// columns, or over all rows, has the same effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RuleEnforcingIndex {
+pub struct UniqueIndexEnforcingRule {
     pub table: String,
     pub columns: Vec<String>,
-    /// The condition for the rows that the index covers, in the form in which `proof.sql` compares it.
+    /// The WHERE condition of the partial index, in the form in which `proof.sql` compares it with the database's
+    /// indexes.
     pub only: String,
 }
 
@@ -72,7 +74,7 @@ pub struct RuleEnforcingIndex {
 pub enum SchemaInstallLevel {
     /// Schema `unstuck` is not installed, so the console is read-only.
     No,
-    /// Schema `unstuck` is installed, but this database user may read only the team's tables.
+    /// Schema `unstuck` is installed, but this database user may read only the payment service's tables.
     Hidden,
     /// Version 1 of schema `unstuck` is installed, which has the audit log.
     LogOnly,
@@ -94,35 +96,36 @@ impl SchemaInstallLevel {
     }
 }
 
-/// What the installed database function writes for one step of `[finish]`, such as marking a payment as paid.
+/// Describes which rows and columns the installed database function writes for one resume step configured under
+/// `[finish]`, such as marking a payment as paid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct DirectWriteEffects {
-    pub record: IdempotencyRecordWrite,
+pub struct ResumeFunctionWrites {
+    pub record: IdempotencyRecordWriteOnResume,
     pub updates_payment: bool,
-    /// Whether the `[finish]` step inserts a payment row for an operation that has none.
+    /// Whether the `[finish]` step inserts a payment row when the payment operation does not have one yet.
     pub inserts_payment: bool,
-    /// The mapped table whose attempt counter the `[finish]` step increments.
+    /// The mapped table, if any, in which this resume step increments the attempt counter.
     pub attempt_on: Option<Relation>,
     /// Whether the inserted payment row refers to its order.
     pub needs_order: bool,
     pub order: ColumnWriteOnResume,
-    /// Whether the `[finish]` step renews the idempotency record's `expires_at`.
+    /// Whether this resume step renews the `expires_at` column of the idempotency record.
     pub expiry: ColumnWriteOnResume,
-    /// The mapped tables in whose `provider_ref` the `[finish]` step stores the charge's id.
+    /// The mapped tables in which the `[finish]` step writes the charge's id to the `provider_ref` column.
     pub charge_on: [Option<Relation>; 2],
 }
 
 /// What the table mapping says about marking a payment as paid or failed, and about placing an operator's hold on it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WriteCapabilities {
-    pub adopt: Option<DirectWriteEffects>,
-    pub fail: Option<DirectWriteEffects>,
-    /// The mapped table whose lease is written by an operator's hold.
+    pub adopt: Option<ResumeFunctionWrites>,
+    pub fail: Option<ResumeFunctionWrites>,
+    /// The mapped table whose lease columns are written when an operator places a hold on a payment.
     pub hold: Option<Relation>,
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
     pub worker_life: Option<Seconds>,
-    pub staging_charges: ChargeModesAllowedInStaging,
+    pub staging_charges: NonProductionChargeModes,
 }
 
 #[derive(Debug, Clone)]
@@ -132,22 +135,22 @@ pub struct QueryProfile {
     pub tables: Vec<String>,
     pub rules: Vec<PreparedRule>,
     /// The rules that cannot be checked on this schema, each with the reason.
-    pub rules_off: Vec<(Rule, String)>,
-    /// How often an order may be paid.
+    pub rules_off: Vec<(RuleMetadata, String)>,
+    /// The number of times that one order may be paid.
     pub order_paid: PaymentsAllowedPerOrder,
     pub terms: WriteCapabilities,
-    pub direct_writes: DirectWriteSupport,
+    pub direct_writes: ServiceRowWriteSupport,
     pub application: Option<FinishViaApplicationConfig>,
-    /// The version of the table mapping that plans are bound to. It is set only where the current schema `unstuck` is
-    /// installed.
+    /// The version of the table mapping, to which every plan is bound. It is set only if the current version of schema
+    /// `unstuck` is installed.
     pub version: Option<TableMappingVersion>,
     /// The monitored counts that the query `get_pulse` does not return because no table is mapped for them, each with
     /// the reason.
     pub signals_off: BTreeMap<Signal, String>,
-    /// The statement of every query, or why it cannot run. `CannotAnswer` means that it is turned
-    /// off.
+    /// The SQL statement of each named query, or the reason why it cannot run. The error `CannotAnswer` means that the
+    /// query is turned off.
     pub queries: BTreeMap<NamedQuery, Result<Checked, StoreError>>,
-    /// What became of each file of `--queries`.
+    /// Whether each file in the `--queries` folder replaced its built-in query or was left out.
     pub replacements: Vec<QueryFileOutcome>,
 }
 
@@ -175,7 +178,7 @@ impl QueryProfile {
                     needs,
                     checked,
                     proof,
-                    coverage: RuleRowCoverage::Window,
+                    coverage: RowsCheckedPerRuleRun::Window,
                     unfit: None,
                 }),
                 Err(why) => rules_off.push((rule, why)),
@@ -195,7 +198,7 @@ impl QueryProfile {
             rules_off,
             order_paid: PaymentsAllowedPerOrder::Once,
             terms: WriteCapabilities::default(),
-            direct_writes: DirectWriteSupport::default(),
+            direct_writes: ServiceRowWriteSupport::default(),
             application: None,
             version: None,
             signals_off: BTreeMap::new(),
@@ -231,7 +234,7 @@ impl QueryProfile {
         });
     }
 
-    /// Returns the statement of a named query, or the reason why it cannot run.
+    /// Returns the SQL statement of a named query, or the reason why that query cannot run on this database.
     pub fn query_statement(&self, query: NamedQuery) -> Result<&Checked, StoreError> {
         let none = || StoreError::CannotAnswer {
             why: "similar cases cannot be searched for until the cause of this case is known"

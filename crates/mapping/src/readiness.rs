@@ -30,7 +30,7 @@ pub enum MappingProblemSeverity {
 }
 
 impl MappingProblem {
-    /// The problem and its fix as two sentences.
+    /// Returns two sentences that describe the mapping problem and how to fix it.
     pub fn message_with_fix(&self) -> String {
         format!("{}. To fix it, {}.", self.what, self.fix)
     }
@@ -108,8 +108,10 @@ async fn find_unmapped_expiry_column(
 ) -> Result<Option<MappingProblem>, StoreError> {
     let keys = schema.mapped_relation(Relation::IdempotencyKeys);
     let written = schema.update_statement(DirectWriteAction::Adopt, Relation::IdempotencyKeys);
-    let (Some(written), Some(table)) = (written, schema.catalog_table(Relation::IdempotencyKeys))
-    else {
+    let (Some(written), Some(table)) = (
+        written,
+        schema.catalog_entry_for_relation(Relation::IdempotencyKeys),
+    ) else {
         return Ok(None);
     };
     let column = table

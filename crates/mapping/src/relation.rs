@@ -5,7 +5,9 @@
 
 use std::sync::LazyLock;
 
-use super::finish::{DirectWriteAction, INSTRUCTION_COLUMNS_ROLE, TemplatePiece, split_template};
+use super::finish::{
+    APP_INSTRUCTION_COLUMNS_ROLE, DirectWriteAction, TemplatePiece, split_template,
+};
 use super::link::PaymentToRecordLink;
 use super::schema::{PAYMENT_IDEMPOTENCY_KEY_ROLE, column_or_expression_sql, column_sql};
 use super::sql::{self, quote_identifier, quote_literal};
@@ -52,8 +54,8 @@ pub(super) struct MappedRelation<'s> {
 }
 
 impl Schema {
-    /// Returns a relation with its mapped table. An unmapped relation has every column and no rows, so that a query
-    /// needs no special case for it.
+    /// Returns a logical table, such as payments or orders, together with its table mapping. An unmapped one is treated
+    /// as a table with every column and no rows, so that queries need no special case for it.
     pub(super) fn mapped_relation(&self, relation: Relation) -> MappedRelation<'_> {
         static EMPTY_TABLE: LazyLock<RelationMapping> = LazyLock::new(|| RelationMapping {
             from: "SELECT 1 WHERE false".to_owned(),
@@ -102,7 +104,7 @@ impl<'s> MappedRelation<'s> {
         for (role, kind, required) in self.relation.column_roles() {
             self.add_columns_for_role(role, *kind, *required, &mut columns);
         }
-        for (name, sql) in self.derived_columns() {
+        for (name, sql) in self.computed_columns_sql() {
             columns.retain(|(other, _)| other != name);
             columns.push((name.to_owned(), sql));
         }
@@ -156,7 +158,7 @@ impl<'s> MappedRelation<'s> {
             ColumnRoleKind::State => {
                 return columns.push((
                     format!("is_{role}"),
-                    format!("({})", self.state_condition(role)),
+                    format!("({})", self.row_in_state_condition_sql(role)),
                 ));
             }
             ColumnRoleKind::Setting(_)
@@ -173,12 +175,12 @@ impl<'s> MappedRelation<'s> {
 
     /// Returns the columns that are computed from several column roles. A computed column replaces the role of the same
     /// name.
-    fn derived_columns(&self) -> Vec<(&'static str, String)> {
+    fn computed_columns_sql(&self) -> Vec<(&'static str, String)> {
         let mut columns = Vec::new();
         match self.relation {
             Relation::Payments => {
                 columns.extend(self.idempotency_link_columns());
-                columns.extend(self.payment_columns());
+                columns.extend(self.payment_columns_sql());
                 columns.extend(self.lease_and_version_columns());
             }
             Relation::IdempotencyKeys => {
@@ -204,7 +206,7 @@ impl<'s> MappedRelation<'s> {
             Relation::ProviderCalls if !self.table.has_column_role("charge") => {
                 columns.push(("is_charge", "true".to_owned()));
             }
-            Relation::Orders => columns.extend(self.order_columns()),
+            Relation::Orders => columns.extend(self.order_columns_for_safety_checks()),
             Relation::Attempts
             | Relation::Refunds
             | Relation::ApiRequests
@@ -216,15 +218,19 @@ impl<'s> MappedRelation<'s> {
         columns
     }
 
-    fn payment_columns(&self) -> Vec<(&'static str, String)> {
+    fn payment_columns_sql(&self) -> Vec<(&'static str, String)> {
         let word = column_source_as_text_sql(self.column_role_source("status"));
-        let cases = PAYMENT_STATE_NAMES
-            .iter()
-            .map(|(role, word)| format!("WHEN {} THEN '{word}'", self.state_condition(role)));
+        let cases = PAYMENT_STATE_NAMES.iter().map(|(role, word)| {
+            format!(
+                "WHEN {} THEN '{word}'",
+                self.row_in_state_condition_sql(role)
+            )
+        });
         let cases = cases.collect::<Vec<_>>().join(" ");
         let by_urgency = ["unknown", "open", "created", "succeeded"].iter().zip(0..);
-        let urgency = by_urgency
-            .map(|(role, rank)| format!("WHEN {} THEN {rank}", self.state_condition(role)));
+        let urgency = by_urgency.map(|(role, rank)| {
+            format!("WHEN {} THEN {rank}", self.row_in_state_condition_sql(role))
+        });
         vec![
             (
                 "is_unfinished",
@@ -237,8 +243,8 @@ impl<'s> MappedRelation<'s> {
             ),
             ("status_word", word),
             (
-                INSTRUCTION_COLUMNS_ROLE,
-                column_source_as_text_sql(self.column_role_source(INSTRUCTION_COLUMNS_ROLE)),
+                APP_INSTRUCTION_COLUMNS_ROLE,
+                column_source_as_text_sql(self.column_role_source(APP_INSTRUCTION_COLUMNS_ROLE)),
             ),
             ("is_unnamed", format!("CASE {cases} END IS NULL")),
             (
@@ -249,10 +255,10 @@ impl<'s> MappedRelation<'s> {
         ]
     }
 
-    /// Returns the columns of an order that the safety checks read. `[finish]` supplies the status and its paid value
-    /// where the table mapping lacks them.
-    fn order_columns(&self) -> Vec<(&'static str, String)> {
-        let status = column_source_as_text_sql(self.schema.order_status_source().as_ref());
+    /// Returns the names and SQL expressions of the order columns that the safety checks read. If the table mapping
+    /// lacks the order's status column or its paid value, they are taken from the `[finish]` configuration.
+    fn order_columns_for_safety_checks(&self) -> Vec<(&'static str, String)> {
+        let status = column_source_as_text_sql(self.schema.order_status_column_source().as_ref());
         let is_served = match self
             .schema
             .order_status_set_by_action(DirectWriteAction::Adopt)
@@ -260,7 +266,7 @@ impl<'s> MappedRelation<'s> {
             Some(paid) if !self.table.has_column_role("paid") => {
                 format!("{status} = {}", quote_literal(&paid))
             }
-            Some(_) | None => self.state_condition("paid"),
+            Some(_) | None => self.row_in_state_condition_sql("paid"),
         };
         vec![
             ("guarded_status", status),
@@ -269,8 +275,8 @@ impl<'s> MappedRelation<'s> {
         ]
     }
 
-    /// Returns the SQL of a row's version, with `xmin` where possible. Equal values alone do not show that nobody wrote
-    /// the row, because a lock can be taken and freed again.
+    /// Returns an SQL expression that identifies the version of a row, and includes `xmin` where possible. Unchanged
+    /// column values do not prove that nobody wrote the row, because a lock can be taken and released again.
     fn row_version_sql(&self) -> &'static str {
         if self.has_xmin() && self.schema.writes == DatabaseTopology::OneServer {
             "(ROW(t.*)::text || '@' || t.xmin::text)"
@@ -280,12 +286,12 @@ impl<'s> MappedRelation<'s> {
     }
 
     fn idempotency_record_columns(&self) -> Vec<(&'static str, String)> {
-        let in_progress = self.state_condition("in_progress");
-        let not_done = format!("({}) IS NOT TRUE", self.state_condition("done"));
+        let in_progress = self.row_in_state_condition_sql("in_progress");
+        let not_done = format!("({}) IS NOT TRUE", self.row_in_state_condition_sql("done"));
         let is_open = if self.table.has_column_role("unknown") {
             format!(
                 "(({in_progress}) OR (({}) AND {not_done}))",
-                self.state_condition("unknown")
+                self.row_in_state_condition_sql("unknown")
             )
         } else {
             format!("({in_progress})")
@@ -317,7 +323,8 @@ impl<'s> MappedRelation<'s> {
         ]
     }
 
-    /// Returns the columns that records and payments both have: a lease, the time of the last change and a version.
+    /// Returns the name and SQL of the columns that both idempotency records and payments have: the lease, the time of
+    /// the last change and the row version.
     fn lease_and_version_columns(&self) -> Vec<(&'static str, String)> {
         let (_, created_at) = self.raw_and_timestamptz_sql(self.column_role_source("created_at"));
         let (changed_raw, changed_at) =
@@ -355,19 +362,19 @@ impl<'s> MappedRelation<'s> {
 
     fn has_xmin(&self) -> bool {
         self.schema
-            .catalog_table(self.relation)
+            .catalog_entry_for_relation(self.relation)
             .is_some_and(|table| table.is_table && !table.is_remote && !table.is_replicated)
     }
 
-    /// Returns the SQL of a row's version on Citus. `near_rows.sql` reads it through a CTE of its own, because Citus
-    /// fails on a system column wherever it finds that no shard can match. The row's text is left out, because a worker
-    /// node would format it in its own time zone.
+    /// Returns the SQL for a row's version on Citus, which is its `xmin`. `near_rows.sql` reads the version through a
+    /// separate CTE, because Citus fails on a system column wherever it finds that no shard can match. The row's text
+    /// is not part of the version, because a worker node would format it in its own time zone.
     pub(super) fn xmin_version_sql(&self) -> Option<&'static str> {
         self.has_xmin().then_some("('@' || t.xmin::text)")
     }
 
-    /// Returns the columns of a transition, with its states translated to the console's names. The table stores them as
-    /// values of the payment's status.
+    /// Returns the SQL columns of the table of status changes. The old and new status, which the table stores as the
+    /// service's own status values, are translated to the console's state names.
     fn status_transition_columns(&self) -> Vec<(&'static str, String)> {
         let payments = self.schema.mapped_relation(Relation::Payments);
         let translated = |role: &str| {
@@ -408,7 +415,8 @@ impl<'s> MappedRelation<'s> {
         ]
     }
 
-    /// Returns the SQL that sorts rows in the order in which they were written: an integer id, or else `otherwise`.
+    /// Returns the SQL expression that sorts rows in insertion order. That is the table's id if it is an integer, and
+    /// the fallback `otherwise` if not.
     fn insertion_order_sql(&self, otherwise: String) -> String {
         let id = self
             .column_role_source("id")
@@ -510,13 +518,13 @@ impl<'s> MappedRelation<'s> {
         }
         states
             .iter()
-            .map(|state| format!("({})", self.state_condition(state)))
+            .map(|state| format!("({})", self.row_in_state_condition_sql(state)))
             .collect::<Vec<_>>()
             .join(" OR ")
     }
 
     /// Returns the SQL condition that a row is in a state. The condition of an unmapped state is never true.
-    fn state_condition(&self, role: &str) -> String {
+    fn row_in_state_condition_sql(&self, role: &str) -> String {
         match self.column_role_source(role) {
             Some(ColumnRoleSource::Where(condition)) => condition.clone(),
             _ => self.status_in_list_condition(&[role]),
@@ -679,7 +687,7 @@ impl<'s> MappedRelation<'s> {
         }
     }
 
-    /// Whether the table keeps amounts in whole units.
+    /// Whether the table stores amounts in major units, such as euros instead of cents.
     pub(super) fn uses_major_units(&self) -> bool {
         let Some(amount) = self.column_role_source("amount") else {
             return false;
@@ -720,8 +728,8 @@ impl<'s> MappedRelation<'s> {
         (raw, instant)
     }
 
-    /// Returns SQL that casts a value to the type of a column role's `…_raw` column. An id that does not fit the type
-    /// matches no row.
+    /// Returns SQL that casts a value to the type of the table column behind a column role, which queries see as
+    /// `…_raw`. An id that does not fit that type matches no row.
     pub(super) fn cast_to_mapped_column_type(&self, value: &str, role: &str) -> String {
         let linked_key;
         let source = match (role, self.schema.payment_to_record_link()) {
@@ -740,8 +748,8 @@ impl<'s> MappedRelation<'s> {
         }
     }
 
-    /// Returns the SQL condition that the payment `p` was created or changed after `$1` and up to `$2`. Each column is
-    /// compared alone, so that its index is used.
+    /// Returns the SQL condition that the payment row with the alias `p` was created or changed after `$1` and no later
+    /// than `$2`. Each timestamp column is compared separately, so that its index is used.
     pub(super) fn changed_in_window_condition(&self) -> String {
         let within = |role: &str| {
             let since = self.cast_to_mapped_column_type("$1", role);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::catalog::{self, Catalog, CatalogTable};
-use super::finish::{self, DirectWriteAction, Expression, FinishConfig};
+use super::finish::{self, DirectWriteAction, Expression, ResumeWritesConfig};
 use super::sql::quote_identifier;
 use super::vet::{referenced_table_names, replace_table_names, validate_mapping_sql};
 use super::{
@@ -14,7 +14,7 @@ use crate::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
-/// The column roles that move from the idempotency record to the payment when one row is both.
+/// The column roles that are reassigned from the idempotency record to the payment when the same row serves as both.
 const COLUMN_ROLES_MOVED_TO_PAYMENT: &[&str] = &[
     "lease_until",
     "locked_at",
@@ -24,26 +24,30 @@ const COLUMN_ROLES_MOVED_TO_PAYMENT: &[&str] = &[
     "provider_key",
 ];
 
-/// The column role under which a payment row stores its own idempotency key.
+/// The name of the column role for an idempotency key that is stored on the payment row itself.
 pub(super) const PAYMENT_IDEMPOTENCY_KEY_ROLE: &str = "idempotency_key";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Schema {
-    /// The table mapping. Its SQL has been validated, and an idempotency record that is the payment's own row has been
-    /// merged into the payment.
+    /// The table mapping, whose SQL has been validated. If the idempotency records are the payment rows themselves,
+    /// their mapping has been merged into that of the payments.
     pub(crate) mapping: Mapping,
     pub(super) catalog: Catalog,
-    /// The SQL types that PostgreSQL's catalogue does not have: those of expressions, and of the columns of a SELECT.
-    /// The key is the SQL text.
+    /// The SQL types of mapped expressions and of the columns of a mapped SELECT, which are not in PostgreSQL's
+    /// catalogue. They are keyed by relation and SQL text.
     pub(super) described: BTreeMap<(Relation, String), String>,
-    /// The type of each expression of `[finish]` by its table, or the reason why the server rejects it.
+    /// The PostgreSQL type of each SQL expression in `[finish]`, or the reason why the server rejects it, keyed by
+    /// table name and expression.
     pub(super) expression_types: BTreeMap<(String, Expression), Result<String, String>>,
-    /// The reason why the `[finish]` section does not fit the tables. The tables can still be read.
+    /// The error, if the `[finish]` section does not match the database's tables. Such an error does not prevent
+    /// reading the tables.
     finish_mistake: Option<String>,
-    /// Whether SQL is generated for the installed functions, whose search path has only `pg_catalog`.
+    /// Whether the generated SQL is for the database functions that `unstuck install` creates, whose search path has
+    /// only `pg_catalog`.
     pub(super) is_for_functions: bool,
     pub(super) writes: DatabaseTopology,
-    /// The SQL script that creates the indexes with which a built-in table mapping was measured.
+    /// The SQL script that creates the indexes for a built-in table mapping. The mapping's performance was measured
+    /// with these indexes.
     pub(super) shipped_indexes: Option<&'static str>,
 }
 
@@ -64,22 +68,25 @@ pub async fn resolve_schema(
             built_in::DetectedMapping::Records => built_in::idempotency_only_mapping(),
         },
     };
-    let mut mapping = merge_record_into_payment(validate_mapping_sql(mapping, reading).await?);
+    let mut mapping =
+        move_idempotency_roles_to_payment(validate_mapping_sql(mapping, reading).await?);
     let mut names: Vec<String> = mapping
         .tables
         .values()
         .flat_map(referenced_table_names)
         .collect();
-    names.extend(finish::configured_insert_table_names(&mapping));
+    names.extend(finish::tables_that_resume_inserts_into(&mapping));
     let mut catalog = catalog::read_catalog(names, writes, reading).await?;
     qualify_table_names(&mut mapping, &mut catalog);
-    finish::add_instruction_columns_role(&mut mapping);
+    finish::map_columns_of_finish_instruction(&mut mapping);
     let mut schema = Schema::new(mapping, catalog, writes);
     for (relation, table) in schema.mapping.tables.clone() {
-        schema.check_table(relation, &table, reading).await?;
+        schema
+            .check_table_mapping(relation, &table, reading)
+            .await?;
     }
     finish::fetch_expression_types(&mut schema, reading).await?;
-    schema.finish_mistake = finish::check_finish_config(&schema).err();
+    schema.finish_mistake = finish::validate_resume_writes_config(&schema).err();
     Ok(schema)
 }
 
@@ -105,13 +112,14 @@ fn qualify_table_names(mapping: &mut Mapping, catalog: &mut Catalog) {
     }
 }
 
-/// Moves the column roles of an idempotency record that is the payment's own row to the payment. A linked payment gets
-/// its record's provider key template, so that the payment can be looked up after the record has expired.
-fn merge_record_into_payment(mut mapping: Mapping) -> Mapping {
+/// If one row is both the idempotency record and the payment, moves the record's column roles to the payments mapping.
+/// A payment that is linked to a separate record gets that record's provider key template, so that it can be looked up
+/// after the record has expired.
+fn move_idempotency_roles_to_payment(mut mapping: Mapping) -> Mapping {
     let Some(keys) = mapping.tables.get(&Relation::IdempotencyKeys).cloned() else {
         return mapping;
     };
-    let is_same_row = mapping.payments_hold_idempotency_key();
+    let is_same_row = mapping.is_idempotency_key_on_payment_row();
     if is_same_row {
         mapping.tables.remove(&Relation::IdempotencyKeys);
     }
@@ -157,31 +165,32 @@ impl Schema {
     }
 
     /// Returns PostgreSQL's catalogue entry for a relation that is mapped to a table or a view.
-    pub(super) fn catalog_table(&self, relation: Relation) -> Option<&CatalogTable> {
+    pub(super) fn catalog_entry_for_relation(&self, relation: Relation) -> Option<&CatalogTable> {
         self.catalog.get(&self.table(relation)?.from)
     }
 
-    /// The first mistake in `[finish]`, with its line and what to write. Nothing is installed or resumed while there is one.
+    /// Returns the first error in the `[finish]` section, with its line number and how to correct it. Nothing is
+    /// installed or resumed while the section has an error.
     pub fn direct_write_config_error(&self) -> Option<&str> {
         self.finish_mistake.as_deref()
     }
 
     /// The quoted name of a relation's table with its schema; empty for a SELECT.
     pub fn qualified_table_name(&self, relation: Relation) -> String {
-        self.catalog_table(relation)
+        self.catalog_entry_for_relation(relation)
             .map(CatalogTable::qualified_name)
             .unwrap_or_default()
     }
 
     /// The type of a column of a relation's table; empty if there is none.
-    pub(super) fn column_type(&self, relation: Relation, column: &str) -> &str {
+    pub(super) fn column_type_name(&self, relation: Relation, column: &str) -> &str {
         let found = self
-            .catalog_table(relation)
+            .catalog_entry_for_relation(relation)
             .and_then(|table| table.column(column));
         found.map_or("", |column| &column.type_name)
     }
 
-    /// The mapped tables whose rows are on other servers.
+    /// Returns the names of the mapped tables whose rows are stored on other database servers.
     pub fn remote_tables(&self) -> Vec<&str> {
         let remote = self.catalog.iter().filter(|(_, table)| table.is_remote);
         remote.map(|(name, _)| name.as_str()).collect()
@@ -196,7 +205,7 @@ impl Schema {
     /// mapping configures them.
     pub(super) fn direct_writes_disabled_reason(&self) -> Option<&'static str> {
         let is_remote = |relation| {
-            self.catalog_table(relation)
+            self.catalog_entry_for_relation(relation)
                 .is_some_and(|table| table.is_remote)
         };
         if self.is_citus_coordinator() {
@@ -249,21 +258,21 @@ impl Schema {
     }
 
     /// Returns the `[finish]` configuration, if there is one and this server can carry it out.
-    pub(super) fn active_direct_write_config(&self) -> Option<&FinishConfig> {
+    pub(super) fn finish_config_if_supported(&self) -> Option<&ResumeWritesConfig> {
         self.mapping
             .finish
             .as_ref()
             .filter(|_| self.direct_writes_disabled_reason().is_none())
     }
 
-    /// An error about a line of the configuration.
+    /// Creates an error whose message begins with the configuration file's name and the given line number.
     pub(super) fn config_line_error(&self, line: usize, what: &str) -> StoreError {
         StoreError::CannotAnswer {
             why: format!("{}:{line}: {what}", self.mapping.file),
         }
     }
 
-    async fn check_table(
+    async fn check_table_mapping(
         &mut self,
         relation: Relation,
         table: &RelationMapping,
@@ -276,7 +285,7 @@ impl Schema {
             )
         };
         let from = &table.from;
-        if !table.is_select() && self.catalog_table(relation).is_none() {
+        if !table.is_select() && self.catalog_entry_for_relation(relation).is_none() {
             return Err(wrong(
                 self,
                 table.line,
@@ -286,7 +295,7 @@ impl Schema {
         let section = self.mapping.config_section_name(relation);
         let mut unknown = Vec::new();
         for (role, placed, sql) in mapped_sql_expressions(relation, table) {
-            let columns = self.catalog_table(relation).map(|found| {
+            let columns = self.catalog_entry_for_relation(relation).map(|found| {
                 (
                     found,
                     found
@@ -342,7 +351,7 @@ impl Schema {
                             .query_expression_types(table, *line, &[sql], reading)
                             .await
                         {
-                            let has = self.catalog_table(relation).map(|found| {
+                            let has = self.catalog_entry_for_relation(relation).map(|found| {
                                 format!(". The table's columns are {}", found.column_names())
                             });
                             let what = format!(
@@ -386,8 +395,8 @@ impl Schema {
         Ok(reading.describe(&probe).await?.into_values().collect())
     }
 
-    /// Finds the first mapped column whose SQL type does not suit its role. Returns its line in the configuration, and
-    /// what to write instead.
+    /// Finds the first mapped column whose SQL type does not suit its role, such as a text column mapped as a time.
+    /// Returns the column's line number in the configuration, and a message that says what to write instead.
     fn find_column_type_error(
         &self,
         relation: Relation,
@@ -428,7 +437,8 @@ impl Schema {
 
     /// Returns the SQL type of a mapped column or expression, or an empty string for any other source.
     pub(super) fn column_source_type(&self, relation: Relation, source: &ColumnRoleSource) -> &str {
-        if let (ColumnRoleSource::One(column), Some(found)) = (source, self.catalog_table(relation))
+        if let (ColumnRoleSource::One(column), Some(found)) =
+            (source, self.catalog_entry_for_relation(relation))
         {
             return found.column(column).map_or("", |column| &column.type_name);
         }
@@ -447,7 +457,7 @@ impl Schema {
 
     /// Whether the catalogue promises that a column is never NULL.
     pub(super) fn is_never_null(&self, relation: Relation, column: &str) -> bool {
-        self.catalog_table(relation)
+        self.catalog_entry_for_relation(relation)
             .and_then(|found| found.column(column))
             .is_some_and(|column| !column.is_nullable)
     }

@@ -18,7 +18,7 @@ pub(super) fn quote_literal(text: &str) -> String {
     }
 }
 
-/// Whether ids of this type are compared as they are. Others, such as an enum, become text.
+/// Whether ids of this SQL type are compared without a cast. Ids of other types, such as an enum, are cast to text.
 pub(super) fn is_comparable_id_type(type_name: &str) -> bool {
     is_text(type_name) || is_integer(type_name) || ["uuid", "numeric"].contains(&type_name)
 }
@@ -40,7 +40,7 @@ pub(super) const CITEXT: &str = "citext";
 pub(super) enum SqlTypeFamily {
     Text,
     Integer,
-    /// A number that may have a fraction.
+    /// The numeric SQL types whose values may have a fractional part.
     Number,
     Time,
     Boolean,
@@ -64,7 +64,7 @@ impl SqlTypeFamily {
     }
 }
 
-/// Returns the SQL of an id in the form in which it is compared with a column of this type.
+/// Returns SQL that converts the id `value` so that it can be compared with a column of type `type_name`.
 pub(super) fn cast_id_for_comparison(type_name: &str, value: &str) -> String {
     if type_name == CITEXT {
         format!("lower({value}::text)")
@@ -91,7 +91,8 @@ pub(super) fn cast_id_to_type(type_name: &str, value: &str) -> String {
     }
 }
 
-/// Returns SQL that converts an instant to a column's type. `zone` is an SQL literal.
+/// Returns SQL that converts the timestamp expression `value` to a column's type. `zone` is the time zone as an SQL
+/// literal.
 pub(super) fn cast_time_to_type(type_name: &str, zone: &str, value: &str) -> String {
     match type_name {
         "timestamp" => format!("({value}::timestamptz AT TIME ZONE {zone})"),
@@ -124,7 +125,8 @@ pub(super) fn minor_units_per_major_sql(currency: &str) -> String {
     format!("CASE {} END", cases.collect::<Vec<_>>().join(" "))
 }
 
-/// A numeric value as `bigint`; NULL when it has a fraction or is too large, because then the amount is not known.
+/// Returns SQL that converts a numeric value to `bigint`. The result is NULL if the value has a fraction or is too
+/// large, because the amount is then not known.
 pub(super) fn exact_bigint_sql(value: &str) -> String {
     format!(
         "(SELECT n.value::bigint FROM (SELECT {value} AS value) n WHERE n.value = round(n.value) AND abs(n.value) < 9e18)"

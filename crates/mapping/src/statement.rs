@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-/// A statement that is built in, or generated from a mapping whose own SQL has passed validation.
+/// An SQL statement that is safe to send: it is either built in, or generated from a table mapping whose own SQL has
+/// passed validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
     file: String,
@@ -12,8 +13,8 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// Creates a statement from generated SQL, of which `own` is the program's own part. Parameters are counted in
-    /// `own` only, because user-supplied text may contain a `$1` that is not a parameter.
+    /// Creates a statement from generated SQL. `own` is the part of `sql` that this program wrote, and parameters are
+    /// counted only there, because user-supplied text may contain a `$1` that is not a parameter.
     pub(super) fn from_generated_sql(file: &str, sql: String, own: &str) -> Self {
         let parameters = (1..=9)
             .rev()
@@ -21,13 +22,13 @@ impl Checked {
             .unwrap_or(0);
         Self {
             file: file.to_owned(),
-            is_batchable: batchable_sql(&sql).is_some(),
+            is_batchable: sql_if_safe_to_batch(&sql).is_some(),
             sql: sql.into(),
             parameters,
         }
     }
 
-    /// A statement that is a literal in the program.
+    /// Creates a checked statement from an SQL string that is compiled into the program.
     pub fn from_static_sql(file: &str, sql: &'static str) -> Self {
         Self::from_generated_sql(file, sql.to_owned(), sql)
     }
@@ -41,16 +42,16 @@ impl Checked {
     }
 
     /// Returns a statement with another file and SQL text that takes the same parameters as this one.
-    pub(super) fn with_replaced_sql(&self, file: &str, sql: &str) -> Self {
+    pub(super) fn with_other_file_and_sql(&self, file: &str, sql: &str) -> Self {
         Self {
             file: file.to_owned(),
-            is_batchable: batchable_sql(sql).is_some(),
+            is_batchable: sql_if_safe_to_batch(sql).is_some(),
             sql: sql.into(),
             parameters: self.parameters,
         }
     }
 
-    /// Returns a statement that only plans this one, and reads no rows.
+    /// Returns this statement prefixed with `EXPLAIN`, so that the server plans it and reads no rows.
     #[must_use]
     pub fn to_explain_statement(&self) -> Self {
         Self {
@@ -60,7 +61,7 @@ impl Checked {
     }
 
     /// Returns the file that the statement came from, as messages name it.
-    pub fn file(&self) -> &str {
+    pub fn source_file_name(&self) -> &str {
         &self.file
     }
 
@@ -88,7 +89,7 @@ impl Checked {
 ///
 /// A query with a semicolon is sent alone, with the protocol that refuses a second statement. The
 /// only semicolons of a batch are therefore our separators, whatever a mapping contains.
-pub fn batchable_sql(sql: &str) -> Option<String> {
+pub fn sql_if_safe_to_batch(sql: &str) -> Option<String> {
     let mut text = String::with_capacity(sql.len());
     let mut is_quoted = false;
     for line in sql.split_inclusive('\n') {
@@ -107,11 +108,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_query_without_a_semicolon_joins_a_batch() {
-        let kept = batchable_sql("-- a; b's\nSELECT '\n-- text'\n");
+    fn only_queries_without_a_semicolon_can_be_batched() {
+        let kept = sql_if_safe_to_batch("-- a; b's\nSELECT '\n-- text'\n");
         assert_eq!(kept.as_deref(), Some("SELECT '\n-- text'\n"));
         for alone in ["SELECT ';'", "SELECT 1; COMMIT", "SET LOCAL jit = off"] {
-            assert_eq!(batchable_sql(alone), None, "{alone}");
+            assert_eq!(sql_if_safe_to_batch(alone), None, "{alone}");
         }
     }
 }

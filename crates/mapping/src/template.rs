@@ -35,7 +35,8 @@ impl<'s> QueryTemplates<'s> {
         }
     }
 
-    /// Returns the SQL statement that a query file renders to, or what the table mapping lacks for it.
+    /// Renders a built-in query file as an SQL statement for this database's tables. The error says what the table
+    /// mapping lacks for that query.
     pub(crate) fn render_file(&self, file: &str) -> Result<Checked, String> {
         let text =
             library::sql_file_with_includes(file).ok_or_else(|| format!("{file} is missing"))?;
@@ -78,7 +79,8 @@ impl<'s> QueryTemplates<'s> {
         ))
     }
 
-    /// Checks a condition such as `payments.order_id`, `outbox` or `not installed`. The error names what to map.
+    /// Checks whether a query template's condition, such as `payments.order_id`, `outbox` or `not installed`, holds for
+    /// this database. The error says what has to be mapped.
     pub(crate) fn check_template_condition(&self, wanted: &str) -> Result<(), String> {
         if let Some((one, other)) = wanted.split_once(" or ") {
             return self
@@ -105,7 +107,8 @@ impl<'s> QueryTemplates<'s> {
         }
     }
 
-    /// The WITH entries for the relations that a query names, each with only the columns that are mentioned.
+    /// Returns the common table expressions for the relations that a query refers to. Each selects only the columns
+    /// that the query mentions.
     fn relation_ctes(&self, query: &str) -> Vec<String> {
         let mut mentioned: BTreeSet<&str> = split_sql_words(query).collect();
         let mut entries = Vec::new();
@@ -153,11 +156,15 @@ impl<'s> QueryTemplates<'s> {
     fn expand_placeholder(&self, place: &str) -> Option<String> {
         if place == "live in staging" {
             return Some(
-                (!self.schema.charge_modes_allowed_in_staging().is_test_only()).to_string(),
+                (!self
+                    .schema
+                    .charge_modes_allowed_in_staging()
+                    .allows_only_test_charges())
+                .to_string(),
             );
         }
         if place == "worker life" {
-            return Some(self.schema.worker_seconds_after_lease_end().to_string());
+            return Some(self.schema.max_worker_seconds_past_lease().to_string());
         }
         if let Some(condition) = place.strip_prefix("has ") {
             return Some(self.check_template_condition(condition).is_ok().to_string());
@@ -193,7 +200,7 @@ impl<'s> QueryTemplates<'s> {
                 self.schema
                     .belongs_to_record_sql(relation, alias, scope, key),
             ),
-            "is" => Some(self.schema.belongs_to_operation_sql(alias, scope, key)),
+            "is" => Some(self.schema.payment_has_scope_and_key_sql(alias, scope, key)),
             _ => None,
         }
     }
@@ -218,8 +225,8 @@ impl<'s> QueryTemplates<'s> {
 }
 
 impl Schema {
-    /// Checks that the table mapping has a relation, a column role or a property such as `payments.unfinished`. The
-    /// error names what to add.
+    /// Checks that the table mapping has the named table, column role or property, such as `payments.unfinished`. The
+    /// error says what to add to the mapping.
     pub(super) fn require_mapped(&self, wanted: &str) -> Result<(), String> {
         match wanted {
             "payments.once"
@@ -266,7 +273,7 @@ impl Schema {
         let (is_mapped, to_add) = match (relation, role) {
             (_, "") => return Ok(()),
             (_, "unfinished") => (
-                table.maps_unfinished_payment_state(),
+                table.has_unfinished_state_mapping(),
                 UNFINISHED_PAYMENT_STATES.join(", "),
             ),
             (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
@@ -336,13 +343,13 @@ impl Schema {
     pub(super) fn writes_payment_row_last(&self) -> bool {
         !self
             .table(Relation::Payments)
-            .is_some_and(RelationMapping::maps_unfinished_payment_state)
+            .is_some_and(RelationMapping::has_unfinished_state_mapping)
             || finish::declares_payment_insert(&self.mapping)
     }
 
     pub(super) fn charge_modes_allowed_in_staging(
         &self,
-    ) -> payments::terms::ChargeModesAllowedInStaging {
+    ) -> payments::terms::NonProductionChargeModes {
         let finish = self.mapping.finish.as_ref();
         finish
             .map(|finish| finish.staging_charges)
@@ -351,7 +358,7 @@ impl Schema {
 
     /// Returns for how many seconds after its lease has ended a service worker may still write without noticing that
     /// the payment was resumed.
-    pub(super) fn worker_seconds_after_lease_end(&self) -> u64 {
+    pub(super) fn max_worker_seconds_past_lease(&self) -> u64 {
         match self
             .mapping
             .finish
@@ -368,8 +375,8 @@ fn split_sql_words(sql: &str) -> impl Iterator<Item = &str> {
     sql.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
 }
 
-/// Replaces a name such as `near_payments` or `near_payments_by_ref` with the relation itself, unless the query defines
-/// that name.
+/// Replaces each reference to a CTE such as `near_payments` or `near_payments_by_ref` with the plain relation name,
+/// here `payments`, if the query does not define that CTE.
 fn replace_undefined_cte_names(query: &str) -> String {
     let mut plain = query.to_owned();
     for name in split_sql_words(query) {

@@ -5,9 +5,9 @@ use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
-use super::{ColumnRoleSource, Mapping, PAYMENTS_TABLE_MARKER, RelationMapping};
+use super::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER, Mapping, RelationMapping};
 use crate::database::Database;
-use crate::gate::{self, SqlFunctionCall, SqlPosition, SqlTextKind};
+use crate::gate::{self, SqlFunctionCall, SqlPosition, UserSqlKind};
 use monitor::store_error::StoreError;
 
 /// The query that finds the first volatile function among the names in `$2`, looked up in the schemas `$1` or on the
@@ -31,11 +31,11 @@ pub(super) async fn validate_mapping_sql(
     let mut calls: Vec<(SqlFunctionCall, String)> = Vec::new();
     for (relation, table) in &mut vetted.tables {
         let form = if table.is_select() {
-            SqlTextKind::Select
+            UserSqlKind::Select
         } else {
-            SqlTextKind::Table
+            UserSqlKind::Table
         };
-        let from = (table.from != PAYMENTS_TABLE_MARKER).then_some((
+        let from = (table.from != KEYS_IN_PAYMENTS_TABLE_MARKER).then_some((
             form,
             "from",
             table.line,
@@ -48,7 +48,7 @@ pub(super) async fn validate_mapping_sql(
                 .filter_map(|(role, placed)| match &mut placed.source {
                     ColumnRoleSource::Where(condition) | ColumnRoleSource::Sql(condition) => {
                         Some((
-                            SqlTextKind::Condition,
+                            UserSqlKind::Condition,
                             role.as_str(),
                             placed.line,
                             condition,
@@ -72,13 +72,13 @@ pub(super) async fn validate_mapping_sql(
     for (line, name) in mapping
         .finish
         .iter()
-        .flat_map(super::finish::FinishConfig::insert_target_tables)
+        .flat_map(super::finish::ResumeWritesConfig::insert_target_tables)
     {
         let place = format!(
             "{}:{line}: insert in [schemas.{}.finish]",
             mapping.file, mapping.name
         );
-        gate::validate_sql(SqlTextKind::Table, name)
+        gate::validate_sql(UserSqlKind::Table, name)
             .map_err(|refused| mapping_sql_error(&place, refused.at, &refused.why))?;
     }
     reject_volatile_calls(&calls, reading).await?;
@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_names_in_from_clauses_are_tables() {
+    fn table_names_are_replaced_only_in_from_clauses() {
         let sql = "SELECT p.id, orders, extract(epoch FROM at), a IS DISTINCT FROM b FROM shop.payments p, (refunds r JOIN \"Orders\" o ON f(a, b)) \
             WHERE x IN (SELECT y, z FROM events) ORDER BY a, b";
         let mut names = Vec::new();

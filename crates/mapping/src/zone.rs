@@ -34,7 +34,7 @@ fn session_time_zone_sql(table: &str) -> String {
 
 fn server_time_zone_sql(schema: &Schema) -> String {
     let mut main = [Relation::Payments, Relation::IdempotencyKeys].into_iter();
-    let table = main.find_map(|relation| schema.catalog_table(relation));
+    let table = main.find_map(|relation| schema.catalog_entry_for_relation(relation));
     session_time_zone_sql(&table.map_or_else(
         || "NULL".to_owned(),
         |table| quote_literal(&table.qualified_name()),
@@ -116,15 +116,15 @@ impl MappedRelation<'_> {
     }
 }
 
-/// What the server says about one table's timestamps. All numbers are seconds.
+/// The time zone offsets that the database server reports for one table's timestamps. All offsets are in seconds.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct TableTimeZoneOffsets {
     pub server_zone: String,
-    /// How far the server's zone is ahead of UTC.
+    /// The UTC offset of the database server's time zone, in seconds.
     pub server_offset: i64,
-    /// How far the zone in which we read the table is ahead of UTC.
+    /// The UTC offset, in seconds, of the time zone in which we interpret the table's timestamps.
     pub own_offset: i64,
-    /// How far the newest row is ahead of the clock when it is read as UTC.
+    /// The number of seconds by which the newest row's timestamp, read as UTC, is ahead of the current time.
     pub newest_ahead: Option<i64>,
 }
 
@@ -133,10 +133,11 @@ pub enum TimeZoneCheckResult {
     Fits,
     /// In the assumed time zone, the table's newest row would be dated in the future.
     Contradicted,
-    /// The database server uses another time zone than the assumed one, and the table's rows do not rule the server's
-    /// zone out.
+    /// The timestamps may be in the database server's time zone, which differs from the assumed one. The table's rows
+    /// do not rule that out.
     MayBeServers,
-    /// The table's newest row was written just now if its timestamp is read in the database server's time zone.
+    /// The table's timestamps seem to be in the database server's time zone, because in that zone its newest row was
+    /// written just now.
     LooksLikeServers,
 }
 
@@ -163,12 +164,12 @@ impl TableTimeZoneOffsets {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TimeZoneCheckScope {
     All,
-    /// Only the tables that can block a resume are checked: those that declare no time zone, where the server's zone is
-    /// west of UTC.
+    /// Only the tables whose time zone could block a resume are checked. These are the tables that declare no time
+    /// zone, on a server whose time zone is west of UTC.
     Blocking,
 }
 
-/// Checks every table that has timestamps without a zone.
+/// Checks the assumed time zone of every table whose timestamps have no zone, and returns the problems that it finds.
 pub(crate) async fn find_time_zone_problems(
     schema: &Schema,
     tables: TimeZoneCheckScope,
@@ -203,8 +204,9 @@ pub(crate) async fn find_time_zone_problems(
     Ok(problems)
 }
 
-/// Returns the query for the [`TableTimeZoneOffsets`] of a table that is read as UTC. `rows` is a subquery with its times as `at`.
-pub fn offsets_assuming_utc_sql(table: &str, rows: &str) -> String {
+/// Returns the query for the [`TableTimeZoneOffsets`] of a table whose timestamps are assumed to be UTC. `rows` is a
+/// subquery that returns those timestamps in a column named `at`.
+pub fn utc_table_time_zone_offsets_sql(table: &str, rows: &str) -> String {
     time_zone_offsets_sql(
         &session_time_zone_sql(&quote_literal(table)),
         "'UTC'",
@@ -318,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_row_can_rule_a_zone_out() {
+    fn newest_timestamp_can_contradict_assumed_time_zone() {
         const HOUR: i64 = 3_600;
         for (server, own, newest, expected) in [
             (0, 0, Some(-HOUR), TimeZoneCheckResult::Fits),

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::snapshot::{Signal, SignalCount, Snapshot};
-use guard::approval::{ResumeRequest, ResumeState};
+use guard::approval::{ResumeRequest, ResumeRequestState};
 use payments::money::{MoneyAtRisk, Totals};
 use payments::rule::{RuleReport, RuleState};
 use payments::time::{self, Instant};
@@ -69,9 +69,9 @@ pub struct Alarm {
     /// A short summary such as `6 payments stuck`. It has no full stop, because it is also used as
     /// a label.
     pub what: String,
-    /// The consequence, in one or two sentences. It may be empty.
+    /// One or two sentences on what the alarm's problem leads to. The text may be empty.
     pub consequence: String,
-    /// The money affected, by currency.
+    /// The total amount of money that the alarm concerns, by currency.
     pub money: Totals,
     pub since: Option<Instant>,
     /// The monitored count, such as stuck records, that raised this alarm, if any.
@@ -108,7 +108,7 @@ impl Alarm {
     }
 
     /// Returns the summary and the consequence as full sentences.
-    pub fn full_message(&self) -> String {
+    pub fn summary_and_consequence(&self) -> String {
         let mut text = self.what.clone();
         if !text.ends_with('.') {
             text.push('.');
@@ -130,8 +130,8 @@ pub struct AlarmAssessment {
     pub alarms: Vec<Alarm>,
     /// One alarm that combines all stuck payments and all payments with an unknown outcome.
     pub waiting: Option<Alarm>,
-    /// The total amount of all payments that are stuck or have an unknown outcome, whichever alarm
-    /// is the worst.
+    /// The total amount of all payments that are stuck or have an unknown outcome. It does not depend on which alarm is
+    /// the most severe.
     pub at_risk: MoneyAtRisk,
     /// The sentence to show when there is no alarm. It mentions only what was actually checked.
     pub all_clear: String,
@@ -182,13 +182,13 @@ pub fn compute_alarms_for_snapshot(
     let mut alarms: Vec<Alarm> = Signal::ALL
         .into_iter()
         .filter_map(|signal| match snapshot.signal_count(signal) {
-            Some(counted) => {
-                alarm_for_monitored_count(counted, &counted.count.to_string(), normals)
-            }
+            Some(counted) => alarm_for_signal_count(counted, &counted.count.to_string(), normals),
             // The count failed, but the list shows some rows, so there are at least that many.
-            None => incomplete::count_listed_payments(snapshot, signal).and_then(|counted| {
-                alarm_for_monitored_count(&counted, &format!("{}+", counted.count), normals)
-            }),
+            None => {
+                incomplete::fallback_count_from_payment_list(snapshot, signal).and_then(|counted| {
+                    alarm_for_signal_count(&counted, &format!("{}+", counted.count), normals)
+                })
+            }
         })
         .collect();
     let stuck = alarms
@@ -263,7 +263,7 @@ fn all_clear_sentence(snapshot: &Snapshot) -> String {
     format!("{open}; {rules}{window}.{caveat}")
 }
 
-fn alarm_for_monitored_count(
+fn alarm_for_signal_count(
     counted: &SignalCount,
     n: &str,
     normals: &AlarmThresholds,
@@ -315,14 +315,14 @@ fn alarm_for_monitored_count(
     })
 }
 
-/// Raises an alarm for retry requests that the payment service's recoverer has not claimed. An
-/// unavailable list raises none, because many databases have no table for retry requests.
+/// Raises an alarm for retry requests that the payment service's recovery worker has not claimed. No alarm is raised if
+/// the retry requests cannot be read, because many databases have no table for them.
 fn unclaimed_retries_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     let open = snapshot
         .resumes
         .value()?
         .iter()
-        .filter(|one| one.state == ResumeState::Unanswered);
+        .filter(|one| one.state == ResumeRequestState::Unanswered);
     let open: Vec<&ResumeRequest> = open.collect();
     let since = open.iter().map(|one| one.at).min()?;
     let n = open.len();
@@ -348,7 +348,11 @@ pub fn check_command_status_line(assessment: &AlarmAssessment, now: Instant) -> 
     let Some(worst) = shown.first() else {
         return format!("{}: {}", Level::Ok.as_str(), assessment.all_clear);
     };
-    let mut line = format!("{}: {}", assessment.level.as_str(), worst.full_message());
+    let mut line = format!(
+        "{}: {}",
+        assessment.level.as_str(),
+        worst.summary_and_consequence()
+    );
     // This counts each payment once, and includes those without a known amount.
     let money = if assessment.waiting.is_some() {
         assessment.at_risk.to_string()

@@ -7,7 +7,7 @@ use crate::snapshot::Snapshot;
 use guard::action::recovery_step_label;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
 use guard::saved_plan::{PlanId, PlanSummary};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{Instant, age, format_duration};
 
 /// Returns the requests that wait for an approver, oldest first, or `None` if the query failed.
@@ -55,7 +55,7 @@ pub fn pending_approvals_sentence(snapshot: &Snapshot, now: Instant) -> Option<S
 pub fn approval_change_notice(
     before: &Snapshot,
     after: &Snapshot,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Option<String> {
     let (old, new) = (before.approvals.value()?, after.approvals.value()?);
     let known = |request: &ApprovalRequest| old.iter().find(|one| one.number == request.number);

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, RecordId};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
@@ -17,8 +17,8 @@ pub const MAX_BACKLOG_ROWS: usize = 100_000;
 /// is sorted oldest first and has no duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnresolvedPaymentBacklog {
-    pub stuck: Answer<UnresolvedRecordList>,
-    pub unknown: Answer<UnresolvedRecordList>,
+    pub stuck: DatabaseQueryOutcome<UnresolvedRecordList>,
+    pub unknown: DatabaseQueryOutcome<UnresolvedRecordList>,
     /// The records that appear in the newest rows of the audit log. Only these records can have
     /// been looked up at the provider recently.
     pub recently_logged: BTreeSet<RecordId>,
@@ -42,8 +42,8 @@ impl UnresolvedPaymentBacklog {
         let is_unknown = |record: &Record| has_unknown_outcome(record, stuck_after, at);
         let log = snapshot.log.value().into_iter().flatten();
         Self {
-            stuck: UnresolvedRecordList::from_matching_rows(&snapshot.stuck, |_| true),
-            unknown: UnresolvedRecordList::from_matching_rows(&snapshot.unknown, is_unknown),
+            stuck: UnresolvedRecordList::from_filtered_records(&snapshot.stuck, |_| true),
+            unknown: UnresolvedRecordList::from_filtered_records(&snapshot.unknown, is_unknown),
             recently_logged: log.filter_map(|entry| entry.target.clone()).collect(),
             at,
         }
@@ -51,11 +51,11 @@ impl UnresolvedPaymentBacklog {
 }
 
 impl UnresolvedRecordList {
-    /// Keeps the rows for which `wanted` returns true, and removes duplicates of the same record.
-    fn from_matching_rows(
-        rows: &Answer<Vec<Record>>,
+    /// Builds the list from the queried records for which `wanted` returns true, keeping each record only once.
+    fn from_filtered_records(
+        rows: &DatabaseQueryOutcome<Vec<Record>>,
         wanted: impl Fn(&Record) -> bool,
-    ) -> Answer<Self> {
+    ) -> DatabaseQueryOutcome<Self> {
         rows.clone().map(|mut records| {
             let is_cut_off = records.len() >= MAX_BACKLOG_ROWS;
             let mut seen = BTreeSet::new();

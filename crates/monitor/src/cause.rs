@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::alarm::decided;
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::ids::{Key, RecordId, Scope};
-use payments::money::Count;
+use payments::money::ExactOrCappedCount;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecoveryPoint};
@@ -46,7 +46,7 @@ const RELATED_CHANGE_WINDOW: Seconds = Seconds(600);
 /// The minimum number of unresolved records that one provider must have to be named in the cause.
 const MIN_RECORDS_TO_BLAME_PROVIDER: usize = 3;
 
-pub(super) const DAY: Seconds = Seconds(86_400);
+pub(super) const ONE_DAY: Seconds = Seconds(86_400);
 
 pub const NO_COMMON_CAUSE_TEXT: &str = "no common cause found";
 
@@ -61,8 +61,8 @@ pub struct RecordsWithSameCause {
     pub money: Totals,
     /// The creation time of the oldest unresolved record in the group.
     pub since: Instant,
-    /// The number of unresolved payments that were counted but not listed. They may have the same
-    /// cause.
+    /// The number of unresolved payments that the database poll counted but did not read. They may have the same cause
+    /// as this group.
     unlisted: u64,
 }
 
@@ -108,7 +108,7 @@ fn worker_exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent>
 }
 
 /// Returns the time, the worker's name and the reason for each exit of a worker process.
-pub fn worker_exits(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
+pub fn worker_exit_times_and_reasons(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
     worker_exit_events(snapshot)
         .filter_map(|change| {
             let (who, how) = change.what.split_once(' ')?;
@@ -198,7 +198,7 @@ pub fn group_records_by_cause(
         .at_risk
         .as_ref()
         .and_then(|all| all.count)
-        .map_or(0, Count::lower_bound);
+        .map_or(0, ExactOrCappedCount::lower_bound);
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
     let mut groups: Vec<RecordsWithSameCause> = by_reason
         .into_iter()
@@ -236,7 +236,7 @@ pub fn group_records_by_cause(
 /// If the mapped tables have no status for an unknown outcome, every overdue open payment is
 /// included. Stuck idempotency records are then included only if there is no such payment, because
 /// they may belong to those same payments.
-pub fn unresolved_record_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
+pub fn unresolved_record_list_indexes(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
     let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
     let open = |record: &Record| {
         record.payment_status == Some(PaymentStatus::Unknown)
@@ -247,7 +247,7 @@ pub fn unresolved_record_positions(snapshot: &Snapshot, late: Seconds) -> Vec<us
         snapshot.stuck.value().map_or(0, Vec::len),
         HashSet::with_capacity(400),
     );
-    let waiting = enumerate_stuck_and_unknown(snapshot).filter(|(position, record)| {
+    let waiting = enumerate_stuck_and_unknown_records(snapshot).filter(|(position, record)| {
         if *position < stuck {
             takes_keys
         } else {
@@ -260,19 +260,21 @@ pub fn unresolved_record_positions(snapshot: &Snapshot, late: Seconds) -> Vec<us
         .collect()
 }
 
-pub fn unresolved_records_at_positions<'s>(
+pub fn unresolved_records_by_index<'s>(
     snapshot: &'s Snapshot,
     positions: &[usize],
 ) -> Vec<&'s Record> {
     let mut positions = positions.iter().peekable();
-    enumerate_stuck_and_unknown(snapshot)
+    enumerate_stuck_and_unknown_records(snapshot)
         .filter_map(|(position, record)| positions.next_if_eq(&&position).and(Some(record)))
         .collect()
 }
 
 /// Iterates over the stuck records and then the payments with an unknown outcome, numbering them
 /// consecutively.
-fn enumerate_stuck_and_unknown(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
+fn enumerate_stuck_and_unknown_records(
+    snapshot: &Snapshot,
+) -> impl Iterator<Item = (usize, &Record)> {
     snapshot
         .stuck
         .value()
@@ -290,7 +292,7 @@ fn most_specific_cause(
     short_leases: &HashSet<(&Scope, &Key)>,
     snapshot: &Snapshot,
 ) -> String {
-    let is_old = |record: &Record| DAY.after(record.created_at) < snapshot.db_now;
+    let is_old = |record: &Record| ONE_DAY.after(record.created_at) < snapshot.db_now;
     let was_called = matches!(
         record.recovery_point,
         Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged)
@@ -324,7 +326,8 @@ fn most_specific_cause(
     }
 }
 
-/// Returns true if the event is the exit of the worker that held the record's lease at that time.
+/// Returns true if the event, such as a process exit, names the worker that holds the record's lease and happened
+/// between the record's creation and the lease's expiry.
 fn is_exit_of_lease_holder(change: &ChangeEvent, record: &Record) -> bool {
     let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else {
         return false;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::alarm::{Alarm, AlarmAssessment, Level};
 use super::cause::RecordsWithSameCause;
-use payments::money::{Count, SumCompleteness, Totals};
+use payments::money::{ExactOrCappedCount, ExactOrLowerBound, Totals};
 
 /// The current alarms and causes of one database.
 #[derive(Debug)]
@@ -61,14 +61,14 @@ pub fn summarise_databases(databases: &[DatabaseStatus<'_>]) -> (Level, String) 
                 .filter_map(|database| Some(&database.assessment?.at_risk))
         };
         let count = risks()
-            .map(|risk| risk.count.map_or(1, Count::lower_bound))
+            .map(|risk| risk.count.map_or(1, ExactOrCappedCount::lower_bound))
             .fold(0, u64::saturating_add);
-        let is_exact =
-            unknown.is_none() && risks().all(|risk| matches!(risk.count, Some(Count::Exactly(_))));
+        let is_exact = unknown.is_none()
+            && risks().all(|risk| matches!(risk.count, Some(ExactOrCappedCount::Exactly(_))));
         let mut money: Totals = risks().flat_map(|risk| risk.money.iter()).collect();
         if !is_exact
             || risks().any(|risk| {
-                risk.unpriced > 0 || risk.money.completeness() != SumCompleteness::default()
+                risk.unpriced > 0 || risk.money.sum_completeness() != ExactOrLowerBound::default()
             })
         {
             money.mark_as_lower_bound();
@@ -119,7 +119,7 @@ pub fn summarise_databases(databases: &[DatabaseStatus<'_>]) -> (Level, String) 
 
 /// Lists each cause of unresolved payments once, the most frequent first, with its count in each
 /// database. An example is `labpay responded late or not at all: eu 41, us 3`.
-pub fn causes_across_databases(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
+pub fn summarise_causes_across_databases(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
     let mut by_cause: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
     for (database, group) in databases
         .iter()

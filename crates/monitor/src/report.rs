@@ -8,16 +8,17 @@ use guard::log::LogEntry;
 use guard::plan::current_recovery_decision;
 use guard::record_facts::RecordWithHistory;
 use payments::evidence::{
-    Absence, ChargeOwner, Class, LookupOutcome, Observed, OrderChargeSearchCoverage,
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, LookupOutcome, ObservedCharge,
+    OrderChargeSearchCoverage,
 };
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
 use payments::payment::PaymentStatus;
-use payments::policy::Context;
-use payments::query::Window;
+use payments::policy::OperatorContext;
+use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::time::Instant;
 
 use crate::snapshot::ChangeEvent;
@@ -83,7 +84,7 @@ impl AffectedPaymentOutcome {
     }
 
     /// Determines the payment's outcome by comparing its idempotency record with the newest provider look-up.
-    pub fn from_record_and_lookup(facts: &RecordWithHistory, context: &Context) -> Self {
+    pub fn from_record_and_lookup(facts: &RecordWithHistory, context: &OperatorContext) -> Self {
         let detail = &facts.detail;
         if detail.record.status != RecordStatus::Done {
             return Self::Open(
@@ -93,27 +94,30 @@ impl AffectedPaymentOutcome {
         let Some(evidence) = facts.newest_provider_look_up() else {
             return Self::Unconfirmed;
         };
-        if current_recovery_decision(facts, context).step != Step::NothingToDo {
+        if current_recovery_decision(facts, context).step != RecoveryStep::NothingToDo {
             return Self::Disagrees;
         }
         let charges = evidence.charges_for_recovery_decision();
-        let is_own =
-            |charge: &Observed| charge.owning_payment_or_order(detail) == ChargeOwner::ThisPayment;
+        let is_own = |charge: &ObservedCharge| {
+            charge.determine_charge_owner(detail) == ChargeOwner::ThisPayment
+        };
         let is_charged = charges
             .iter()
-            .any(|charge| charge.class == Class::Succeeded && is_own(charge));
-        let holds_nothing = |charge: &&Observed| {
-            matches!(charge.class, Class::Failed | Class::Reversed)
-                || (!is_own(charge) && !charge.details.stored_by.is_empty())
+            .any(|charge| charge.class == ChargeStatusClass::Succeeded && is_own(charge));
+        let holds_nothing = |charge: &&ObservedCharge| {
+            matches!(
+                charge.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Reversed
+            ) || (!is_own(charge) && !charge.details.stored_by.is_empty())
         };
         let is_complete = matches!(
             evidence.outcome,
             LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 ..
             } | LookupOutcome::Found {
                 unanswered: None,
-                others: Absence::Consistent,
+                others: AbsenceCertainty::Consistent,
                 ..
             }
         );
@@ -147,7 +151,8 @@ pub struct AffectedPayment {
 }
 
 impl AffectedPayment {
-    /// Returns true if this payment keeps the incident open. An abandoned checkout needs no action.
+    /// Returns true if the incident cannot count as resolved because of this payment. An abandoned checkout needs no
+    /// action, so it does not count.
     pub fn keeps_incident_open(&self) -> bool {
         !(self.outcome.is_confirmed_by_provider()
             || (self.is_set_aside && self.outcome.is_open_and_uncharged()))
@@ -177,7 +182,7 @@ pub struct IncidentReport {
     pub environment: String,
     pub ticket: Option<String>,
     /// The time range of the payments that the report covers.
-    pub range: Window,
+    pub range: TimeWindow,
     pub made_at: Instant,
     /// The affected payments, oldest first.
     pub payments: Vec<AffectedPayment>,
@@ -185,16 +190,19 @@ pub struct IncidentReport {
     pub changes: Vec<ChangeEvent>,
     pub work: Vec<OperatorActionGroup>,
     pub refunds: Vec<RefundOwed>,
-    /// Problems other than those of `payments` and `refunds`. Any of them keeps the incident open.
+    /// The problems that are not already listed in the fields `payments` and `refunds`. Any such problem keeps the
+    /// incident open.
     pub problems: Vec<String>,
-    /// Findings of live reconciliation from before the incident. They do not keep the incident open.
+    /// The mismatches that live reconciliation found and that date from before the incident. They do not keep the
+    /// incident open.
     pub earlier: Vec<String>,
-    /// What the report could not cover.
+    /// Descriptions of what the incident report could not cover.
     pub limits: Vec<String>,
 }
 
 impl IncidentReport {
-    /// Whether every affected payment was read back and agrees with the provider, and nothing is owed.
+    /// Whether the incident is fully resolved: every affected payment was read again and agrees with the provider, and
+    /// no refund is owed.
     pub fn is_closed(&self) -> bool {
         self.open_payments().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
     }
@@ -205,7 +213,7 @@ impl IncidentReport {
 
     /// Returns the times at which the first and the last payment of the incident were created. A stray payment from
     /// hours before or after the incident is included in the report, but does not affect these times.
-    pub fn incident_period(&self) -> Option<Window> {
+    pub fn incident_period(&self) -> Option<TimeWindow> {
         let times = |is_wanted: fn(&AffectedPayment) -> bool| -> Vec<Instant> {
             let wanted = self.payments.iter().filter(|one| is_wanted(one));
             wanted.map(|one| one.record.created_at).collect()

@@ -7,7 +7,7 @@ use crate::alarm::{self, AlarmAssessment, AlarmThresholds};
 use crate::cause::{self, RecordsWithSameCause};
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::Finding;
+use payments::live::ReconciliationFinding;
 use payments::record::Record;
 use payments::time::Seconds;
 
@@ -16,7 +16,7 @@ use payments::time::Seconds;
 ///
 /// Because of the cache, every call must pass the same thresholds.
 #[derive(Debug, Clone)]
-pub struct AssessedSnapshot {
+pub struct SnapshotWithAlarms {
     snapshot: Arc<Snapshot>,
     assessment: OnceLock<AlarmAssessment>,
     unresolved: OnceLock<Vec<usize>>,
@@ -24,11 +24,11 @@ pub struct AssessedSnapshot {
     /// The position of each record in the list of stuck records followed by the list of payments with an unknown
     /// outcome.
     positions: OnceLock<Arc<HashMap<RecordId, usize>>>,
-    /// The findings of live reconciliation about each record.
-    findings: OnceLock<HashMap<RecordId, Vec<Finding>>>,
+    /// The mismatches that live reconciliation found, grouped by idempotency record.
+    findings: OnceLock<HashMap<RecordId, Vec<ReconciliationFinding>>>,
 }
 
-impl AssessedSnapshot {
+impl SnapshotWithAlarms {
     pub fn new(snapshot: Arc<Snapshot>) -> Self {
         Self {
             snapshot,
@@ -40,9 +40,10 @@ impl AssessedSnapshot {
         }
     }
 
-    /// Wraps the next poll's snapshot, and reuses the cached causes if their inputs are unchanged.
+    /// Builds the assessment of the next database poll's snapshot. The grouping of payments by cause is reused if its
+    /// inputs have not changed.
     #[must_use]
-    pub fn advance_to_snapshot(&self, snapshot: Arc<Snapshot>) -> Self {
+    pub fn with_next_snapshot(&self, snapshot: Arc<Snapshot>) -> Self {
         let mut next = Self::new(snapshot);
         if cause::has_same_causes(&self.snapshot, &next.snapshot) {
             next.unresolved = self.unresolved.clone();
@@ -73,9 +74,12 @@ impl AssessedSnapshot {
     }
 
     /// Returns the finding of live reconciliation about a record, unless it has several.
-    pub fn sole_reconciliation_finding(&self, id: &RecordId) -> Option<&Finding> {
+    pub fn sole_reconciliation_finding_of_record(
+        &self,
+        id: &RecordId,
+    ) -> Option<&ReconciliationFinding> {
         let findings = self.findings.get_or_init(|| {
-            let mut by_record: HashMap<RecordId, Vec<Finding>> = HashMap::new();
+            let mut by_record: HashMap<RecordId, Vec<ReconciliationFinding>> = HashMap::new();
             for finding in self.snapshot.live.iter().flat_map(|one| &one.findings) {
                 let of_record = by_record.entry(finding.record_id()).or_default();
                 of_record.push(finding.clone());
@@ -114,8 +118,8 @@ impl AssessedSnapshot {
     pub fn unresolved_records(&self, stuck_after: Seconds) -> Vec<&Record> {
         let positions = self
             .unresolved
-            .get_or_init(|| cause::unresolved_record_positions(&self.snapshot, stuck_after));
-        cause::unresolved_records_at_positions(&self.snapshot, positions)
+            .get_or_init(|| cause::unresolved_record_list_indexes(&self.snapshot, stuck_after));
+        cause::unresolved_records_by_index(&self.snapshot, positions)
     }
 
     /// Returns the unresolved records grouped by cause, the largest group first.

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use crate::store_error::StoreError;
 use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, Operator, OrderId, ProviderName, RecordId, Scope};
-use payments::live::{LiveReconciliationSummary, NoRiskPaymentCounts};
-use payments::money::{Count, MoneyAtRisk, Totals};
+use payments::live::{LiveReconciliationSummary, OpenPaymentCountsWithoutRisk};
+use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::rates::ResponseCountsPerMinute;
 use payments::record::Record;
@@ -40,7 +40,7 @@ use payments::time::{Instant, Seconds};
 pub enum Signal {
     /// Records that are still `processing` long after their lease expired.
     Stuck,
-    /// Payments whose charge has an unknown outcome.
+    /// Counts the payments for which it is not known whether the provider charged the customer.
     Unknown,
     /// Payments that have been pending for too long.
     Pending,
@@ -90,7 +90,7 @@ impl Signal {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignalCount {
     pub signal: Signal,
-    pub count: Count,
+    pub count: ExactOrCappedCount,
     /// The money affected, by currency. It is empty for signals without amounts.
     pub money: Totals,
     /// The time at which the oldest counted row entered its current state.
@@ -102,9 +102,9 @@ pub struct SignalCount {
 pub struct ProviderHealth {
     pub provider: ProviderName,
     pub calls: u64,
-    /// The number of calls that timed out.
+    /// The number of the payment service's calls to this provider that timed out.
     pub timeouts: u64,
-    /// The number of calls that failed for another reason.
+    /// The number of calls to the provider that failed for a reason other than a timeout.
     pub errors: u64,
     /// The 95th percentile of the response time, in milliseconds.
     pub p95_ms: Option<u64>,
@@ -144,7 +144,7 @@ pub struct ChangeEvent {
 
 /// A record that an operator has escalated for someone else to handle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Escalation {
+pub struct EscalatedRecord {
     pub id: RecordId,
     /// The person to whom the record was escalated, or `None` if anyone may claim the record.
     pub owner: Option<Operator>,
@@ -171,20 +171,21 @@ pub struct DataWarning {
     pub next: String,
 }
 
-/// The degree to which an operator is watching a database. It determines how often the database is
-/// queried.
+/// How closely an operator is watching a database in the console. It determines how often that database is polled.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum OperatorAttention {
+pub enum OperatorAttentionLevel {
     #[default]
     Close,
-    /// The database is on the screen, but nobody has pressed a key for a while.
+    /// The console is showing this database, but nobody has pressed a key for a while.
     Unattended,
-    /// The console is connected to several databases, and this database is not on the screen.
+    /// The operator is not looking at this database: the console is connected to several, and this one is not on the
+    /// screen.
     Distant,
 }
 
-impl OperatorAttention {
-    /// Returns the interval between two polls, given the configured one.
+impl OperatorAttentionLevel {
+    /// Returns the interval between two polls. It is the configured interval `usual`, but at least 10 seconds when the
+    /// operator's attention is `Distant`.
     pub fn poll_interval(self, usual: Seconds) -> Seconds {
         if self == Self::Distant {
             usual.max(Seconds(10))
@@ -194,12 +195,13 @@ impl OperatorAttention {
     }
 }
 
-/// The data that only a console needs. It is read in the background, so it can lag behind the poll.
+/// The part of a database snapshot that only the interactive console needs. It is read in the background, so it can be
+/// older than the rest of the snapshot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsoleOnlySnapshotData {
-    /// The newest of the payments that [`Snapshot::set_aside`] counts.
+    /// The newest of the open payments that put no money at risk. [`Snapshot::set_aside`] counts all of them.
     pub set_aside: Vec<Record>,
-    /// The names of the orders that the snapshot mentions.
+    /// The display details of each order that the snapshot mentions, by order id.
     pub orders: BTreeMap<OrderId, PaymentDisplayInfo>,
 }
 
@@ -218,9 +220,9 @@ pub struct Snapshot {
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
     pub remarks: Vec<String>,
-    /// The count of each signal. If a signal is missing from both this list and `signals_off`, its
-    /// count is not known.
-    pub signals: Answer<Vec<SignalCount>>,
+    /// The count of each monitored signal, such as stuck payments. If a signal is missing from both this list and
+    /// `signals_off`, its count is not known.
+    pub signals: DatabaseQueryOutcome<Vec<SignalCount>>,
     /// The signals that cannot be counted because no table is mapped for them, each with the
     /// reason.
     #[serde(default)]
@@ -232,44 +234,44 @@ pub struct Snapshot {
     /// The overdue open payments that put no money at risk, such as abandoned checkouts. It is
     /// `None` if live reconciliation is off.
     #[serde(default)]
-    pub set_aside: Option<NoRiskPaymentCounts>,
+    pub set_aside: Option<OpenPaymentCountsWithoutRisk>,
     /// The state of live reconciliation with each provider. The mismatches also appear as
     /// violations in `rules`.
     #[serde(default)]
     pub live: Vec<LiveReconciliationSummary>,
-    /// The results of the console's background look-ups, or `None` if it makes none.
+    /// The results of the provider look-ups that the console makes in the background, or `None` if it makes none.
     #[serde(default)]
     pub survey: Option<Arc<crate::survey::BackgroundProviderLookups>>,
     #[serde(default)]
     pub details: Arc<ConsoleOnlySnapshotData>,
-    pub stuck: Arc<Answer<Vec<Record>>>,
+    pub stuck: Arc<DatabaseQueryOutcome<Vec<Record>>>,
     /// The oldest unresolved payments.
-    pub unknown: Arc<Answer<Vec<Record>>>,
+    pub unknown: Arc<DatabaseQueryOutcome<Vec<Record>>>,
     /// The payment service's HTTP response counts for each minute of the last hour.
-    pub rates: Answer<ResponseCountsPerMinute>,
-    pub providers: Answer<Vec<ProviderHealth>>,
-    pub recoverer: Answer<RecoveryWorkerStatus>,
-    pub offenders: Answer<Vec<RejectedClient>>,
-    pub changes: Answer<Vec<ChangeEvent>>,
+    pub rates: DatabaseQueryOutcome<ResponseCountsPerMinute>,
+    pub providers: DatabaseQueryOutcome<Vec<ProviderHealth>>,
+    pub recoverer: DatabaseQueryOutcome<RecoveryWorkerStatus>,
+    pub offenders: DatabaseQueryOutcome<Vec<RejectedClient>>,
+    pub changes: DatabaseQueryOutcome<Vec<ChangeEvent>>,
     pub rules: Vec<RuleReport>,
     /// The most recent rows of the audit log, newest first.
-    pub log: Answer<Vec<LogEntry>>,
+    pub log: DatabaseQueryOutcome<Vec<LogEntry>>,
     #[serde(rename = "handed_over")]
-    pub escalated: Answer<Vec<Escalation>>,
+    pub escalated: DatabaseQueryOutcome<Vec<EscalatedRecord>>,
     /// The open and recent requests for approval, newest first.
-    pub approvals: Answer<Vec<ApprovalRequest>>,
+    pub approvals: DatabaseQueryOutcome<Vec<ApprovalRequest>>,
     /// The operators' decisions and retry requests that were sent to the payment service, newest
     /// first.
-    pub resumes: Answer<Vec<ResumeRequest>>,
+    pub resumes: DatabaseQueryOutcome<Vec<ResumeRequest>>,
     /// The loaded settlement reports, and the differences (breaks) between them and the database.
     #[serde(default = "default_reconciliation")]
-    pub reconciliation: Answer<Reconciliation>,
+    pub reconciliation: DatabaseQueryOutcome<Reconciliation>,
     pub cost: PollCost,
 }
 
 /// Returns the default for `reconciliation`, used when a serialised snapshot lacks that field.
-fn default_reconciliation() -> Answer<Reconciliation> {
-    Answer::off("the settlement reports were not read")
+fn default_reconciliation() -> DatabaseQueryOutcome<Reconciliation> {
+    DatabaseQueryOutcome::disabled_for_schema("the settlement reports were not read")
 }
 
 impl Snapshot {

@@ -9,34 +9,39 @@ use guard::payment_state::PaymentState;
 use guard::plan::current_recovery_decision;
 use guard::record_facts::RecordWithHistory;
 use payments::ids::{RecordId, Version};
-use payments::live::Finding;
+use payments::live::ReconciliationFinding;
 use payments::money::Totals;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::time::Instant;
 
-/// The result of looking up one version of a payment.
+/// A summary of the provider look-up of one payment. It applies to the version of the record that was looked up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentLookupSummary {
     pub id: RecordId,
     pub version: Version,
     pub at: Instant,
     pub state: PaymentState,
-    /// The short name of its next step.
+    /// The short name of the payment's next recovery step.
     pub next: String,
-    /// Whether a plan for many payments can finish it.
+    /// Whether the payment can be resumed as part of a bulk plan.
     pub is_finishable: bool,
 }
 
 impl PaymentLookupSummary {
     /// Summarises a payment from its newest provider look-up. Returns `None` if it has not been looked up.
-    pub fn from_newest_lookup(facts: &RecordWithHistory, context: &Context) -> Option<Self> {
+    pub fn from_newest_lookup(
+        facts: &RecordWithHistory,
+        context: &OperatorContext,
+    ) -> Option<Self> {
         let step = current_recovery_decision(facts, context).step;
         let record = &facts.detail.record;
         let is_final = matches!(
             step,
-            Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::FinishAsReversed { .. }
+            RecoveryStep::Adopt { .. }
+                | RecoveryStep::FinishAsFailed { .. }
+                | RecoveryStep::FinishAsReversed { .. }
         );
         Some(Self {
             id: record.id.clone(),
@@ -55,7 +60,10 @@ impl PaymentLookupSummary {
 
     /// Summarises a record from the only finding that live reconciliation has about it. This is used until the record
     /// itself is looked up.
-    pub fn from_reconciliation_finding(record: &Record, finding: &Finding) -> Option<Self> {
+    pub fn from_reconciliation_finding(
+        record: &Record,
+        finding: &ReconciliationFinding,
+    ) -> Option<Self> {
         let state = PaymentState::from_finding_kind(finding.kind)?;
         let is_finishable = state == PaymentState::Charged && finding.money == record.money;
         Some(Self {
@@ -69,10 +77,10 @@ impl PaymentLookupSummary {
     }
 }
 
-/// The background look-ups of the open payments.
+/// The results of looking up the open payments at their providers in the background.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackgroundProviderLookups {
-    /// The results, sorted by id.
+    /// The summary of the provider look-up of each open payment, sorted by id.
     results: Vec<PaymentLookupSummary>,
 }
 
@@ -106,7 +114,7 @@ impl PaymentTally {
     }
 }
 
-/// The open payments, grouped by their state.
+/// The open payments, grouped by their state at the provider.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PaymentStateBreakdown {
     pub shares: BTreeMap<PaymentState, PaymentTally>,
@@ -114,7 +122,7 @@ pub struct PaymentStateBreakdown {
     pub unasked: PaymentTally,
     /// The number of payments that one plan can resume, by the short name of their recovery step.
     pub finishable: BTreeMap<String, usize>,
-    /// The number of counted payments that put no money at risk.
+    /// The number of open payments in this breakdown that put no money at risk.
     pub without_risk: usize,
 }
 

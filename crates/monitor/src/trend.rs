@@ -34,15 +34,14 @@ impl SignalCountHistory {
     }
 
     /// Subtracts a number of payments from every sample, because those payments turned out never to have been at risk.
-    pub fn subtract_from_all_samples(&mut self, count: u64) {
+    pub fn subtract_payments_not_at_risk(&mut self, count: u64) {
         for (_, value) in &mut self.samples {
             *value = value.saturating_sub(count);
         }
     }
 
-    /// Returns the time and the value of the peak of the last ten minutes, if the current value is
-    /// lower.
-    pub fn peak_if_falling(&self) -> Option<(Instant, u64)> {
+    /// Returns the time and the value of the highest count of the last ten minutes, if the current count is lower.
+    pub fn recent_peak_if_count_has_fallen(&self) -> Option<(Instant, u64)> {
         let (_, now) = self.samples.back()?;
         self.samples
             .iter()
@@ -57,25 +56,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn payments_that_were_never_at_risk_are_no_fall() {
+    fn excluding_no_risk_payments_is_not_a_falling_trend() {
         let at = |second| chrono::DateTime::from_timestamp(second, 0).unwrap();
         let mut history = SignalCountHistory::default();
         history.push(at(0), 400);
-        history.subtract_from_all_samples(35);
+        history.subtract_payments_not_at_risk(35);
         history.push(at(10), 365);
-        assert_eq!(history.peak_if_falling(), None);
+        assert_eq!(history.recent_peak_if_count_has_fallen(), None);
     }
 
     #[test]
-    fn a_fall_is_reported_from_its_peak() {
+    fn falling_signal_count_is_reported_with_its_peak() {
         let at = |second| chrono::DateTime::from_timestamp(second, 0).unwrap();
         let mut history = SignalCountHistory::default();
         for (second, value) in [(0, 0), (10, 6), (20, 6), (30, 1)] {
             history.push(at(second), value);
         }
-        assert_eq!(history.peak_if_falling(), Some((at(20), 6)));
+        assert_eq!(history.recent_peak_if_count_has_fallen(), Some((at(20), 6)));
         history.push(at(40), 7);
-        assert_eq!(history.peak_if_falling(), None);
+        assert_eq!(history.recent_peak_if_count_has_fallen(), None);
         history.push(at(700), 7);
         assert_eq!(history.samples.len(), 1, "older than ten minutes");
     }

@@ -7,28 +7,29 @@ use serde::{Deserialize, Serialize};
 
 use super::time::Instant;
 
-/// The result of one database query.
+/// The outcome of one database query: its value, the reason why the value is not known, or the reason why the query is
+/// turned off.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "answer")]
-pub enum Answer<T> {
-    /// The query succeeded. `at` is by the database's clock.
+pub enum DatabaseQueryOutcome<T> {
+    /// The query succeeded and returned `value`. `at` is the time of the result according to the database's clock.
     Known { value: T, at: Instant },
     /// The query failed or has not run yet. The reason is shown in place of the value.
     NotKnown { why: String },
-    /// The query is not run, because the schema lacks what it needs.
+    /// The query is not run, because the database schema lacks a table or column that the query needs.
     Off {
-        /// The reason, such as a column that is not mapped.
+        /// The reason why the query is turned off, such as a column that is not mapped.
         why: String,
     },
 }
 
-impl<T> Default for Answer<T> {
+impl<T> Default for DatabaseQueryOutcome<T> {
     fn default() -> Self {
         Self::not_known("not queried yet")
     }
 }
 
-impl<T> Answer<T> {
+impl<T> DatabaseQueryOutcome<T> {
     pub fn known(value: T, at: Instant) -> Self {
         Self::Known { value, at }
     }
@@ -37,16 +38,16 @@ impl<T> Answer<T> {
         Self::NotKnown { why: why.into() }
     }
 
-    pub fn off(why: impl Into<String>) -> Self {
+    pub fn disabled_for_schema(why: impl Into<String>) -> Self {
         Self::Off { why: why.into() }
     }
 
-    /// Converts the query's value if it is known, and otherwise keeps the reason why there is no value.
-    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Answer<U> {
+    /// Applies `convert` to the query's result if it is known, and otherwise keeps the reason why there is no result.
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> DatabaseQueryOutcome<U> {
         match self {
-            Self::Known { value, at } => Answer::known(convert(value), at),
-            Self::NotKnown { why } => Answer::NotKnown { why },
-            Self::Off { why } => Answer::Off { why },
+            Self::Known { value, at } => DatabaseQueryOutcome::known(convert(value), at),
+            Self::NotKnown { why } => DatabaseQueryOutcome::NotKnown { why },
+            Self::Off { why } => DatabaseQueryOutcome::Off { why },
         }
     }
 

@@ -11,37 +11,40 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::Observed;
+use crate::evidence::ObservedCharge;
 use crate::live::join_length_prefixed;
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
-use crate::recovery::Step;
+use crate::recovery::RecoveryStep;
 use crate::terms::ResumeExecutor;
 
-pub use command::{CommandLine, CommandNotRunnable, FinishCommandOutcome, FinishCommandTemplate};
-pub use event::{ResendableWebhookEvent, WebhookEventIdLookup};
+pub use command::{
+    CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, FinishCommandTemplate,
+};
+pub use event::{ResendableWebhookEvent, WebhookEventIdSearchResult};
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
 
-/// The keys of `[finish]` that describe the application's step.
+/// The settings of the `[finish]` section that say how the team's own application finishes a payment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FinishViaApplicationConfig {
     /// The type of the provider's event that makes the application record a payment.
     pub event: Option<String>,
     pub step: Option<Template>,
-    /// Replaces `event` and `step` for a payment that stores no provider id.
+    /// The instruction that is used instead of `event` and `step` when the payment has no stored provider id.
     pub step_without_ref: Option<Template>,
     pub command: Option<FinishCommandTemplate>,
 }
 
-/// The values of an operation's rows that only the application's step needs.
+/// The values from a payment's rows that are needed only when the team's application, rather than `unstuck`, completes
+/// the payment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct FinishTemplateRowValues {
+pub struct ApplicationInstructionValues {
     pub order_code: Option<String>,
-    /// `None` where `orders.paid` is not mapped or the order has no row.
+    /// Whether the order is paid. It is `None` if `orders.paid` is not mapped or the order has no row.
     pub is_order_paid: Option<bool>,
-    /// The columns that `{payment.COLUMN}` names.
+    /// The values of the payment columns that `{payment.COLUMN}` placeholders refer to, by column name.
     pub columns: BTreeMap<String, Option<String>>,
 }
 
@@ -54,7 +57,7 @@ pub struct FinishViaAppInstruction {
     /// The provider's webhook event that has to be sent to the application again.
     pub event: Option<ResendableWebhookEvent>,
     /// The team's command that is run when the payment is resumed.
-    pub command: Option<CommandLine>,
+    pub command: Option<ExternalResumeCommand>,
     /// The reason why the command configured in `[finish]` cannot be run for this payment.
     pub not_runnable: Option<CommandNotRunnable>,
 }
@@ -63,7 +66,8 @@ pub struct FinishViaAppInstruction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RecordedPaidState {
     PaymentAndOrder,
-    /// The payment has succeeded, and the table mapping does not say when an order is paid.
+    /// The payment row shows success. The order is not considered, because the table mapping does not say when an order
+    /// counts as paid.
     PaymentAlone,
     OrderNotPaid,
     PaymentNotPaid,
@@ -109,7 +113,7 @@ impl FinishViaApplicationConfig {
     }
 }
 
-impl FinishTemplateRowValues {
+impl ApplicationInstructionValues {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -117,30 +121,30 @@ impl FinishTemplateRowValues {
 
 impl FinishViaAppInstruction {
     /// Returns what the team's application has to do for a recovery step, if anything.
-    pub fn for_recovery_step(detail: &RecordDetail, step: &Step) -> Option<Self> {
+    pub fn for_recovery_step(detail: &RecordDetail, step: &RecoveryStep) -> Option<Self> {
         match step {
-            Step::Adopt { charge } => Self::for_recording_charge(detail, charge),
-            Step::FinishAsFailed { .. }
-            | Step::FinishAsReversed { .. }
-            | Step::FinishAsNotCharged => Self::for_failing_payment(detail),
-            Step::LetRetry
-            | Step::LookUpFirst { .. }
-            | Step::Wait { .. }
-            | Step::NothingToDo
-            | Step::Refuse(_) => None,
+            RecoveryStep::Adopt { charge } => Self::for_recording_charge(detail, charge),
+            RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => Self::for_failing_payment(detail),
+            RecoveryStep::LetRetry
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. }
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::Refuse(_) => None,
         }
     }
 
     /// Returns the instructions that make the team's application record `charge` as paid.
-    pub fn for_recording_charge(detail: &RecordDetail, charge: &Observed) -> Option<Self> {
+    pub fn for_recording_charge(detail: &RecordDetail, charge: &ObservedCharge) -> Option<Self> {
         if detail.terms.adopt != ResumeExecutor::Service {
             return None;
         }
         let Some(application) = &detail.terms.application else {
-            return Self::suggest_resending_event(charge);
+            return Self::suggest_resending_webhook(charge);
         };
         let values = PlaceholderValues { detail, charge };
-        let mut instruction = Self::from_configured_texts(application, values);
+        let mut instruction = Self::from_configured_templates(application, values);
         let command = application.command.as_ref();
         match command
             .map(|command| command.fill_placeholders(values))
@@ -156,7 +160,8 @@ impl FinishViaAppInstruction {
         Some(instruction)
     }
 
-    /// Returns the instructions for ending a payment that took no money, if the table mapping declares an application.
+    /// Returns the instructions for cancelling a payment that took no money in the team's application, if the table
+    /// mapping declares such an application.
     pub fn for_failing_payment(detail: &RecordDetail) -> Option<Self> {
         let terms = &detail.terms;
         let sentence = "Cancel the payment in your application, not in its database.";
@@ -168,8 +173,8 @@ impl FinishViaAppInstruction {
         })
     }
 
-    /// Returns the heading for the instructions. If there is a command, the heading presents them as an alternative, so
-    /// that nobody finishes the payment twice.
+    /// Returns the heading for the manual instructions. If a command is configured, the heading presents the
+    /// instructions as an alternative to it, so that nobody completes the payment twice.
     pub fn heading(&self) -> &'static str {
         if self.command.is_some() {
             "OR MANUALLY"
@@ -179,7 +184,7 @@ impl FinishViaAppInstruction {
     }
 
     /// Returns the whole instruction as one text, including the command, for places where no plan shows that command.
-    pub fn full_text(&self) -> String {
+    pub fn text_including_command(&self) -> String {
         let command = self.command.iter();
         let command = command
             .map(|command| format!("Resuming the payment does this for you by running: {command}"));
@@ -189,7 +194,7 @@ impl FinishViaAppInstruction {
 
     /// Builds an instruction that only suggests resending the charge's webhook event. It is used when the table mapping
     /// does not say how the service learns of a payment.
-    fn suggest_resending_event(charge: &Observed) -> Option<Self> {
+    fn suggest_resending_webhook(charge: &ObservedCharge) -> Option<Self> {
         let event = charge.details.event.clone()?;
         let sentence = format!(
             "If your service records payments from webhooks, send {}",
@@ -203,7 +208,7 @@ impl FinishViaAppInstruction {
         })
     }
 
-    fn from_configured_texts(
+    fn from_configured_templates(
         application: &FinishViaApplicationConfig,
         values: PlaceholderValues<'_>,
     ) -> Self {
@@ -216,7 +221,7 @@ impl FinishViaAppInstruction {
         let event = kind.map(|kind| {
             let found = charge.details.event.clone();
             let found = found.filter(|event| event.kind == *kind);
-            found.unwrap_or_else(|| ResendableWebhookEvent::with_unknown_id(kind))
+            found.unwrap_or_else(|| ResendableWebhookEvent::with_unknown_event_id(kind))
         });
         let resend = event
             .iter()

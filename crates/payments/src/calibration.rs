@@ -9,45 +9,53 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::evidence::{Absence, Evidence, LookupOutcome, LookupStep, Mode};
-use super::links::Links;
-pub use super::links::detect_field_holding_our_id;
+use super::evidence::{
+    AbsenceCertainty, Evidence, LiveOrTestMode, LookupOutcome, LookupTraceEntry,
+};
+use super::links::ChargeFieldLinks;
+pub use super::links::find_charge_field_matching_column;
 use super::time::{Instant, Seconds};
 
-/// The result of calibration, which decides whether an empty response can be trusted.
+/// The result of testing that the provider finds payments that are known to be paid. It decides whether an empty
+/// response from the provider can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
-pub enum Calibration {
-    /// The provider found the paid payments that it was asked about.
+pub enum LookUpCalibrationResult {
+    /// The provider found the known paid payments that were looked up as a test.
     Confirmed,
-    /// The key's mode fits, but there is no paid payment to ask about. Confidence is at most MEDIUM.
+    /// The API key has the expected mode (live or test), but the database has no paid payment with which to test it.
+    /// The confidence of a verdict is then at most MEDIUM.
     NoPaidRows,
-    /// An empty response proves nothing.
+    /// The test look-up of known paid payments failed, so an empty response from the provider does not prove that there
+    /// is no charge.
     Failed {
-        /// The reason and the setting that fixes it, in sentences.
+        /// Sentences that say why the calibration failed and which setting fixes it.
         why: String,
     },
 }
 
-/// The result of one calibration.
+/// The result of one calibration, which tests that provider look-ups find payments that are known to be paid.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderCalibrationReport {
-    /// The database whose payments were sampled, as its store names it.
+    /// The name of the database from which the paid payments were sampled, as the PostgreSQL store reports it.
     pub database: String,
     pub at: Instant,
-    pub calibration: Calibration,
-    /// The mode of the key, by its prefix or by the charges that it found.
-    pub mode: Option<Mode>,
+    pub calibration: LookUpCalibrationResult,
+    /// Whether the API key is in test or live mode, judged by its prefix or by the charges that it found.
+    pub mode: Option<LiveOrTestMode>,
     pub sampled: usize,
     pub found: usize,
-    /// The links that the sampled charges carry, declared or learned.
-    pub links: Links,
-    /// The adapter's default link fields that hold something other than our ids in this account.
-    /// They are ignored.
+    /// The mapping from our ids to the charge fields in which the sampled charges carry them, whether it was configured
+    /// or inferred.
+    pub links: ChargeFieldLinks,
+    /// The charge fields in which the adapter expects our ids by default, but which hold something else in this
+    /// provider account. These fields are ignored.
     pub misleading_fields: BTreeSet<String>,
-    /// The kinds of provider objects that this shop stores or links through, such as `checkout session`.
+    /// The kinds of provider objects, such as `checkout session`, whose ids the shop stores or through which its
+    /// payments are linked to their charges.
     pub objects: BTreeSet<String>,
-    /// The locations at which the paid payments were taken, for a provider that lists each apart.
+    /// The merchant locations at which the paid payments were taken, for a provider that lists the charges of each
+    /// location separately.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub locations: BTreeSet<String>,
 }
@@ -57,8 +65,10 @@ impl ProviderCalibrationReport {
     /// day. Other results last a minute, because an outage may end or the first payment may arrive.
     pub fn is_still_valid(&self, now: Instant) -> bool {
         let life = match self.calibration {
-            Calibration::Confirmed => Seconds(86_400),
-            Calibration::NoPaidRows | Calibration::Failed { .. } => Seconds(60),
+            LookUpCalibrationResult::Confirmed => Seconds(86_400),
+            LookUpCalibrationResult::NoPaidRows | LookUpCalibrationResult::Failed { .. } => {
+                Seconds(60)
+            }
         };
         self.at <= now && now < life.after(self.at)
     }
@@ -66,9 +76,9 @@ impl ProviderCalibrationReport {
 
 /// The name of the step in a provider look-up that records the calibration, which is a test search for known paid
 /// payments.
-const CALIBRATION_STEP_NAME: &str = "calibration";
+const CALIBRATION_LOOKUP_STEP_NAME: &str = "calibration";
 
-impl Calibration {
+impl LookUpCalibrationResult {
     pub fn describe(&self) -> &str {
         match self {
             Self::Confirmed => "the provider finds known paid payments",
@@ -81,21 +91,21 @@ impl Calibration {
 }
 
 impl Evidence {
-    /// Returns the result of the calibration (a test search for known paid payments) under which the provider look-up
-    /// was made. Look-ups of earlier releases, and those from reports, have none.
-    pub fn calibration(&self) -> Option<Calibration> {
+    /// Returns the result of the calibration (a test search for known paid payments) that applied when this provider
+    /// look-up was made. Look-ups that earlier releases stored, and those built from reports, have none.
+    pub fn provider_calibration_result(&self) -> Option<LookUpCalibrationResult> {
         self.steps.iter().find_map(|step| step.calibration.clone())
     }
 
     /// Records the result of the calibration (a test search for known paid payments) in the provider look-up's
     /// evidence. If the calibration failed, the look-up may have missed any charge.
     #[must_use]
-    pub fn with_calibration(mut self, calibration: Calibration) -> Self {
-        if let Calibration::Failed { why: reason } = &calibration {
+    pub fn with_calibration_result(mut self, calibration: LookUpCalibrationResult) -> Self {
+        if let LookUpCalibrationResult::Failed { why: reason } = &calibration {
             match &mut self.outcome {
-                LookupOutcome::Found { others, .. } => *others = Absence::MayHaveMissed,
+                LookupOutcome::Found { others, .. } => *others = AbsenceCertainty::MayHaveMissed,
                 LookupOutcome::NotFound { absence, why } => {
-                    *absence = Absence::MayHaveMissed;
+                    *absence = AbsenceCertainty::MayHaveMissed;
                     *why = format!(
                         "{why}. This does not prove that there is no charge. {}",
                         reason.trim_end_matches('.')
@@ -104,11 +114,11 @@ impl Evidence {
                 LookupOutcome::Unreachable { .. } => {}
             }
         }
-        self.steps.push(LookupStep {
-            asked: CALIBRATION_STEP_NAME.to_owned(),
+        self.steps.push(LookupTraceEntry {
+            asked: CALIBRATION_LOOKUP_STEP_NAME.to_owned(),
             answered: calibration.describe().to_owned(),
             calibration: Some(calibration),
-            ..LookupStep::default()
+            ..LookupTraceEntry::default()
         });
         self
     }

@@ -51,7 +51,7 @@ impl EnvironmentKind {
 pub struct Environment {
     /// The name that operators type in the confirmation phrase, such as `prod`.
     pub name: String,
-    /// The kind, which decides how strict the guard is.
+    /// The kind of environment, such as production or staging, which decides how strict the safety checks are.
     pub kind: EnvironmentKind,
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::calibration::Calibration;
+use super::calibration::LookUpCalibrationResult;
 use super::ids::{
     EvidenceId, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef,
 };
@@ -30,33 +30,33 @@ pub(crate) use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
 pub use unknown_id::UnknownIdReason;
 
-/// The provider-neutral state of a charge, as the recovery table uses it.
+/// The state of a charge in terms that are the same for all providers. Recovery decisions are based on this state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
-pub enum Class {
+pub enum ChargeStatusClass {
     /// The customer was charged. This state is final.
     Succeeded,
     /// An authorisation hold that was not captured.
     Authorised,
-    /// The provider is still working on it.
+    /// The provider is still processing the charge.
     Pending,
-    /// Waiting for the customer.
+    /// The provider is waiting for the customer to complete the payment.
     Open,
     Failed,
     /// Charged and then refunded, or cancelled after capture.
     Reversed,
-    /// Charged, with a refund in progress. Another refund would pay the customer twice.
+    /// The customer was charged, and a refund is in progress. A second refund would pay the customer twice.
     Refunding,
     /// Charged, and disputed by the customer. The outcome of the dispute is not known yet.
     Disputed,
-    /// Charged, and then charged back by the bank.
+    /// The customer was charged, and the customer's bank then took the money back in a chargeback.
     ChargedBack,
     /// A status that the adapter does not list. It is never treated as final.
     Unrecognised,
 }
 
-impl Class {
-    /// Whether a charge in this state has moved money at some time.
+impl ChargeStatusClass {
+    /// Whether a charge in this state has ever taken the customer's money, even if the money was later returned.
     pub fn has_ever_moved_money(self) -> bool {
         match self {
             Self::Succeeded
@@ -70,7 +70,7 @@ impl Class {
         }
     }
 
-    pub fn as_str(self) -> &'static str {
+    pub fn display_label(self) -> &'static str {
         match self {
             Self::Succeeded => "CAPTURED",
             Self::Authorised => "AUTHORISED ONLY",
@@ -90,48 +90,48 @@ impl Class {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
 #[serde(from = "bool", into = "bool")]
 #[strum(serialize_all = "lowercase")]
-pub enum Mode {
+pub enum LiveOrTestMode {
     Live,
     /// The provider's test mode.
     Test,
 }
 
-impl From<bool> for Mode {
+impl From<bool> for LiveOrTestMode {
     /// Converts a provider's `livemode` flag: `true` is live mode, and `false` is test mode.
     fn from(live: bool) -> Self {
         if live { Self::Live } else { Self::Test }
     }
 }
 
-impl From<Mode> for bool {
-    fn from(mode: Mode) -> Self {
-        mode == Mode::Live
+impl From<LiveOrTestMode> for bool {
+    fn from(mode: LiveOrTestMode) -> Self {
+        mode == LiveOrTestMode::Live
     }
 }
 
 /// One charge as a provider reports it. Fields that the provider omits are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Observed {
+pub struct ObservedCharge {
     /// The provider's id for the charge.
     #[serde(rename = "ref")]
     pub provider_ref: ProviderRef,
     /// Other ids of the same charge: reports and events may use one of them (Stripe: `pi_…` and `ch_…`).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub aliases: Vec<ProviderRef>,
-    /// Our reference, as the provider stored it.
+    /// The reference that our service sent to identify the payment, as the provider stored it on the charge.
     pub reference: Option<PaymentId>,
-    /// The order, as the provider stored it.
+    /// The order id, as the provider stored it on the charge.
     pub order: Option<OrderId>,
     /// The idempotency key the charge was made with.
     pub provider_key: Option<ProviderKey>,
-    pub class: Class,
+    pub class: ChargeStatusClass,
     /// The provider's own status word or, for a declined charge that has one, its decline code.
     pub raw: String,
     #[serde(flatten)]
     pub money: ChargeAmounts,
     pub created_at: Option<Instant>,
     #[serde(rename = "live")]
-    pub mode: Option<Mode>,
+    pub mode: Option<LiveOrTestMode>,
     #[serde(flatten)]
     pub details: ChargeDetails,
 }
@@ -147,7 +147,7 @@ pub struct ChargeAmounts {
     pub currency: String,
 }
 
-impl Observed {
+impl ObservedCharge {
     pub fn money(&self) -> Money {
         Money::new(self.money.amount, &self.money.currency)
     }
@@ -167,30 +167,32 @@ impl Observed {
     }
 }
 
-/// The result of one look-up.
+/// The result of looking up one payment at its provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "outcome")]
 pub enum LookupOutcome {
     Found {
-        observed: Vec<Observed>,
-        /// The requests that failed, and why. If this is set, there may be other charges.
+        observed: Vec<ObservedCharge>,
+        /// A description of the provider requests that failed, and why. If it is set, the payment may have more charges
+        /// than were found.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         unanswered: Option<String>,
         /// Whether this look-up could have missed another charge.
         #[serde(default)]
-        others: Absence,
+        others: AbsenceCertainty,
     },
-    /// The provider reports no charge. This counts towards proof only if `absence` is consistent.
+    /// The provider reports no charge. The look-up counts towards proving that no charge exists only if `absence` says
+    /// that it could not have missed one.
     NotFound {
         /// Whether this look-up could have missed a charge.
-        absence: Absence,
-        /// The requests that found nothing.
+        absence: AbsenceCertainty,
+        /// A description of the provider requests that found no charge.
         why: String,
     },
     /// There was no usable response: a timeout, 401, 403, 429, 5xx, HTML, or incomplete paging.
     Unreachable {
         why: String,
-        /// Seconds the provider asked us to wait.
+        /// The number of seconds that the provider asked us to wait before retrying.
         retry_after_s: Option<u64>,
     },
 }
@@ -200,7 +202,7 @@ impl LookupOutcome {
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Found { .. } => match self.charges_relevant_to_recovery().as_slice() {
-                [one] => one.class.as_str(),
+                [one] => one.class.display_label(),
                 [] => "NOT FOUND",
                 [..] => "SEVERAL CHARGES",
             },
@@ -210,24 +212,26 @@ impl LookupOutcome {
     }
 }
 
-/// Whether a look-up could have missed a charge.
+/// Says whether a provider look-up is certain to have found every charge, or may have missed one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Absence {
+pub enum AbsenceCertainty {
     /// The look-up was strongly consistent: a list read to its end, or the adapter's declared "no
     /// such object" response.
     Consistent,
-    /// A search index, a cut-off list, or a 404 the adapter does not know.
+    /// The look-up may have missed a charge, because it relied on a search index, on a truncated list, or on a 404
+    /// response that the adapter does not recognise.
     #[default]
     MayHaveMissed,
 }
 
-/// The prefix of a step in a provider look-up that read a settlement report instead of asking the provider. The next
-/// constant is the prefix for webhook events. The installed SQL functions also compare against both.
+/// The name prefix of a look-up step that read a settlement report instead of asking the provider;
+/// `WEBHOOK_LOOKUP_STEP_PREFIX` is the same for webhook events. The installed SQL functions also compare against both
+/// prefixes.
 pub const SETTLEMENT_LOOKUP_STEP_PREFIX: &str = "settlement report";
 pub const WEBHOOK_LOOKUP_STEP_PREFIX: &str = "verified event";
 
-/// One look-up: who made it, at which provider, when, and with what result.
+/// The record of one provider look-up, which says who made it, at which provider, when, and with what result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {
     /// The id of its row. `None` if the look-up is not stored.
@@ -238,7 +242,7 @@ pub struct Evidence {
     pub started_at: Instant,
     pub outcome: LookupOutcome,
     /// The requests made, each with its status and the SHA-256 of the body.
-    pub steps: Vec<LookupStep>,
+    pub steps: Vec<LookupTraceEntry>,
     /// The operator who disputed the look-up, and the reason. A disputed look-up is kept but is no
     /// longer proof.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -264,7 +268,7 @@ impl Evidence {
         })
     }
 
-    pub fn charges(&self) -> &[Observed] {
+    pub fn charges(&self) -> &[ObservedCharge] {
         match &self.outcome {
             LookupOutcome::Found { observed, .. } => observed,
             LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => &[],
@@ -272,31 +276,33 @@ impl Evidence {
     }
 }
 
-/// One request of a look-up. Never holds a secret or a body.
+/// The log of one HTTP request of a provider look-up. It never contains a secret or a request or response body.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LookupStep {
+pub struct LookupTraceEntry {
     /// The method and path of the request, without secrets.
     pub asked: String,
     /// The response status, or the reason why there was no response.
     pub answered: String,
     /// SHA-256 of the body, in hex, when there was one.
     pub body_sha256: Option<String>,
-    /// Seconds the provider asked us to wait.
+    /// The number of seconds that the provider asked us to wait before retrying.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after_s: Option<u64>,
     /// The id under which the provider's support finds this request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,
-    /// Set only on the step that records the calibration, which is not a request.
+    /// The result of the calibration (a test look-up of payments that are known to be paid). It is set only on the
+    /// look-up step that records this result, which is not a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub calibration: Option<Calibration>,
-    /// Set only on the step that records how far the order's charges were searched for.
+    pub calibration: Option<LookUpCalibrationResult>,
+    /// How completely the order's charges were searched for. It is set only on the one entry that exists to record
+    /// this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_search: Option<OrderChargeSearchCoverage>,
 }
 
-impl fmt::Display for Class {
+impl fmt::Display for ChargeStatusClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.as_str())
+        f.pad(self.display_label())
     }
 }

@@ -7,7 +7,7 @@
 #[cfg(debug_assertions)]
 pub use watched::{PauseHook, PausePoint, set_fault_injection_hook, step};
 
-/// Returns `work` unchanged, because release builds have no fault injection.
+/// Returns the future `work` unchanged, because release builds have no fault injection.
 #[cfg(not(debug_assertions))]
 #[inline]
 pub fn step<F: Future>(_what: &'static str, _about: &str, work: F) -> F {
@@ -21,14 +21,14 @@ mod watched {
     use std::sync::OnceLock;
     use std::task::Poll;
 
-    /// The point, relative to one await, at which a fault-injection test can pause an action.
+    /// Where a fault-injection test pauses an action: before, during or after an awaited operation.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum PausePoint {
-        /// The awaited operation has not started.
+        /// The action is paused before the awaited operation starts.
         Before,
         /// A statement was sent, and its response has not been read.
         UnderWay,
-        /// The response was read but has not been processed.
+        /// The awaited operation's response was read, but has not been processed yet.
         After,
     }
 
@@ -60,8 +60,8 @@ mod watched {
         }
     }
 
-    /// Awaits `work`, and lets a test pause it. `what` is the kind of step, and `about` names the
-    /// file or call.
+    /// Awaits `work`, and lets a fault-injection test pause before, during or after it. `what` names the kind of
+    /// operation that is awaited, and `about` names the file or call that it concerns.
     pub async fn step<F: Future>(what: &'static str, about: &str, work: F) -> F::Output {
         if PAUSE_HOOK.get().is_none() {
             return work.await;

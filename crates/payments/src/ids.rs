@@ -39,7 +39,7 @@ text_id! {
     Scope;
     /// The client's id for one business operation. Unique within a [`Scope`], never globally.
     Key;
-    /// The order a payment is for.
+    /// The id of the order that a payment is for.
     OrderId;
     /// The id of one payment in our database.
     PaymentId;
@@ -53,9 +53,10 @@ text_id! {
     ProviderName;
     /// The holder of an idempotency record's lease: a pod, the recovery worker, or an operator (`operator:NAME`).
     Holder;
-    /// The person at the console.
+    /// The name of the person who operates the console.
     Operator;
-    /// The SHA-256 of the idempotency record and its payment rows. A plan is valid for one version only.
+    /// The version of an idempotency record, which is the SHA-256 hash of the record and its payment rows. A plan is
+    /// valid for one version only.
     Version;
     /// The SHA-256 of everything that a plan depends on.
     PlanHash;
@@ -99,7 +100,8 @@ impl Key {
 }
 
 impl Holder {
-    /// Returns the lease holder for an operator's hold. The prefix distinguishes it from a pod.
+    /// Returns the lease holder's name for an operator's hold on a record. The prefix `operator:` distinguishes it from
+    /// the name of a pod.
     pub fn for_operator(operator: &Operator) -> Self {
         Self::new(format!("operator:{operator}"))
     }
@@ -135,7 +137,7 @@ impl fmt::Display for RecordId {
 
 /// A record at a specific version, as referenced by cursors, plans and actions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Target {
+pub struct VersionedRecordId {
     pub id: RecordId,
     pub version: Version,
 }

@@ -5,7 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The column of ours that a provider's field repeats. The names are the keys of `links` in the configuration.
+/// One of our id columns whose value a field of the provider's charge may hold. The variants' names are the keys of
+/// `links` in the configuration.
 #[derive(
     Debug,
     Clone,
@@ -23,20 +24,21 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ChargeLinkColumn {
-    /// `orders.code`.
+    /// The order number that customers quote, which is mapped as `orders.code`.
     OrderCode,
-    /// `payments.order_id`.
+    /// The charge's field holds the value of our column `payments.order_id`.
     Order,
-    /// `payments.reference`.
+    /// The column `payments.reference`, by which the application names the payment to the provider if it does not use
+    /// the payment's id.
     Reference,
-    /// `payments.id`.
+    /// The payment's id, which is `payments.id` in the table mapping.
     Payment,
-    /// The provider key.
+    /// The idempotency key that is sent to the provider.
     Key,
 }
 
-/// The kind of id (order, payment or key) that a field on a provider's charge can hold. At most one field is linked to
-/// each kind.
+/// The kind of our own id (order, payment or idempotency key) that a field of a provider's charge can hold. Each kind
+/// is mapped to at most one field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum LinkedIdKind {
     Order,
@@ -54,12 +56,13 @@ impl ChargeLinkColumn {
     }
 }
 
-/// The provider's field for each linked column, with dots between its parts: `metadata.code`.
+/// Maps each of our id columns to the field of the provider's charge that holds its value. A nested field is written
+/// with dots, as in `metadata.code`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Links(BTreeMap<ChargeLinkColumn, String>);
+pub struct ChargeFieldLinks(BTreeMap<ChargeLinkColumn, String>);
 
-impl Links {
+impl ChargeFieldLinks {
     /// Records that a field on the provider's charges holds the value of our column. It replaces any other link for the
     /// same kind of id.
     pub fn set(&mut self, column: ChargeLinkColumn, field: impl Into<String>) {
@@ -68,7 +71,8 @@ impl Links {
         self.0.insert(column, field.into());
     }
 
-    /// Returns our column and the field on the provider's charges that hold the kind of id given by `target`.
+    /// Returns the link for the kind of id in `target`, as our column and the field of the provider's charges that
+    /// holds that column's value.
     pub fn link_for_id_kind(&self, target: LinkedIdKind) -> Option<(ChargeLinkColumn, &str)> {
         self.iter()
             .find(|(column, _)| column.linked_id_kind() == target)
@@ -89,8 +93,9 @@ impl Links {
     }
 }
 
-/// Formats the pairs of our column and the provider's field as they are written under `links` in the configuration.
-impl fmt::Display for Links {
+/// Formats each of our id columns with the provider field that holds its value, in the syntax of the `links` setting in
+/// the configuration.
+impl fmt::Display for ChargeFieldLinks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let pairs: Vec<String> = self
             .iter()
@@ -107,15 +112,17 @@ pub type ChargeMetadataFields = BTreeMap<String, String>;
 const MIN_DISTINCTIVE_TEXT_LENGTH: usize = 4;
 const MIN_DISTINCTIVE_NUMBER_DIGITS: usize = 6;
 
-/// The number of different sampled values that have to match a charge's field when they are short enough to be equal by
-/// chance.
-const MIN_SAMPLES_FOR_SHORT_VALUES: usize = 3;
+/// The minimum number of different sampled values that must equal a field of their charges before that field counts as
+/// holding our id. It applies to values that are short enough to match by chance.
+const MIN_MATCHES_TO_TRUST_SHORT_IDS: usize = 3;
 
 /// Returns the field that repeats a column on every sampled charge.
 ///
 /// Each sample is the fields of a paid charge and the column's value in its row. The samples must be of different orders. A
 /// value that two of them share identifies nothing, and short values such as row numbers need three samples.
-pub fn detect_field_holding_our_id(samples: &[(&ChargeMetadataFields, &str)]) -> Option<String> {
+pub fn find_charge_field_matching_column(
+    samples: &[(&ChargeMetadataFields, &str)],
+) -> Option<String> {
     let values: BTreeSet<&str> = samples.iter().map(|(_, value)| *value).collect();
     let is_short = |value: &&str| {
         let is_number = value.bytes().all(|byte| byte.is_ascii_digit());
@@ -128,7 +135,7 @@ pub fn detect_field_holding_our_id(samples: &[(&ChargeMetadataFields, &str)]) ->
     };
     if values.len() < samples.len()
         || values.contains("")
-        || (values.iter().any(is_short) && values.len() < MIN_SAMPLES_FOR_SHORT_VALUES)
+        || (values.iter().any(is_short) && values.len() < MIN_MATCHES_TO_TRUST_SHORT_IDS)
     {
         return None;
     }

@@ -26,25 +26,25 @@ pub use asked_rows::{
     PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp, RowLookupResponse,
 };
 pub use capabilities::{
-    ChargeListProperties, ChargeListTimeField, ListedChargeCompleteness, ListingCapabilities,
+    ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
     ReconciliationBlindSpot,
 };
 pub use charge_evidence::{
     AbsenceProofRequest, AbsenceUnprovenReason, CandidateCharge, CandidateMatchStrength,
-    ChargeQueryMethod, LookupSubject, OrderSearchResult, ProviderChargeCache,
+    ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
 };
 pub use coverage::merge_touching_windows;
 pub use filter::ChargeFilter;
-pub use finding::{Finding, FindingAcknowledgementKey, FindingKind};
+pub use finding::{FindingAcknowledgementKey, FindingKind, ReconciliationFinding};
 pub use key::{ReconciliationStateKeyFormat, join_length_prefixed};
-pub use listed_periods::EvidenceOrigin;
-pub use open_payments::{NoRiskPaymentCounts, NoRiskPaymentCriteria};
+pub use listed_periods::ChargeListingOrigin;
+pub use open_payments::{HarmlessOpenPaymentCriteria, OpenPaymentCountsWithoutRisk};
 pub use round::{
     ChargeListingPurpose, ChargePeriodToList, ListedCharge, ReconciliationRound, ReconciliationStep,
 };
 pub use rows::{
-    ChargeRowMatch, DatabaseRowMatches, OrderPlacedBeforeCapture, PaymentMethodGroup, PaymentRow,
-    PaymentRowState, RowMatchStrength, is_offline_payment_method,
+    ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, PaymentRowState,
+    RowMatchStrength, UncapturedOrderState, is_offline_payment_method,
 };
 pub use state::{
     LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,

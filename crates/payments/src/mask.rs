@@ -40,8 +40,8 @@ pub struct SensitiveDataMasker {
     given: AssignedMasks,
 }
 
-/// The masks assigned so far, and the highest mask number that the input already contained. That
-/// number is not reused.
+/// The numbered placeholders that were assigned to sensitive values so far, and the highest placeholder number that the
+/// input already contained. That number is not reused.
 #[derive(Debug, Default)]
 struct AssignedMasks {
     numbers: BTreeMap<(MaskedValueKind, String), usize>,
@@ -116,13 +116,13 @@ impl SensitiveDataMasker {
         if id.starts_with("<customer ") {
             id.to_owned()
         } else {
-            assign_mask(&mut self.given, MaskedValueKind::Customer, id)
+            numbered_placeholder_for_value(&mut self.given, MaskedValueKind::Customer, id)
         }
     }
 
     /// Reserves the numbers of the masks that a text already contains, so that two customers never
     /// share one.
-    pub fn reserve_existing_mask_numbers(&mut self, text: &str) {
+    pub fn reserve_mask_numbers_used_in_text(&mut self, text: &str) {
         let numbers = text.split('<').skip(1).filter_map(|rest| {
             let (word, number) = rest.split_once('>')?.0.rsplit_once(' ')?;
             let ours = [
@@ -160,7 +160,11 @@ impl SensitiveDataMasker {
                 {
                     return whole.to_owned();
                 }
-                whole.replacen(secret, &assign_mask(given, *kind, secret), 1)
+                whole.replacen(
+                    secret,
+                    &numbered_placeholder_for_value(given, *kind, secret),
+                    1,
+                )
             });
             hidden = Cow::Owned(masked.into_owned());
         }
@@ -168,7 +172,11 @@ impl SensitiveDataMasker {
     }
 }
 
-fn assign_mask(given: &mut AssignedMasks, kind: MaskedValueKind, text: &str) -> String {
+fn numbered_placeholder_for_value(
+    given: &mut AssignedMasks,
+    kind: MaskedValueKind,
+    text: &str,
+) -> String {
     let known = given.numbers.len();
     let named = (kind, text.to_owned());
     if !given.numbers.contains_key(&named) && known >= MAX_NUMBERED_MASKS {

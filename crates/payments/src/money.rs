@@ -183,7 +183,8 @@ impl fmt::Display for Money {
     }
 }
 
-/// Sums by currency. Several currencies are listed, never added.
+/// Sums of money, one for each currency. Amounts in different currencies are listed separately and never added
+/// together.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Totals {
     #[serde(flatten)]
@@ -191,9 +192,9 @@ pub struct Totals {
     #[serde(
         default,
         rename = "sum",
-        skip_serializing_if = "SumCompleteness::is_exact"
+        skip_serializing_if = "ExactOrLowerBound::is_exact"
     )]
-    over: SumCompleteness,
+    over: ExactOrLowerBound,
 }
 
 impl Totals {
@@ -217,13 +218,13 @@ impl Totals {
         self.sums.is_empty()
     }
 
-    pub fn completeness(&self) -> SumCompleteness {
+    pub fn sum_completeness(&self) -> ExactOrLowerBound {
         self.over
     }
 
     /// Marks the totals as a lower bound, because some amounts were left out.
     pub fn mark_as_lower_bound(&mut self) {
-        self.over = SumCompleteness::AtLeast;
+        self.over = ExactOrLowerBound::AtLeast;
     }
 
     /// Returns the larger sum of each currency, which is a lower bound for the union of two
@@ -237,7 +238,7 @@ impl Totals {
         }
         Self {
             sums,
-            over: SumCompleteness::AtLeast,
+            over: ExactOrLowerBound::AtLeast,
         }
     }
 }
@@ -276,21 +277,21 @@ pub struct MoneyAtRisk {
     pub unpriced: u64,
     /// The number of distinct payments or records, or `None` if they were not counted.
     #[serde(default)]
-    pub count: Option<Count>,
+    pub count: Option<ExactOrCappedCount>,
 }
 
 /// Whether a sum is exact or a lower bound.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum SumCompleteness {
-    /// The sum includes every payment exactly once.
+pub enum ExactOrLowerBound {
+    /// The sum is exact, because it includes every payment exactly once.
     #[default]
     Whole,
     /// The sum may leave out some payments.
     AtLeast,
 }
 
-impl SumCompleteness {
+impl ExactOrLowerBound {
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde gives a reference")]
     fn is_exact(&self) -> bool {
         *self == Self::Whole
@@ -309,12 +310,12 @@ impl SumCompleteness {
 /// A count, which is a lower bound if counting stopped at a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Count {
+pub enum ExactOrCappedCount {
     Exactly(u64),
     MoreThan(u64),
 }
 
-impl Count {
+impl ExactOrCappedCount {
     /// Returns the smallest number that the count can stand for.
     pub fn lower_bound(self) -> u64 {
         match self {
@@ -333,7 +334,7 @@ impl Count {
 }
 
 /// Formats the count for a sentence, as in `14` or `more than 20,000`.
-impl fmt::Display for Count {
+impl fmt::Display for ExactOrCappedCount {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Exactly(count) => write!(f, "{count}"),

@@ -9,7 +9,7 @@ use crate::ids::OrderId;
 pub struct PaymentDisplayInfo {
     /// The order number that customers quote, where the mapping has `orders.code`.
     pub order_code: Option<OrderId>,
-    /// Personal data, which is never serialised. The same goes for the customer's id.
+    /// The customer's e-mail address. Like the customer's id, it is personal data and is never serialised.
     #[serde(skip)]
     pub email: Option<String>,
     #[serde(skip)]

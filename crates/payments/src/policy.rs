@@ -7,39 +7,43 @@ use regex_lite::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::environment::Environment;
-use super::evidence::Mode;
+use super::evidence::LiveOrTestMode;
 use super::ids::{Holder, Operator, ProviderName};
 use super::live::ChargeFilter;
 use super::money::{Currency, Money};
 use super::record::Record;
 use super::time::Seconds;
 
-/// The team's settings. Every field can be set in `[policy]`.
+/// The time limits and other settings that the payments team configures. Every field can be set in `[policy]`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Policy {
     /// A record counts as stuck this long after its lease ended.
     pub stuck_after: Seconds,
-    /// A plan older than this is refused.
+    /// The maximum age of a plan. An older plan is refused.
     pub plan_life: Seconds,
     /// The maximum age of a look-up that a decision may use, counted from its start.
     pub evidence_freshness: Seconds,
-    /// The minimum time between two empty look-ups that together prove that there is no charge.
+    /// The minimum time between two provider look-ups that found no charge, for the two together to prove that there is
+    /// none.
     pub not_found_gap: Seconds,
-    /// The maximum time between those two look-ups.
+    /// The maximum time between two provider look-ups that found no charge, for the two together to prove that there is
+    /// none.
     pub not_found_gap_max: Seconds,
-    /// A provider key is not relied on closer than this to the end of its retention.
+    /// The safety margin before the provider forgets an idempotency key. During this last part of its retention, the
+    /// key is no longer relied on.
     pub key_margin: Seconds,
     /// The maximum difference between two clocks.
     pub skew: Seconds,
-    /// The longest time after a payment's creation in which the service, its queue or a client's
-    /// retry may still send it to the provider. It is used only if the schema has neither lease nor
-    /// attempt, and such a schema needs it to prove that there is no charge.
+    /// The longest time after a payment's creation during which the service, its queue or a client's retry may still
+    /// send the payment to the provider. It is used only if the tables have no lease or attempt column, and is then
+    /// required to prove that there is no charge.
     pub last_send_after: Option<Seconds>,
-    /// The longest hold a person may put on a record.
+    /// The longest time for which an operator may put a record on hold.
     pub hold_max: Seconds,
-    /// The mode that a charge must be in. `None` accepts both, as the demo does.
-    pub mode: Option<Mode>,
-    /// Whether no other database that shares a provider has an order with the id of one of ours.
+    /// The mode, test or live, that a provider's charge must be in. `None` accepts both, as the demo does.
+    pub mode: Option<LiveOrTestMode>,
+    /// Whether order ids are unique across the databases that share a provider, so that no other database has an order
+    /// with the id of one of ours.
     pub unique_orders: Option<bool>,
     /// The pattern that a ticket or incident id must match.
     pub ticket_pattern: TicketPattern,
@@ -48,13 +52,13 @@ pub struct Policy {
     /// The amounts from which a change in production needs approval. A currency without a limit
     /// always needs it.
     pub approval_limits: ApprovalLimits,
-    /// The period over which live reconciliation compares charges and payments.
+    /// How far back in time live reconciliation compares charges with payments.
     pub compare_back: Seconds,
     /// The time between two listings of the provider's charges.
     pub compare_every: Seconds,
     /// The filter that selects our charges in the provider's account.
     pub compare_filter: ChargeFilter,
-    /// The parameters of the rules. A rule whose parameter is missing is NOT KNOWN.
+    /// The time limits that the consistency rules depend on. A rule whose limit is missing is reported as NOT KNOWN.
     pub rules: RuleParameters,
 }
 
@@ -83,21 +87,22 @@ impl Default for Policy {
     }
 }
 
-/// The parameters of the rules, in seconds. They are serialised as the `$policy` parameter of every
-/// rule.
+/// The time limits, in seconds, that the consistency rules depend on. They are serialised and passed to every rule's
+/// SQL as its `$policy` parameter.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuleParameters {
-    /// The time for which the service keeps a key.
+    /// The time for which the payment service keeps an idempotency key.
     pub retention_s: Option<u64>,
-    /// Within this time, several keys for one order count as one client retrying.
+    /// Several idempotency keys for one order within this time count as one client that retries with new keys.
     pub retry_window_s: Option<u64>,
     /// The timeout of provider calls. A lease must be longer.
     pub provider_timeout_s: Option<u64>,
     /// An event that stays unpublished for longer is a violation.
     pub outbox_limit_s: Option<u64>,
-    /// A saga past its pivot that makes no progress for longer is a violation.
+    /// The longest time that a saga may make no progress after its pivot step (its point of no return) before it
+    /// violates a rule.
     pub saga_limit_s: Option<u64>,
-    /// Rows younger than this are not checked yet.
+    /// The grace period for new rows: the rules do not check rows that are younger than this.
     pub grace_s: Option<u64>,
 }
 
@@ -109,9 +114,8 @@ pub struct ProviderGuarantees {
     pub key_retention: Option<Seconds>,
     /// The longest delay between a call and its charge appearing in look-ups.
     pub settle: Seconds,
-    /// The time after the last possible attempt at which a charge that is not final is escalated.
-    /// If it is set, cases that waiting cannot resolve are escalated too. `None` means waiting
-    /// indefinitely.
+    /// How long after the last possible charge attempt a payment is escalated if its charge is still not final. If this
+    /// is set, payments that waiting cannot resolve are escalated too; `None` means waiting indefinitely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub escalate_after: Option<Seconds>,
 }
@@ -123,11 +127,11 @@ pub struct ApprovalLimits(BTreeMap<Currency, i64>);
 
 impl ApprovalLimits {
     /// Sets the amount from which approval is needed in that amount's currency.
-    pub fn set(&mut self, limit: Money) {
+    pub fn set_limit_for_currency(&mut self, limit: Money) {
         self.0.insert(limit.currency, limit.minor);
     }
 
-    pub fn get(&self, currency: &Currency) -> Option<Money> {
+    pub fn limit_for_currency(&self, currency: &Currency) -> Option<Money> {
         self.0.get(currency).map(|minor| Money {
             minor: *minor,
             currency: currency.clone(),
@@ -147,7 +151,7 @@ impl FromIterator<Money> for ApprovalLimits {
     fn from_iter<I: IntoIterator<Item = Money>>(amounts: I) -> Self {
         let mut limits = Self::default();
         for money in amounts {
-            limits.set(money);
+            limits.set_limit_for_currency(money);
         }
         limits
     }
@@ -155,7 +159,7 @@ impl FromIterator<Money> for ApprovalLimits {
 
 /// The operator, environment and policy under which a plan is made.
 #[derive(Debug, Clone)]
-pub struct Context {
+pub struct OperatorContext {
     /// The environment, as the configuration names it.
     pub environment: Environment,
     pub operator: Operator,
@@ -166,7 +170,7 @@ pub struct Context {
     pub terms: BTreeMap<ProviderName, ProviderGuarantees>,
 }
 
-impl Context {
+impl OperatorContext {
     /// Returns the current operator as the holder of an idempotency record's lease.
     pub fn operator_as_lease_holder(&self) -> Holder {
         Holder::for_operator(&self.operator)

@@ -12,20 +12,20 @@ pub struct ResponseCounts {
     pub requests: u64,
     /// 2xx responses that were not replays.
     pub ok: u64,
-    /// 409: the key is in use.
+    /// The number of HTTP 409 responses, which mean that the idempotency key is in use.
     pub conflict: u64,
     /// 422: the key was reused with a different request body.
     pub mismatch: u64,
-    /// Replays of a stored response.
+    /// The number of responses that replayed a stored response.
     pub replayed: u64,
-    /// 503: the outcome is unknown.
+    /// The number of HTTP 503 responses, which mean that the payment's outcome is unknown.
     pub unavailable: u64,
     pub failed: u64,
 }
 
 impl ResponseCounts {
     /// The counts for `count` responses with one HTTP status, none of them a replay.
-    pub fn with_status(status: u16, count: u64) -> Self {
+    pub fn from_status_and_count(status: u16, count: u64) -> Self {
         let only_if = |applies: bool| if applies { count } else { 0 };
         Self {
             requests: count,
@@ -74,21 +74,21 @@ impl ResponseCounts {
 
 /// The access log or Prometheus server that the counts were read from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HttpResponseDataSource {
-    /// A description for people, such as `the log /var/log/nginx/access.log`.
+pub struct HttpResponseCountOrigin {
+    /// A readable description of the source of the response counts, such as `the log /var/log/nginx/access.log`.
     pub name: String,
-    /// Absent when the source is not a log.
+    /// The counts of the access log's lines, or `None` if the source is not a log.
     pub lines: Option<LogLineCounts>,
 }
 
 /// The lines of a log's last hour, counted by kind.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogLineCounts {
-    /// Responses that are part of the rates.
+    /// The number of log lines that are HTTP responses and are included in the response rates.
     pub counted: u64,
     /// Responses that the filter on method and path left out.
     pub filtered: u64,
-    /// Well-formed lines without an HTTP status, such as the application's own messages.
+    /// The number of well-formed log lines without an HTTP status, such as the application's own messages.
     pub other: u64,
     pub unparsed: u64,
 }
@@ -102,22 +102,24 @@ pub struct RecentResponseCounts {
     pub window: Seconds,
 }
 
-/// The last hour, minute by minute. Minutes that were never read are absent, not zero.
+/// The counts of HTTP responses for each minute of the last hour. A minute that was never read has no entry, rather
+/// than a count of zero.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResponseCountsPerMinute {
     minutes: BTreeMap<Instant, ResponseCounts>,
     /// The time from which requests were read. Earlier minutes are not known.
     pub known_since: Option<Instant>,
-    /// Set while a table has more new rows than one poll reads: the time up to which it was read.
+    /// The time up to which the table of HTTP requests has been read. It is set only while that table has more new rows
+    /// than one poll reads.
     #[serde(default)]
     pub read_until: Option<Instant>,
-    /// The recent counts by second, if the source has such times. They make the window's boundary
-    /// exact.
+    /// The recent HTTP response counts for each second, if the source has timestamps that precise. They let a time
+    /// window start exactly, in the middle of a minute.
     #[serde(default)]
     seconds: BTreeMap<Instant, ResponseCounts>,
-    /// Absent when the counts come from a table.
+    /// The external source of the HTTP response counts, or `None` if they come from a database table.
     #[serde(default)]
-    pub origin: Option<HttpResponseDataSource>,
+    pub origin: Option<HttpResponseCountOrigin>,
 }
 
 /// The start of the minute that contains `instant`.
@@ -171,7 +173,7 @@ impl ResponseCountsPerMinute {
 
     /// Returns the HTTP response counts from `from` to the end of its minute. They are zero if the counts come from a
     /// database table.
-    fn counts_in_rest_of_minute(&self, from: Instant) -> ResponseCounts {
+    fn counts_until_end_of_minute(&self, from: Instant) -> ResponseCounts {
         self.seconds
             .range(from..)
             .take_while(|(at, _)| start_of_minute(**at) < from)
@@ -193,19 +195,19 @@ impl ResponseCountsPerMinute {
         self.minutes.iter().map(|(start, counts)| (*start, *counts))
     }
 
-    /// Returns the sum of the counts in the `window` before `now`. If the counts come from a table, only the minutes
-    /// that began within the window are included.
+    /// Returns the total HTTP response counts for the `window` before `now`. If the counts come from a database table,
+    /// only the minutes that began within the window are included.
     pub fn sum_within_window(&self, window: Seconds, now: Instant) -> ResponseCounts {
         let from = window.before(now);
         self.iter()
             .filter(|(start, _)| *start >= from)
-            .fold(self.counts_in_rest_of_minute(from), |sum, (_, counts)| {
+            .fold(self.counts_until_end_of_minute(from), |sum, (_, counts)| {
                 sum.add_counts(counts)
             })
     }
 
-    /// Returns the sum of the HTTP response counts over the minutes that were read and began earlier than `window`
-    /// before `now`.
+    /// Sums the HTTP response counts of the minutes that were read and that precede the most recent period, which lasts
+    /// `window` and ends at `now`.
     pub fn sum_before_window(&self, window: Seconds, now: Instant) -> ResponseCounts {
         let from = window.before(now);
         self.iter()
@@ -213,7 +215,7 @@ impl ResponseCountsPerMinute {
             .fold(ResponseCounts::default(), |sum, (_, counts)| {
                 sum.add_counts(counts)
             })
-            .subtract_counts(self.counts_in_rest_of_minute(from))
+            .subtract_counts(self.counts_until_end_of_minute(from))
     }
 
     /// One value per minute for the last `count` minutes, `None` where a minute was not read.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ids::{
     Attempt, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef,
-    RecordId, Scope, Target, Version,
+    RecordId, Scope, Version, VersionedRecordId,
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
@@ -12,16 +12,16 @@ use super::policy::Policy;
 use super::terms::{OperatorHoldKind, PaymentMappingDetails};
 use super::time::Instant;
 
-/// Whether the final outcome is stored.
+/// The status of an idempotency record, which says whether the payment's final outcome is stored.
 #[derive(
     Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::Display,
 )]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "snake_case")]
 pub enum RecordStatus {
-    /// A worker has started the operation, and no outcome is stored.
+    /// A worker has started processing the payment, and no outcome is stored in the idempotency record yet.
     Processing,
-    /// The final outcome is stored: success or definite failure.
+    /// The idempotency record stores the payment's final outcome, which is success or a definite failure.
     Done,
     /// A status that unstuck does not recognise.
     #[strum(default)]
@@ -35,13 +35,13 @@ pub enum RecordStatus {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum RecoveryPoint {
-    /// The provider may not have been called.
+    /// The operation has begun, but the payment service may not have called the provider yet.
     Created,
     /// The provider was called, and its response is not stored.
     ProviderCalled,
-    /// The provider id is stored, and only our own writes remain.
+    /// The charge's provider id is stored, and only the writes to our own database remain.
     Charged,
-    /// Nothing left to do.
+    /// The payment operation is complete, so there is nothing to recover.
     Done,
     /// A value that unstuck does not recognise.
     #[strum(default)]
@@ -51,7 +51,7 @@ pub enum RecoveryPoint {
 /// The worker that owns a record, and the time at which its ownership expires.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
-    /// The end of the lease; absent when the schema keeps none.
+    /// The time at which the lease expires, or `None` if the service's tables do not store one.
     pub until: Option<Instant>,
     pub holder: Option<Holder>,
 }
@@ -70,34 +70,35 @@ pub struct Record {
     pub id: RecordId,
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
-    /// Whether the outcome is stored.
+    /// The status of the idempotency record, which says whether the payment's final outcome is stored.
     pub status: RecordStatus,
     pub payment_status: Option<PaymentStatus>,
-    /// The last step that the operation is known to have reached.
+    /// The recovery point, which is the last step that the payment service is known to have reached in this payment
+    /// operation.
     pub recovery_point: Option<RecoveryPoint>,
     pub lease: Lease,
     /// The number of times that the lease was taken.
     pub attempt: Option<Attempt>,
     pub provider: Option<ProviderName>,
-    /// The charge, when its id is stored.
+    /// The provider's id for the charge, if our database stores it.
     pub provider_ref: Option<ProviderRef>,
     pub money: Option<Money>,
-    /// The earliest time at which this key may have reached the provider. A re-created record is
-    /// younger than this.
+    /// The earliest time at which the idempotency key may have reached the provider. If the idempotency record was
+    /// re-created, this is before the record's creation time.
     pub first_key_use: Option<Instant>,
     pub created_at: Instant,
     /// The time of the last change to the record or the payment.
     pub changed_at: Instant,
-    /// The person it was escalated to.
+    /// The operator to whom the record was escalated.
     pub owner: Option<Operator>,
-    /// The version that a plan is bound to.
+    /// The version of the idempotency record. A plan is valid only for the version that it was made for.
     pub version: Version,
 }
 
 impl Record {
     /// Returns the idempotency record's id together with its current version.
-    pub fn id_and_version(&self) -> Target {
-        Target {
+    pub fn id_and_version(&self) -> VersionedRecordId {
+        VersionedRecordId {
             id: self.id.clone(),
             version: self.version.clone(),
         }
@@ -116,7 +117,7 @@ pub struct SiblingPayment {
     pub money: Option<Money>,
     pub provider_ref: Option<ProviderRef>,
     pub scope: Scope,
-    /// The key it was made under.
+    /// The idempotency key with which this other payment was made.
     pub key: Key,
 }
 
@@ -128,7 +129,7 @@ impl SiblingPayment {
     }
 }
 
-/// A record with all the details that the recovery table needs.
+/// An idempotency record with all the details that are needed to decide its recovery step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordDetail {
     pub record: Record,
@@ -137,11 +138,11 @@ pub struct RecordDetail {
     /// The status code of the stored response.
     pub response_code: Option<i32>,
     pub provider_key: Option<ProviderKey>,
-    /// The last known time at which the provider was called for it.
+    /// The last known time at which the service called the provider for this payment.
     pub last_attempt_at: Option<Instant>,
     /// The other payments of the order, at most [`MAX_SIBLING_PAYMENTS`].
     pub siblings: Vec<SiblingPayment>,
-    /// Another payment that carries the stored provider reference.
+    /// Another payment that stores the same provider charge id as this record, if there is one.
     pub ref_owner: Option<PaymentId>,
     #[serde(default)]
     pub terms: PaymentMappingDetails,
@@ -153,7 +154,7 @@ impl RecordDetail {
     ///
     /// A worker makes no calls after its lease expires. An operation without a lease needs
     /// [`Policy::last_send_after`], and a provider key that makes a late call harmless.
-    pub fn last_possible_attempt(&self, policy: &Policy) -> Option<Instant> {
+    pub fn latest_possible_charge_request_time(&self, policy: &Policy) -> Option<Instant> {
         let record = &self.record;
         let known = self.last_attempt_at.unwrap_or(record.created_at);
         let Some(until) = self.worker_lease_end() else {
@@ -168,7 +169,8 @@ impl RecordDetail {
         Some(self.terms.worker_life.map_or(last, |life| life.after(last)))
     }
 
-    /// Returns the end of the lease in the service's own rows. An operator's advisory hold is not part of it.
+    /// Returns the time at which the lease in the service's own rows ends. An operator's advisory hold does not extend
+    /// that time.
     fn worker_lease_end(&self) -> Option<Instant> {
         match self.terms.hold {
             OperatorHoldKind::Lease => self.record.lease.until,
@@ -176,8 +178,8 @@ impl RecordDetail {
         }
     }
 
-    /// Whether an operator's hold has replaced the last worker's lease. That lease had expired when
-    /// the record last changed.
+    /// Whether an operator's hold on the idempotency record has replaced the lease of the last worker. If so, that
+    /// worker's lease had already expired when the record last changed.
     pub fn is_lease_held_by_operator(&self) -> bool {
         self.terms.hold == OperatorHoldKind::Lease
             && self
@@ -188,9 +190,9 @@ impl RecordDetail {
                 .is_some_and(Holder::is_operator)
     }
 
-    /// Returns the time until which a worker that outlives its lease may overwrite a resumed payment, or `None` if the
-    /// worker's last write is guarded.
-    pub fn last_possible_worker_write(&self) -> Option<Instant> {
+    /// Returns the time until which a service worker that keeps running after its lease has expired may overwrite a
+    /// resumed payment. Returns `None` if the worker's last write is guarded against that.
+    pub fn latest_time_worker_may_overwrite(&self) -> Option<Instant> {
         let lease = self
             .worker_lease_end()
             .filter(|_| !self.is_lease_held_by_operator());

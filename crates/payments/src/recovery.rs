@@ -14,9 +14,9 @@ mod not_found;
 mod overdue;
 mod served;
 
-use super::calibration::Calibration;
+use super::calibration::LookUpCalibrationResult;
 use super::evidence::reported::{self, ReportedChargeChange};
-use super::evidence::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
+use super::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use super::ids::Holder;
 use super::policy::{Policy, ProviderGuarantees};
 use super::record::{RecordDetail, RecordStatus};
@@ -24,15 +24,15 @@ use super::time::{self, Instant, Seconds};
 
 pub use charge_match::is_fully_refunded;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
-pub use overdue::explain_why_no_charge_unprovable;
+pub use overdue::explain_unprovable_charge_absence;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Step {
+pub enum RecoveryStep {
     /// No step is allowed. The value gives the reason and what to do instead.
     Refuse(StepRefusal),
-    /// The outcome is stored, and the provider does not contradict it.
+    /// No action is needed, because our database stores the payment's outcome and the provider does not contradict it.
     NothingToDo,
-    /// Ask the provider before anything else.
+    /// The payment must be looked up at the provider before a recovery step can be chosen.
     LookUpFirst {
         /// The reason why the existing look-ups are not enough.
         why: String,
@@ -45,16 +45,19 @@ pub enum Step {
     },
     /// Mark the payment as paid with this existing charge. No new charge is made.
     Adopt {
-        /// The charge that paid it.
-        charge: Observed,
+        /// The provider's existing charge with which the payment is marked as paid.
+        charge: ObservedCharge,
     },
     /// Mark the payment as failed, because the provider declined it.
-    FinishAsFailed { charge: Observed, reason: String },
-    /// Mark the payment as failed and keep its provider id: this charge was refunded, and another
-    /// payment paid the order.
-    FinishAsReversed { charge: Observed },
-    /// Let the service retry with the same key: there is no charge, and the provider still
-    /// remembers the key.
+    FinishAsFailed {
+        charge: ObservedCharge,
+        reason: String,
+    },
+    /// The payment is marked as failed and keeps its provider id, because its charge was refunded and another payment
+    /// paid the order.
+    FinishAsReversed { charge: ObservedCharge },
+    /// Let the service retry with the same idempotency key, because there is no charge and the provider still remembers
+    /// that key.
     #[serde(rename = "HandBack")]
     LetRetry,
     /// Mark the payment as not charged and keep the proof: there is no charge, and the provider key
@@ -79,18 +82,18 @@ impl StepRefusal {
     }
 }
 
-/// A recovery step, and the number of the row of the recovery table that chose it.
+/// A recovery step, and the number of the row in the recovery decision table that chose it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
     pub row: u8,
-    pub step: Step,
+    pub step: RecoveryStep,
 }
 
 impl Decision {
     /// The range of row numbers in the recovery table, the decision table that chooses a stuck payment's next step.
     pub const RECOVERY_TABLE_ROWS: std::ops::RangeInclusive<u8> = 1..=18;
 
-    fn new(row: u8, step: Step) -> Self {
+    fn new(row: u8, step: RecoveryStep) -> Self {
         debug_assert!(
             Self::RECOVERY_TABLE_ROWS.contains(&row),
             "row {row} is not in the table"
@@ -99,13 +102,13 @@ impl Decision {
     }
 
     fn refuse(row: u8, why: impl Into<String>, way_out: impl Into<String>) -> Self {
-        Self::new(row, Step::Refuse(StepRefusal::new(why, way_out)))
+        Self::new(row, RecoveryStep::Refuse(StepRefusal::new(why, way_out)))
     }
 
     fn wait(row: u8, why: impl Into<String>, look_again: Instant) -> Self {
         Self::new(
             row,
-            Step::Wait {
+            RecoveryStep::Wait {
                 why: why.into(),
                 look_again,
             },
@@ -131,7 +134,7 @@ pub fn next_step(
     terms: &ProviderGuarantees,
     now: Instant,
 ) -> Decision {
-    let evidence = reported::apply_reported_changes(evidence, reported);
+    let evidence = reported::apply_webhook_and_settlement_changes(evidence, reported);
     let case = RecoveryInputs {
         detail,
         evidence: &evidence,
@@ -140,13 +143,13 @@ pub fn next_step(
         now,
     };
     if let Some(refusal) = case.refuse_if_leased_to_another(caller) {
-        return Decision::new(1, Step::Refuse(refusal));
+        return Decision::new(1, RecoveryStep::Refuse(refusal));
     }
     match &detail.record.status {
         RecordStatus::Done => {
             return case
                 .describe_provider_contradiction()
-                .map_or(Decision::new(3, Step::NothingToDo), |why| {
+                .map_or(Decision::new(3, RecoveryStep::NothingToDo), |why| {
                     Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE)
                 });
         }
@@ -158,7 +161,7 @@ pub fn next_step(
     }
     let latest = match case.latest_usable_lookup() {
         Ok(latest) => latest,
-        Err(why) => return Decision::new(5, Step::LookUpFirst { why }),
+        Err(why) => return Decision::new(5, RecoveryStep::LookUpFirst { why }),
     };
     let decision = match &latest.outcome {
         LookupOutcome::Unreachable { why, retry_after_s } => {
@@ -182,11 +185,11 @@ pub fn next_step(
             others: *others,
             latest,
         }
-        .decide_next_step(),
+        .decide_recovery_step(),
         LookupOutcome::NotFound { .. } => case.decide_when_no_charge(latest),
     };
     case.wait_if_worker_may_write(
-        case.refuse_if_our_data_forbids_step(case.refuse_if_wait_is_overdue(decision, latest)),
+        case.refuse_if_database_rows_conflict(case.refuse_if_wait_is_overdue(decision, latest)),
     )
 }
 
@@ -201,7 +204,7 @@ pub fn lookups_proving_no_charge<'a>(
 ) -> Option<(&'a Evidence, &'a Evidence)> {
     match evaluate_no_charge_proof(
         evidence,
-        detail.last_possible_attempt(policy)?,
+        detail.latest_possible_charge_request_time(policy)?,
         policy,
         terms,
         now,
@@ -211,10 +214,10 @@ pub fn lookups_proving_no_charge<'a>(
     }
 }
 
-/// Refuses a recovery step that relies on an empty provider response if the look-up's calibration (a test search for
-/// known paid payments) failed. Waiting would not help.
+/// Returns a refusal if the provider look-up's test search for known paid payments (its calibration) failed, because an
+/// empty response then proves nothing. Waiting would not change that.
 fn refuse_if_calibration_failed(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
-    let Calibration::Failed { why } = latest.calibration()? else {
+    let LookUpCalibrationResult::Failed { why } = latest.provider_calibration_result()? else {
         return None;
     };
     Some(Decision::refuse(
@@ -255,17 +258,17 @@ impl<'a> RecoveryInputs<'a> {
         ))
     }
 
-    /// Turns a recovery step that ends the payment into a wait while a worker whose last write is not guarded may still
-    /// be running.
+    /// Replaces a recovery step that would mark the payment as paid or failed with a wait, as long as one of the
+    /// service's workers may still be running and could overwrite the result.
     fn wait_if_worker_may_write(&self, decision: Decision) -> Decision {
         let ends = matches!(
             decision.step,
-            Step::Adopt { .. }
-                | Step::FinishAsFailed { .. }
-                | Step::FinishAsReversed { .. }
-                | Step::FinishAsNotCharged
+            RecoveryStep::Adopt { .. }
+                | RecoveryStep::FinishAsFailed { .. }
+                | RecoveryStep::FinishAsReversed { .. }
+                | RecoveryStep::FinishAsNotCharged
         );
-        match self.detail.last_possible_worker_write() {
+        match self.detail.latest_time_worker_may_overwrite() {
             Some(gone) if ends && self.now <= gone => {
                 let why = format!(
                     "A worker may still be running until {} and could overwrite a resume.",
@@ -279,7 +282,7 @@ impl<'a> RecoveryInputs<'a> {
 
     /// Returns every charge of every provider look-up with the time it was seen, newest first. Look-ups that an
     /// operator has disputed are included only if `disputed` is set.
-    fn observed_charges_newest_first(&self, disputed: bool) -> Vec<(&'a Observed, Instant)> {
+    fn observed_charges_newest_first(&self, disputed: bool) -> Vec<(&'a ObservedCharge, Instant)> {
         let mut look_ups: Vec<&'a Evidence> = self
             .evidence
             .iter()
@@ -295,11 +298,15 @@ impl<'a> RecoveryInputs<'a> {
         look_ups.into_iter().flat_map(reported).collect()
     }
 
-    /// Describes a charge that an earlier look-up found and the latest one lacks, which means that
-    /// one of them is wrong. A declined charge counts only if the latest look-up is empty. A
-    /// disputed look-up does not prevent marking the payment as paid.
-    fn describe_vanished_charge(&self, latest: &[Observed], adopts: bool) -> Option<String> {
-        let concerns_us = |hit: &Observed| match hit.owning_payment_or_order(self.detail) {
+    /// Describes a charge that an earlier provider look-up found and the latest one lacks, which means that one of the
+    /// two is wrong. A missing declined charge counts only if the latest look-up found nothing, and a look-up that was
+    /// marked as disputed does not prevent marking the payment as paid.
+    fn describe_charge_no_longer_found(
+        &self,
+        latest: &[ObservedCharge],
+        adopts: bool,
+    ) -> Option<String> {
+        let concerns_us = |hit: &ObservedCharge| match hit.determine_charge_owner(self.detail) {
             ChargeOwner::ThisPayment | ChargeOwner::ThisOrder | ChargeOwner::Contested { .. } => {
                 true
             }
@@ -311,7 +318,7 @@ impl<'a> RecoveryInputs<'a> {
             .observed_charges_newest_first(!adopts)
             .into_iter()
             .find(|(hit, _)| {
-                (latest.is_empty() || hit.class != Class::Failed)
+                (latest.is_empty() || hit.class != ChargeStatusClass::Failed)
                     && !latest.iter().any(|seen| seen.is_same_charge(hit))
                     && concerns_us(hit)
             })?;

@@ -11,7 +11,8 @@ use super::time::{Instant, Seconds};
 /// be more.
 pub const MAX_VIOLATIONS_PER_RULE: usize = 10_000;
 
-/// The maximum number of violations in the rule files of release 18f6d9d, which teams can still load with `--queries`.
+/// The maximum number of violations that the rule queries of release 18f6d9d return. Teams can still load those rule
+/// files with `--queries`.
 const LEGACY_VIOLATION_LIMIT: usize = 200;
 
 #[derive(
@@ -32,7 +33,7 @@ const LEGACY_VIOLATION_LIMIT: usize = 200;
 pub enum Severity {
     /// Needs attention soon, but is not urgent.
     Caution,
-    /// The rows cannot be checked, so they may hide a violation.
+    /// The rows that the rule returns cannot be checked, so they may hide a violation.
     Unclear,
     Critical,
 }
@@ -45,12 +46,12 @@ pub const ADYEN_EVENT_RULE_ID: &str = "I19";
 
 /// The metadata that a rule's file declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rule {
+pub struct RuleMetadata {
     /// The rule's id, such as `I1`.
     pub id: String,
     pub sentence: String,
     pub severity: Severity,
-    /// The interval between checks of recent rows.
+    /// The interval at which the rule is checked against recent rows.
     pub cadence: Seconds,
     pub next: String,
     pub file: String,
@@ -82,15 +83,15 @@ impl RuleViolation {
     }
 }
 
-/// The range of rows in which a rule has no violations.
+/// Describes which database rows are known not to violate a consistency rule.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RuleCheckCoverage {
-    /// The rows changed since this time. Older rows have not been checked.
+    /// Only the rows that changed since this time were checked. Older rows have not been checked.
     Since(Instant),
-    /// All rows, when the last pass over them ended.
+    /// The rule has no violation in any row. The value is the time at which the last scan of all rows ended.
     All(Instant),
-    /// No rows were read, because this unique index prevents every violation.
+    /// No rows had to be checked, because the unique index of this name makes a violation impossible.
     Index(String),
 }
 
@@ -99,14 +100,14 @@ pub enum RuleCheckCoverage {
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum RuleState {
     Holds {
-        /// The time of the last check of recent rows.
+        /// The time at which the rule was last checked against recent rows.
         checked_at: Instant,
         reach: RuleCheckCoverage,
     },
     /// The rule is violated.
     Violated {
         checked_at: Instant,
-        /// The rows, at most as many as the query's limit.
+        /// The rows that violate the rule, up to the row limit of the rule's query.
         breaches: Vec<RuleViolation>,
         /// The time at which the violation was first seen.
         since: Instant,
@@ -115,14 +116,14 @@ pub enum RuleState {
     NotKnown { why: String },
     /// The rule is never checked, because the schema lacks a table that it needs.
     Off {
-        /// The reason, according to the mapping.
+        /// The explanation that the table mapping gives for why the rule is off.
         why: String,
     },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuleReport {
-    pub rule: Rule,
+    pub rule: RuleMetadata,
     pub state: RuleState,
 }
 

@@ -3,14 +3,17 @@
 use chrono::DateTime;
 
 use super::environment::{Environment, EnvironmentKind};
-use super::evidence::{Absence, ChargeAmounts, Class, Evidence, LookupOutcome, Mode, Observed};
+use super::evidence::{
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
+    ObservedCharge,
+};
 use super::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
-use super::policy::{Context, Policy, ProviderGuarantees};
+use super::policy::{OperatorContext, Policy, ProviderGuarantees};
 use super::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
 use super::time::{Instant, Seconds};
 
@@ -61,38 +64,46 @@ pub fn stuck_record_detail() -> RecordDetail {
 }
 
 /// A charge that carries the sample record's provider key.
-pub fn charge_of_sample_payment(provider_ref: &str, class: Class) -> Observed {
+pub fn charge_of_sample_payment(provider_ref: &str, class: ChargeStatusClass) -> ObservedCharge {
     let took = match class {
-        Class::Succeeded
-        | Class::Reversed
-        | Class::Refunding
-        | Class::Disputed
-        | Class::ChargedBack => 12_840,
-        Class::Authorised | Class::Pending | Class::Open | Class::Failed | Class::Unrecognised => 0,
+        ChargeStatusClass::Succeeded
+        | ChargeStatusClass::Reversed
+        | ChargeStatusClass::Refunding
+        | ChargeStatusClass::Disputed
+        | ChargeStatusClass::ChargedBack => 12_840,
+        ChargeStatusClass::Authorised
+        | ChargeStatusClass::Pending
+        | ChargeStatusClass::Open
+        | ChargeStatusClass::Failed
+        | ChargeStatusClass::Unrecognised => 0,
     };
-    Observed {
+    ObservedCharge {
         provider_ref: ProviderRef::new(provider_ref),
         aliases: Vec::new(),
         reference: Some(PaymentId::new("pay_5521")),
         order: Some(OrderId::new("ord_88213")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
         class,
-        raw: class.as_str().to_lowercase(),
+        raw: class.display_label().to_lowercase(),
         money: ChargeAmounts {
             amount: 12_840,
             captured: Some(took),
-            refunded: Some(if class == Class::Reversed { 12_840 } else { 0 }),
+            refunded: Some(if class == ChargeStatusClass::Reversed {
+                12_840
+            } else {
+                0
+            }),
             currency: "EUR".to_owned(),
         },
         created_at: Some(seconds_before_sample_now(1_250)),
-        mode: Some(Mode::Live),
+        mode: Some(LiveOrTestMode::Live),
         details: crate::evidence::ChargeDetails::default(),
     }
 }
 
 /// Returns a charge of the sample order that carries the payment id and provider key of another payment.
-pub fn charge_matching_order_only(provider_ref: &str, class: Class) -> Observed {
-    Observed {
+pub fn charge_matching_order_only(provider_ref: &str, class: ChargeStatusClass) -> ObservedCharge {
+    ObservedCharge {
         reference: Some(PaymentId::new("pay_other")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:other")),
         ..charge_of_sample_payment(provider_ref, class)
@@ -100,7 +111,7 @@ pub fn charge_matching_order_only(provider_ref: &str, class: Class) -> Observed 
 }
 
 /// Returns a sample provider look-up with the given outcome that started `seconds` seconds ago.
-pub fn lookup_with_outcome(seconds: u64, outcome: LookupOutcome) -> Evidence {
+pub fn sample_lookup_with_outcome(seconds: u64, outcome: LookupOutcome) -> Evidence {
     Evidence {
         id: Some(EvidenceId(1_000_000_i64.saturating_sub_unsigned(seconds))),
         operator: Operator::new("dana"),
@@ -113,23 +124,23 @@ pub fn lookup_with_outcome(seconds: u64, outcome: LookupOutcome) -> Evidence {
 }
 
 /// Returns a sample provider look-up that found the given charges.
-pub fn lookup_with_charges(seconds: u64, observed: Vec<Observed>) -> Evidence {
-    lookup_with_outcome(
+pub fn sample_lookup_with_charges(seconds: u64, observed: Vec<ObservedCharge>) -> Evidence {
+    sample_lookup_with_outcome(
         seconds,
         LookupOutcome::Found {
             observed,
             unanswered: None,
-            others: Absence::Consistent,
+            others: AbsenceCertainty::Consistent,
         },
     )
 }
 
 /// Returns a sample provider look-up that found no charge and could not have missed one.
 pub fn empty_lookup(seconds: u64) -> Evidence {
-    lookup_with_outcome(
+    sample_lookup_with_outcome(
         seconds,
         LookupOutcome::NotFound {
-            absence: Absence::Consistent,
+            absence: AbsenceCertainty::Consistent,
             why: "empty list".to_owned(),
         },
     )
@@ -145,8 +156,8 @@ pub fn sample_provider_guarantees() -> ProviderGuarantees {
 }
 
 /// The context of the operator `dana` in the environment `prod`.
-pub fn sample_operator_context() -> Context {
-    Context {
+pub fn sample_operator_context() -> OperatorContext {
+    OperatorContext {
         environment: Environment {
             name: "prod".to_owned(),
             kind: EnvironmentKind::Production,
@@ -176,8 +187,8 @@ pub fn paid_sibling_payment(payment: &str, charge: &str) -> SiblingPayment {
 }
 
 /// Returns the charge with the id of another order, and with everything else unchanged.
-pub fn charge_of_another_order(charge: Observed) -> Observed {
-    Observed {
+pub fn with_different_order_id(charge: ObservedCharge) -> ObservedCharge {
+    ObservedCharge {
         order: Some(OrderId::new("ord_1")),
         ..charge
     }

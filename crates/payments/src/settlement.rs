@@ -28,9 +28,9 @@ use super::time::Instant;
 pub enum BreakKind {
     Orphan,
     Missing,
-    /// Both have it, with different amounts.
+    /// The settlement report and our database both have the charge, but with different amounts.
     Amount,
-    /// Both have it, in different currencies.
+    /// The settlement report and our database both have the charge, but in different currencies.
     Currency,
     /// The report lists the charge more than once.
     Duplicate,
@@ -51,19 +51,19 @@ impl BreakKind {
     }
 }
 
-/// One open difference between a report and our database.
+/// One unresolved mismatch between a provider's settlement report and our database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Break {
-    /// Its number, the same from poll to poll.
+pub struct SettlementBreak {
+    /// The number that identifies this settlement break. It stays the same from one poll to the next.
     pub number: i64,
-    /// The way in which the two sides differ.
+    /// The way in which the settlement report and our database differ.
     pub kind: BreakKind,
     pub provider: ProviderName,
     /// The provider's id for the charge.
     pub provider_ref: Option<ProviderRef>,
-    /// The record, when one of ours belongs to it.
+    /// The idempotency record that the settlement break concerns, if our database has one.
     pub record: Option<RecordId>,
-    /// The order, as either side names it.
+    /// The order id, taken from the settlement report or from our database.
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
     pub ours: Option<Money>,
@@ -72,9 +72,10 @@ pub struct Break {
     pub at: Option<Instant>,
     pub first_seen: Instant,
     pub owner: Option<String>,
-    /// The hash of the report.
+    /// The hash of the settlement report, which identifies that report.
     pub report: String,
-    /// The line of the report, counted from 1; none for what the report does not have.
+    /// The line number in the settlement report, counted from 1. It is `None` if the mismatch concerns something that
+    /// is missing from the report.
     pub line: Option<u64>,
 }
 
@@ -101,11 +102,11 @@ pub struct LoadedSettlementReport {
     pub stated: Option<Totals>,
 }
 
-/// Every report that counts, newest first, and every break that is open.
+/// The settlement reports that count towards the reconciliation, newest first, and all open settlement breaks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reconciliation {
     pub reports: Vec<LoadedSettlementReport>,
-    pub breaks: Vec<Break>,
+    pub breaks: Vec<SettlementBreak>,
     /// Whether the query reached its row limit, so that more breaks may be open.
     #[serde(default)]
     pub is_truncated: bool,

@@ -4,8 +4,8 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum OrderIdSimilarity {
     Same,
-    /// Probably one order, spelled differently: `#1001` and `1001`, `a-1` and `A-1`, `S42-2` and `S42`.
-    /// Never proof that it is the same order, and never proof that it is another one.
+    /// The ids probably name the same order in different spellings, such as `#1001` and `1001`, `a-1` and `A-1`, or
+    /// `S42-2` and `S42`. This proves neither that the orders are the same nor that they differ.
     Similar,
     Other,
 }

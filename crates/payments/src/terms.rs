@@ -9,69 +9,77 @@ mod rows;
 
 use serde::{Deserialize, Serialize};
 
-use super::application::{FinishTemplateRowValues, FinishViaApplicationConfig};
+use super::application::{ApplicationInstructionValues, FinishViaApplicationConfig};
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
 
 pub use order_effect::ResumeEffectOnOrder;
 pub use rows::{
-    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameKey,
+    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
     RowDataForResumeChecks,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentMappingDetails {
     pub adopt: ResumeExecutor,
-    /// The party that marks it as failed, as reversed or as not charged.
+    /// The party that marks the payment as failed, as reversed or as not charged.
     pub fail: ResumeExecutor,
     #[serde(default)]
-    pub direct_writes: DirectWriteSupport,
+    pub direct_writes: ServiceRowWriteSupport,
     pub hold: OperatorHoldKind,
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
-    /// The time after its lease in which a worker may still overwrite a resume. `None` if its last
-    /// write is guarded.
+    /// The time after a lease has expired during which its worker may still overwrite a resumed payment. It is `None`
+    /// if the worker's final write is guarded against that.
     pub worker_life: Option<Seconds>,
     #[serde(
         default,
-        skip_serializing_if = "ChargeModesAllowedInStaging::is_test_only"
+        skip_serializing_if = "NonProductionChargeModes::allows_only_test_charges"
     )]
-    pub staging_charges: ChargeModesAllowedInStaging,
-    /// Other operations whose provider key was seen on a charge that seemed to be this one's.
-    pub key_owners: Vec<ProviderKeyOwner>,
-    /// The application's own step, where the mapping declares one.
+    pub staging_charges: NonProductionChargeModes,
+    /// The other payment operations whose provider idempotency key was found on a charge that seemed to belong to this
+    /// operation.
+    pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
+    /// How the team's application completes a payment with its own code, if the table mapping declares that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub application: Option<Box<FinishViaApplicationConfig>>,
-    #[serde(default, skip_serializing_if = "FinishTemplateRowValues::is_empty")]
-    pub step_facts: FinishTemplateRowValues,
+    #[serde(
+        default,
+        skip_serializing_if = "ApplicationInstructionValues::is_empty"
+    )]
+    pub step_facts: ApplicationInstructionValues,
     #[serde(default, skip_serializing_if = "RowDataForResumeChecks::is_empty")]
     pub rows: RowDataForResumeChecks,
-    /// The mapping that plans are bound to. `None` if schema `unstuck` is not installed.
+    /// The version of the table mapping that plans for this payment are bound to. It is `None` if schema `unstuck` is
+    /// not installed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mapping: Option<TableMappingVersion>,
 }
 
-/// Identifies a mapping with its `[finish]`.
+/// The hashes that identify one version of a table mapping, including its `[finish]` section.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableMappingVersion {
-    /// The hash of the installed functions, which the database compares with its own.
+    /// The hash of the installed SQL functions, which the database compares with the hash that it has stored.
     pub installed: String,
-    /// The hash of the roles and of the application's step.
+    /// The hash of the table mapping's column roles and of the `[finish]` settings by which the team's application
+    /// marks a payment as paid.
     pub settings: String,
 }
 
-/// Whether the configuration could let the installed function write the service's rows.
+/// Whether a `[finish]` section could be configured to let unstuck's database function write directly to the payment
+/// service's rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum DirectWriteSupport {
-    /// `[schemas.NAME.finish]` turns them on; `schema` is that name.
+pub enum ServiceRowWriteSupport {
+    /// Adding a `[schemas.NAME.finish]` section would turn direct writes on. `schema` is that NAME.
     Possible { schema: String },
-    /// The mapping reads a view, a SELECT or a foreign table, the server is Citus, or the application has a step of its own.
+    /// The installed function cannot write the service's rows. Either the table mapping reads a view, a SELECT or a
+    /// foreign table, or the server is Citus, or the application completes payments with its own code.
     #[default]
     Impossible,
 }
 
-impl DirectWriteSupport {
+impl ServiceRowWriteSupport {
     /// Returns the sentence that tells an operator how to let unstuck write the service's rows directly, if that is
     /// possible.
     pub fn how_to_enable(&self) -> Option<String> {
@@ -85,13 +93,13 @@ impl DirectWriteSupport {
     }
 }
 
-/// The party that carries out a decision.
+/// Says who carries out a resume decision: the team's payment service, or the installed database function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ResumeExecutor {
-    /// The decision is stored and waits for the team's service.
+    /// The resume decision is stored in the database, and the team's payment service carries it out later.
     Service,
-    /// The installed function writes the rows at once.
+    /// The installed database function carries out the resume, and writes the service's rows immediately.
     Function(RowWritesOnResume),
 }
 
@@ -99,48 +107,49 @@ pub enum ResumeExecutor {
 pub struct RowWritesOnResume {
     pub raises_attempt: bool,
     pub payment: PaymentRowWriteOnResume,
-    pub record: IdempotencyRecordWrite,
+    pub record: IdempotencyRecordWriteOnResume,
     #[serde(default)]
     pub order: ColumnWriteOnResume,
-    /// Whether the step renews the record's `expires_at`.
+    /// Whether the resume step renews the `expires_at` column of the idempotency record.
     #[serde(default)]
     pub expiry: ColumnWriteOnResume,
-    /// Whether the step stores the charge's id in one of the operation's rows.
+    /// Whether the resume stores the charge's id in one of the payment operation's rows.
     #[serde(default)]
     pub charge: ColumnWriteOnResume,
 }
 
-/// Whether a step of `[finish]` sets something.
+/// Whether a resume writes a given column or row, according to its step in the `[finish]` configuration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnWriteOnResume {
     #[default]
     None,
     Written,
-    /// The step does not, but a table that it writes has triggers, which may.
+    /// The `[finish]` step does not set the value itself, but it writes a table whose triggers may set it.
     LeftToTriggers,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentRowWriteOnResume {
-    /// The operation has no payment row, and none is inserted.
+    /// The idempotency record has no payment row, and the resume does not insert one.
     None,
-    /// The step writes no payment row for any operation.
+    /// This recovery step never writes a payment row.
     Never,
-    /// The payment is already final, so only its record is finished.
+    /// The payment row already has a final status and is left unchanged. The resume completes only its idempotency
+    /// record.
     Kept,
     Update,
     Insert,
-    /// The new row names its order, so the order must be known.
+    /// A payment row is inserted that refers to its order, so the order id must be known.
     InsertWithOrder,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum IdempotencyRecordWrite {
+pub enum IdempotencyRecordWriteOnResume {
     None,
-    /// The record becomes done, with this response code where the mapping sets one.
+    /// The idempotency record is marked as done, and stores this HTTP response code if the table mapping sets one.
     Done {
         code: Option<i32>,
     },
@@ -149,11 +158,11 @@ pub enum IdempotencyRecordWrite {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OperatorHoldKind {
-    /// A hold is written into the service's lease and keeps its workers away.
+    /// An operator's hold is written into the service's own lease, so it also blocks the service's workers.
     Lease,
-    /// A hold keeps only operators and recoverers away.
+    /// An operator's hold blocks only other operators and recovery workers, not the service's ordinary workers.
     Advisory {
-        /// The lease in the service's own rows, whatever hold is shown.
+        /// The end of the lease in the service's own rows, regardless of any operator's hold that is shown.
         worker_lease: Option<Instant>,
     },
 }
@@ -164,23 +173,25 @@ pub enum OrderPaymentModel {
     NotMapped,
     #[default]
     PaidOnce,
-    /// Renewals, deposits and split tender: another paid payment of the order is normal.
+    /// An order may have several paid payments, as with renewals, deposits and split tender.
     PaidSeveralTimes,
 }
 
-/// The charges that can finish a payment outside production. Refusing live ones exposes a production
-/// database that was installed as another kind, and so needs fewer approvals.
+/// Says whether only test charges, or also live ones, may be used to resume a payment outside production. Refusing live
+/// charges reveals a production database that was installed as another kind of environment, which needs fewer
+/// approvals.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ChargeModesAllowedInStaging {
+pub enum NonProductionChargeModes {
     #[default]
     Test,
-    /// The database is a copy of production, so its payments have live charges.
+    /// Both test and live charges are accepted, because the database is a copy of production and its payments have live
+    /// charges.
     TestOrLive,
 }
 
-impl ChargeModesAllowedInStaging {
-    pub fn is_test_only(&self) -> bool {
+impl NonProductionChargeModes {
+    pub fn allows_only_test_charges(&self) -> bool {
         *self == Self::Test
     }
 }
@@ -189,15 +200,16 @@ impl ChargeModesAllowedInStaging {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentRowInsertTiming {
-    /// Before it calls the provider. A record without one cannot be finished.
+    /// The service writes the payment row before it calls the provider. An idempotency record without a payment row
+    /// therefore cannot be finished.
     #[default]
     First,
     LastOrNever,
 }
 
-/// The operation that a provider key belongs to.
+/// The payment operation that sends a given idempotency key to the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProviderKeyOwner {
+pub struct ProviderIdempotencyKeyOwner {
     pub provider_key: ProviderKey,
     pub id: RecordId,
     pub order: Option<OrderId>,
@@ -206,7 +218,7 @@ pub struct ProviderKeyOwner {
 impl Default for PaymentMappingDetails {
     fn default() -> Self {
         let with_code = |code| {
-            let record = IdempotencyRecordWrite::Done { code: Some(code) };
+            let record = IdempotencyRecordWriteOnResume::Done { code: Some(code) };
             ResumeExecutor::Function(RowWritesOnResume {
                 raises_attempt: true,
                 payment: PaymentRowWriteOnResume::Update,
@@ -219,15 +231,15 @@ impl Default for PaymentMappingDetails {
         Self {
             adopt: with_code(201),
             fail: with_code(402),
-            direct_writes: DirectWriteSupport::default(),
+            direct_writes: ServiceRowWriteSupport::default(),
             hold: OperatorHoldKind::Lease,
             orders: OrderPaymentModel::default(),
             payment_row: PaymentRowInsertTiming::default(),
             worker_life: None,
-            staging_charges: ChargeModesAllowedInStaging::Test,
+            staging_charges: NonProductionChargeModes::Test,
             key_owners: Vec::new(),
             application: None,
-            step_facts: FinishTemplateRowValues::default(),
+            step_facts: ApplicationInstructionValues::default(),
             rows: RowDataForResumeChecks::default(),
             mapping: None,
         }
@@ -241,7 +253,7 @@ impl PaymentMappingDetails {
             self.fail,
             ResumeExecutor::Function(RowWritesOnResume {
                 payment: PaymentRowWriteOnResume::Never,
-                record: IdempotencyRecordWrite::Done { .. },
+                record: IdempotencyRecordWriteOnResume::Done { .. },
                 ..
             })
         )

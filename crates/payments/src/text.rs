@@ -40,8 +40,8 @@ pub fn safe_text(raw: &str) -> Cow<'_, str> {
     safe_text_for_charset(raw, Charset::Unicode)
 }
 
-/// [`safe_text`] for a value of unknown length: after [`MAX_DISPLAYED_VALUE_CHARS`] characters the rest is
-/// counted instead of shown.
+/// Escapes a value of unknown length with [`safe_text`]. Anything beyond [`MAX_DISPLAYED_VALUE_CHARS`] characters is
+/// replaced by the number of characters left out.
 pub fn safe_truncated_text(raw: &str) -> Cow<'_, str> {
     match raw.char_indices().nth(MAX_DISPLAYED_VALUE_CHARS) {
         None => safe_text(raw),
@@ -56,7 +56,8 @@ pub fn safe_truncated_text(raw: &str) -> Cow<'_, str> {
     }
 }
 
-/// [`safe_text`] for a given character set: in ASCII, every other character is written out too.
+/// Escapes untrusted text like [`safe_text`], for a given character set. If that is ASCII, all non-ASCII characters are
+/// escaped as well.
 pub fn safe_text_for_charset(raw: &str, charset: Charset) -> Cow<'_, str> {
     if raw.bytes().all(|b| (0x20..0x7f).contains(&b)) {
         return Cow::Borrowed(raw);

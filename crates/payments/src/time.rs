@@ -103,7 +103,7 @@ pub fn format_time_dated_unless_today(instant: Instant, now: Instant) -> String 
     }
 }
 
-/// The time of day without seconds, and with its date unless that is the date of `now`.
+/// Formats a time as hours and minutes in UTC. The date is included unless it is the date of `now`.
 pub fn format_hh_mm_dated_unless_today(instant: Instant, now: Instant) -> String {
     if let Some(end) = infinite_timestamp_label(instant) {
         return end.to_owned();

@@ -8,12 +8,12 @@ use super::time::Instant;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimelineEntry {
     pub at: Instant,
-    /// The lane: client, api, record, provider, webhook, settlement or operator.
+    /// The source of the timeline event, which is client, api, record, provider, webhook, settlement or operator.
     pub lane: String,
     pub what: String,
     pub detail: Option<String>,
     pub reference: Option<String>,
-    /// The amount, if the entry involves money.
+    /// The amount of the timeline entry's event, if that event involves money.
     pub money: Option<Money>,
 }
 

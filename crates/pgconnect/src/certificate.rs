@@ -366,7 +366,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_star_stands_for_one_part_of_a_name() {
+    fn wildcard_matches_exactly_one_host_name_label() {
         assert!(name_matches_host("*.Example.com", "db.example.COM"));
         assert!(name_matches_host("db.example.com", "db.example.com"));
         assert!(name_matches_host("::1", "0:0:0:0:0:0:0:1"));

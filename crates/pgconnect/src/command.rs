@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_shell_runs_only_what_needs_one() {
+    async fn password_command_uses_a_shell_only_for_shell_syntax() {
         let plain = PasswordCommand::new("printf '%s\\n' 'a secret'").unwrap();
         assert_eq!(plain.program, "printf");
         assert_eq!(plain.run().await.unwrap().expose_secret(), "a secret");
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_failure_tells_what_the_command_complained_about_and_no_secret() {
+    async fn failed_password_command_reports_stderr_without_the_password() {
         let failed =
             PasswordCommand::new("echo hunter2; echo 'token hunter2 expired' >&2; exit 3").unwrap();
         let why = failed.run().await.unwrap_err();

@@ -21,7 +21,7 @@ use std::time::Duration;
 use secrecy::{ExposeSecret as _, SecretString};
 
 pub use command::{PASSWORD_COMMAND_TIMEOUT, PasswordCommand};
-pub use login::{Session, open_session_with_options};
+pub use login::{DatabaseSession, open_session_with_options};
 
 use encryption::SslSettings;
 use parameters::ConnectionParameters;
@@ -34,11 +34,12 @@ pub type EnvVarReader<'v> = &'v dyn Fn(&str) -> Option<String>;
 /// The kind of connection pooling between this program and the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum ConnectionPoolingMode {
-    /// A direct connection, unless a pooler is detected. Statements are prepared once and kept.
+    /// The connection is assumed to be direct, unless a connection pooler is detected. Statements are prepared once and
+    /// reused.
     #[default]
     Session,
-    /// A pooler that may hand out a different server connection for each transaction, so nothing is kept between
-    /// transactions.
+    /// A connection pooler is in transaction mode. Each transaction may get a different server connection, so no
+    /// session state survives between transactions.
     Transaction,
 }
 

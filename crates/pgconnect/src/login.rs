@@ -18,21 +18,22 @@ use crate::ConnectionPoolingMode;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 
-/// Sent once on every new connection, as one message, so that a pooler cannot split it. Only a
-/// server that received our start-up message directly reports `client`: a pooler sets the
-/// application name afterwards, or not at all.
+/// The query that inspects every new connection, sent as one message so that a pooler cannot split it. The source of
+/// `application_name` is `client` only on a direct connection, because a pooler sets that name after start-up, or not
+/// at all.
 const SESSION_PROBE_QUERY: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, \
     pg_catalog.pg_backend_pid() AS pid";
 
 /// An open database connection and what is known about its server and pooler.
-pub struct Session {
+pub struct DatabaseSession {
     pub connection: PgConnection,
     pub pooling: ConnectionPoolingMode,
-    /// The database role of the session, unless a pooler changes it.
+    /// The database role that the session runs as. A connection pooler may replace it with another role.
     pub role: String,
-    /// The id of the server's backend process, unless a pooler changes it. It is needed to cancel the first statement.
+    /// The process id of the server's backend, unless a connection pooler substitutes another. It is needed to cancel
+    /// the connection's first statement.
     pub pid: i32,
     /// The background task that relays the traffic of an encrypted connection.
     carrying: Option<JoinHandle<()>>,
@@ -40,7 +41,7 @@ pub struct Session {
     read_only: bool,
 }
 
-impl Session {
+impl DatabaseSession {
     /// Closes the connection, and ignores any error.
     pub async fn close(self) {
         let closing = async {
@@ -81,7 +82,7 @@ impl PgConnectionSettings {
         &self,
         application: &str,
         within: Duration,
-    ) -> Result<Session, StoreError> {
+    ) -> Result<DatabaseSession, StoreError> {
         let command = match &self.passwords {
             PasswordSource::Command(command) => {
                 let text = command
@@ -163,7 +164,7 @@ impl PgConnectionSettings {
         place: &ServerEndpoint,
         application: &str,
         target: &ConnectAttempt,
-    ) -> Result<Session, ConnectFailure> {
+    ) -> Result<DatabaseSession, ConnectFailure> {
         let wires: &[TransportSecurity] = match (&place.way, self.encryption.mode) {
             (ServerTransport::Socket(_), _) | (ServerTransport::Tcp(_), SslMode::Disable) => {
                 &[TransportSecurity::Plain]
@@ -203,7 +204,7 @@ impl PgConnectionSettings {
         wire: TransportSecurity,
         application: &str,
         target: &ConnectAttempt,
-    ) -> Result<Session, ConnectFailure> {
+    ) -> Result<DatabaseSession, ConnectFailure> {
         // Without this the driver takes the process's own PGPASSWORD.
         let password = target
             .password
@@ -270,7 +271,7 @@ pub async fn open_session_with_options(
     options: &PgConnectOptions,
     application: &str,
     within: Duration,
-) -> Result<Session, StoreError> {
+) -> Result<DatabaseSession, StoreError> {
     let options = apply_standard_connect_options(options.clone(), application);
     let opening = tokio::time::timeout(within, connect_and_probe_session(&options, None)).await;
     opening
@@ -283,11 +284,11 @@ pub async fn open_session_with_options(
 async fn connect_and_probe_session(
     options: &PgConnectOptions,
     carrying: Option<JoinHandle<()>>,
-) -> Result<Session, ConnectFailure> {
+) -> Result<DatabaseSession, ConnectFailure> {
     let mut connection = PgConnection::connect_with(options).await?;
     let row = connection.fetch_one(SESSION_PROBE_QUERY).await?;
     let flag = |name| row.try_get::<bool, _>(name);
-    Ok(Session {
+    Ok(DatabaseSession {
         pooling: if flag("direct")? {
             ConnectionPoolingMode::Session
         } else {

@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_line_that_fits_counts() {
+    fn first_matching_pgpass_line_gives_the_password() {
         let file = "# host:port:db:user:password\n\
             db\\:1:5432:payments:ops:a:b\\\\c\n\
             *:*:*:reader:every\\:where\n\

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_service_ends_where_the_next_begins() {
+    fn service_file_section_ends_at_next_heading() {
         let text = "# comment\n[other]\nhost=no\nodd\n\n[mydb]\nhost=somehost\nport=5433\nuser=admin\n[last]\nhost=no\n";
         let pairs = parse_pg_service_section(text, "mydb").unwrap().unwrap();
         let pairs: Vec<String> = pairs

@@ -22,7 +22,7 @@ fn server_labels(address: &PgConnectionSettings) -> Vec<String> {
 }
 
 #[test]
-fn every_host_has_its_own_port_or_all_have_one() {
+fn hosts_take_one_port_each_or_one_shared_port() {
     let of = |text: &str| server_labels(&parse_address_with_env(text, &[]).unwrap());
     assert_eq!(of("postgres://a:1,b:2/x"), ["a port 1", "b port 2"]);
     assert_eq!(of("host=a,b port=7"), ["a port 7", "b port 7"]);
@@ -45,7 +45,7 @@ fn every_host_has_its_own_port_or_all_have_one() {
 }
 
 #[test]
-fn the_address_wins_over_the_service_and_the_service_over_variables() {
+fn url_overrides_service_file_which_overrides_env() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("services");
     std::fs::write(&file, "[shop]\nhost=db.shop\nuser=reader\ndbname=books\n").unwrap();

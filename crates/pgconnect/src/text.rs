@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn reads(text: &str, expected: &[(&str, &str)]) {
+    fn assert_connection_string_parses_to(text: &str, expected: &[(&str, &str)]) {
         let pairs = parse_connection_string(text).unwrap_or_else(|why| panic!("{text}: {why}"));
         let pairs: Vec<(&str, &str)> = pairs
             .iter()
@@ -193,24 +193,24 @@ mod tests {
         assert_eq!(pairs, expected, "{text}");
     }
 
-    /// The examples of libpq's manual, "Connection Strings".
+    /// The test cases are the examples from the section "Connection Strings" of libpq's manual.
     #[test]
     fn urls_are_read_as_libpq_reads_them() {
-        reads("postgresql://", &[]);
-        reads("postgresql://localhost", &[("host", "localhost")]);
-        reads(
+        assert_connection_string_parses_to("postgresql://", &[]);
+        assert_connection_string_parses_to("postgresql://localhost", &[("host", "localhost")]);
+        assert_connection_string_parses_to(
             "postgresql://localhost:5433",
             &[("host", "localhost"), ("port", "5433")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://localhost/mydb",
             &[("host", "localhost"), ("dbname", "mydb")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://user@localhost",
             &[("user", "user"), ("host", "localhost")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://user:secret@localhost",
             &[
                 ("user", "user"),
@@ -218,7 +218,7 @@ mod tests {
                 ("host", "localhost"),
             ],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://other@localhost/otherdb?connect_timeout=10&application_name=myapp",
             &[
                 ("user", "other"),
@@ -228,7 +228,7 @@ mod tests {
                 ("application_name", "myapp"),
             ],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://host1:123,host2:456/somedb?target_session_attrs=any",
             &[
                 ("host", "host1,host2"),
@@ -237,23 +237,23 @@ mod tests {
                 ("target_session_attrs", "any"),
             ],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql:///mydb?host=localhost&port=5433",
             &[("dbname", "mydb"), ("host", "localhost"), ("port", "5433")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://[2001:db8::1234]/database",
             &[("host", "2001:db8::1234"), ("dbname", "database")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql:///dbname?host=/var/lib/postgresql",
             &[("dbname", "dbname"), ("host", "/var/lib/postgresql")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://%2Fvar%2Flib%2Fpostgresql/dbname",
             &[("host", "/var/lib/postgresql"), ("dbname", "dbname")],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgresql://user@localhost:5433/mydb?options=-c%20synchronous_commit%3Doff",
             &[
                 ("user", "user"),
@@ -263,15 +263,15 @@ mod tests {
                 ("options", "-c synchronous_commit=off"),
             ],
         );
-        reads(
+        assert_connection_string_parses_to(
             "postgres://h/db?ssl=true",
             &[("host", "h"), ("dbname", "db"), ("sslmode", "require")],
         );
     }
 
     #[test]
-    fn keys_and_values_may_be_spaced_quoted_and_escaped() {
-        reads(
+    fn connection_string_accepts_spaces_quotes_and_escapes() {
+        assert_connection_string_parses_to(
             "host=localhost port=5432 dbname=mydb connect_timeout=10",
             &[
                 ("host", "localhost"),
@@ -280,14 +280,14 @@ mod tests {
                 ("connect_timeout", "10"),
             ],
         );
-        reads(
+        assert_connection_string_parses_to(
             r"user = ops password = 'it\'s a \\ secret'  ",
             &[("user", "ops"), ("password", r"it's a \ secret")],
         );
-        reads(
+        assert_connection_string_parses_to(
             r"password=two\ words host=",
             &[("password", "two words"), ("host", "")],
         );
-        reads("payments", &[("dbname", "payments")]);
+        assert_connection_string_parses_to("payments", &[("dbname", "payments")]);
     }
 }

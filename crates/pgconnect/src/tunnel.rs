@@ -80,8 +80,11 @@ pub(super) async fn open_ssl_tunnel(
     let (folder, listener) = bind_local_socket(port).map_err(ConnectFailure::Unreachable)?;
     let entered = folder.clone();
     let carrying = tokio::spawn(async move {
-        let client =
-            tokio::time::timeout(CLIENT_CONNECT_TIMEOUT, accept_from_this_process(&listener)).await;
+        let client = tokio::time::timeout(
+            CLIENT_CONNECT_TIMEOUT,
+            accept_connection_from_this_process(&listener),
+        )
+        .await;
         std::fs::remove_dir_all(entered).ok();
         if let Ok(Ok(mut client)) = client {
             copy_bidirectional(&mut client, &mut server).await.ok();
@@ -110,7 +113,7 @@ fn bind_local_socket(port: u16) -> io::Result<(String, UnixListener)> {
 }
 
 /// Accepts the first connection that comes from this process, and drops those of other processes.
-async fn accept_from_this_process(listener: &UnixListener) -> io::Result<UnixStream> {
+async fn accept_connection_from_this_process(listener: &UnixListener) -> io::Result<UnixStream> {
     loop {
         let (client, _) = listener.accept().await?;
         if client

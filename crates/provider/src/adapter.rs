@@ -1,6 +1,6 @@
 //! A validated adapter: which requests to send, how to read the responses, and what they prove.
 //!
-//! [`super::rehearsal_result_path`] parses it and [`super::http`] runs it. It holds the name of the variable with
+//! [`super::file`] parses it and [`super::http`] runs it. It holds the name of the variable with
 //! the secret, never the secret.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::FixedOffset;
 use reqwest::header::{HeaderMap, HeaderName};
 
-use payments::evidence::{Class, Mode};
+use payments::evidence::{ChargeStatusClass, LiveOrTestMode};
 use payments::ids::{ProviderKey, ProviderName, ProviderRef};
-use payments::links::Links;
+use payments::links::ChargeFieldLinks;
 use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
@@ -27,26 +27,27 @@ use super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
 pub struct Adapter {
     /// The provider's name, as the payment service stores it.
     pub name: ProviderName,
-    /// The name in the adapter's file, which stays when the provider is renamed.
+    /// The provider's name in the adapter file. It stays the same when the configuration gives the provider another
+    /// name.
     pub kind: String,
-    /// The values of the adapter's file, followed by those of the configuration section that overrides it. When they
-    /// change, live reconciliation compares its whole time window again.
+    /// The settings from the adapter's file, followed by those from the configuration section that overrides it. When
+    /// they change, live reconciliation compares its whole time window again.
     pub definition: Vec<String>,
     /// The provider's address; `None` when it is given at run time.
     pub address: Option<String>,
     /// The provider's addresses for live and for test payments, where it has separate ones.
-    pub mode_addresses: Vec<(Mode, String)>,
+    pub mode_addresses: Vec<(LiveOrTestMode, String)>,
     /// The mode, live or test, that the API key or the address indicates. It is set when the provider is opened.
-    pub mode: Option<Mode>,
+    pub mode: Option<LiveOrTestMode>,
     /// The timeout of one request, in place of the default.
     pub timeout: Option<Seconds>,
     /// The authentication; `None` if the provider needs none.
     pub auth: Option<Auth>,
-    /// Headers that go with every request, such as the version of its API.
+    /// The HTTP headers that are sent with every request to the provider, such as its API version.
     pub headers: HeaderMap,
     /// The location of the provider's own error message.
     pub error: Option<JsonPointer>,
-    /// The location of the provider's own error code.
+    /// The JSON pointer to the provider's own error code in an error response.
     pub error_code: Option<JsonPointer>,
     /// The conditions for success. A response with status 200 is an error unless one of them holds. If there are none,
     /// such a response is never an error.
@@ -55,19 +56,21 @@ pub struct Adapter {
     pub account_header: Option<HeaderName>,
     /// The kind of provider object that represents a charge.
     pub main: ProviderObjectKind,
-    /// Other kinds of objects that the provider returns for a payment.
+    /// The kinds of object, besides its main one, that the provider's API returns for a payment.
     pub objects: Vec<ProviderObjectKind>,
     /// The fields of a provider object where a merchant may put its own ids. Each member of a JSON object counts as a
     /// field.
     pub link_fields: Vec<JsonPointer>,
-    /// The fields for a merchant's ids that exist only on a wrapper, such as a Checkout Session.
+    /// The fields for a merchant's ids that exist only on an object that wraps the charge, such as a Stripe Checkout
+    /// Session.
     pub wrapper_fields: Vec<JsonPointer>,
-    /// The field in which the adapter's file expects our payment's id.
+    /// The charge field in which the adapter file expects our payment's id.
     pub reference_field: Option<JsonPointer>,
     /// The declared or detected rules that link a provider field to one of our ids. They are applied to the fields of
     /// every provider object.
-    pub links: Links,
-    /// The kinds of provider object, by name, whose ids this shop stores or whose fields link a charge to its payment.
+    pub links: ChargeFieldLinks,
+    /// The names of the provider's object types, such as a Checkout Session, that this shop relies on: it stores their
+    /// ids, or their fields link a charge to its payment.
     pub used_objects: BTreeSet<String>,
     /// The kinds of object that cannot be looked up, keyed by the prefixes of their ids.
     pub other_ids: BTreeMap<String, String>,
@@ -87,16 +90,16 @@ pub struct Adapter {
     /// incomplete.
     pub decline_final_after: Option<Seconds>,
     pub caveats: ProviderLimitationWarnings,
-    pub confirms: DeclinedIntentConfirmer,
+    pub confirms: WhoRetriesDeclinedIntent,
     /// The provider's treatment of the uncaptured part of an authorisation hold.
     pub uncaptured: UncapturedAmountPolicy,
     /// The form in which the payment service sends its key to the provider.
     pub key_encoding: KeyEncoding,
-    pub look_ups: Vec<LookUp>,
-    /// The list that live reconciliation reads, if no look-up lists by time.
-    pub reconciliation_list: Option<LookUp>,
+    pub look_ups: Vec<LookUpDefinition>,
+    /// The request that lists charges for live reconciliation, if none of the adapter's look-ups lists charges by time.
+    pub reconciliation_list: Option<LookUpDefinition>,
     /// The look-ups that list refunds and disputes by the time of the refund or dispute.
-    pub changes: Vec<LookUp>,
+    pub changes: Vec<LookUpDefinition>,
     /// The events that announce a paid charge.
     pub events: Option<EventListSettings>,
     /// The provider's guarantees about key retention and delays.
@@ -104,11 +107,11 @@ pub struct Adapter {
 }
 
 impl Adapter {
-    /// Returns the list of all charges in a period, if the provider has one.
-    pub fn period_charge_list_look_up(&self) -> Option<&LookUp> {
+    /// Returns the adapter's look-up that lists all charges in a time period, if the provider offers one.
+    pub fn look_up_listing_charges_by_time(&self) -> Option<&LookUpDefinition> {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
-        let marked = || lists().find(|one| one.usage == LookUpUsage::ReconciliationToo);
-        let plain = || lists().find(|one| one.usage == LookUpUsage::Always);
+        let marked = || lists().find(|one| one.usage == LookUpSendCondition::ReconciliationToo);
+        let plain = || lists().find(|one| one.usage == LookUpSendCondition::Always);
         self.reconciliation_list
             .as_ref()
             .or_else(marked)
@@ -126,7 +129,7 @@ impl Adapter {
         let claiming = self
             .objects
             .iter()
-            .find(|object| object.matches_id_prefix(id));
+            .find(|object| object.is_identified_by_id_prefix(id));
         claiming.unwrap_or(&self.main)
     }
 
@@ -138,10 +141,10 @@ impl Adapter {
     }
 
     /// Returns the look-up that lists one kind of object by time.
-    pub(super) fn period_look_up_for_object_kind(
+    pub(super) fn look_up_listing_objects_by_time(
         &self,
         object: &ProviderObjectKind,
-    ) -> Option<&LookUp> {
+    ) -> Option<&LookUpDefinition> {
         let mut look_ups = self.look_ups.iter();
         look_ups.find(|one| one.matched.is_none() && one.object == object.name)
     }
@@ -160,7 +163,7 @@ impl Adapter {
     /// Whether a look-up applies to a payment that stores this id.
     pub(super) fn should_send_look_up(
         &self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         stored: Option<&ProviderRef>,
     ) -> bool {
         let is_other_kind = stored.is_some_and(|id| self.unsupported_object_kind(id).is_some());
@@ -176,12 +179,14 @@ impl Adapter {
                             .prefixes
                             .is_empty())
             }
-            (_, LookUpUsage::IfUsed) => {
+            (_, LookUpSendCondition::IfUsed) => {
                 look_up.object == stored || self.used_objects.contains(&look_up.object)
             }
             (
                 _,
-                LookUpUsage::Always | LookUpUsage::ReconciliationToo | LookUpUsage::LookUpsOnly,
+                LookUpSendCondition::Always
+                | LookUpSendCondition::ReconciliationToo
+                | LookUpSendCondition::LookUpsOnly,
             ) => true,
         }
     }
@@ -200,7 +205,7 @@ impl Adapter {
         self
     }
 
-    /// The same adapter with its secret in another variable.
+    /// Returns the adapter, changed to read its API secret from the given environment variable.
     #[must_use]
     pub fn with_secret_variable(mut self, variable: impl Into<String>) -> Self {
         if let Some(auth) = &mut self.auth {
@@ -210,45 +215,45 @@ impl Adapter {
     }
 
     /// Sets the environment variable that holds the second credential, such as a client id.
-    pub fn set_user_variable(
+    pub fn set_second_credential_variable(
         &mut self,
         variable: impl Into<String>,
-    ) -> Result<(), UserCredentialUnsupported> {
+    ) -> Result<(), SecondCredentialUnsupported> {
         let auth = self
             .auth
             .as_mut()
             .filter(|auth| auth.accepts_second_credential());
-        auth.ok_or(UserCredentialUnsupported)?.user_variable = Some(variable.into());
+        auth.ok_or(SecondCredentialUnsupported)?.user_variable = Some(variable.into());
         Ok(())
     }
 }
 
-/// The adapter has no place for a second credential.
+/// The error for a second credential, such as a client id, that is configured for an adapter which does not accept one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("this adapter takes no second credential. Remove the line")]
-pub struct UserCredentialUnsupported;
+pub struct SecondCredentialUnsupported;
 
 /// A charge state that is determined by several fields of the provider's response together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MultiFieldStatusRule {
-    pub class: Class,
+    pub class: ChargeStatusClass,
     pub when: JsonFieldCondition,
-    /// The text that is shown in place of the provider's status.
+    /// The text that is shown in place of the provider's own status when this rule matches a charge.
     pub label: Option<String>,
 }
 
 /// A provider's treatment of the part of an authorisation hold that was never captured.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum UncapturedAmountPolicy {
-    /// The uncaptured amount is released, and no field reports it.
+    /// The provider releases the uncaptured part of the authorisation, and no field of the charge reports that amount.
     #[default]
     Released,
     /// The uncaptured amount may be counted as refunded, though it was never paid (Stripe).
     CountsAsRefunded,
 }
 
-/// The form of a key in the provider's header. A provider that takes the header literally treats
-/// `"k"` and `k` as different keys, so the adapter has to declare which the service sends.
+/// The way an idempotency key is written in the request header to the provider. A provider that takes the header
+/// literally treats `"k"` and `k` as different keys, so the adapter has to declare which form the service sends.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum KeyEncoding {
     #[default]
@@ -266,7 +271,7 @@ impl KeyEncoding {
 
     /// Returns our key, given the value that the provider stores. If keys are sent quoted, an
     /// unquoted value is a different key.
-    pub fn decode_stored_key(self, stored: String) -> ProviderKey {
+    pub fn decode_stored_idempotency_key(self, stored: String) -> ProviderKey {
         match self {
             Self::Raw => ProviderKey::new(stored),
             Self::Quoted => stored
@@ -281,40 +286,41 @@ impl KeyEncoding {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LookUp {
+pub struct LookUpDefinition {
     /// The look-up's name in request traces and explanations, such as "by key".
     pub name: String,
     /// The kind of provider object that the look-up returns; empty for the main kind, which represents a charge.
     pub object: String,
-    pub usage: LookUpUsage,
+    pub usage: LookUpSendCondition,
     pub path: RequestPathTemplate,
     pub values: AllowedIdCharacters,
     pub shape: LookUpResponseShape,
     /// The pointer to the charge in a response that holds a single object.
     pub item: JsonPointer,
-    /// The condition for items of a list that are charges. Other items are left out.
+    /// The condition that an item in a list response must meet to count as a charge. Other items are left out.
     pub only: Option<JsonFieldCondition>,
-    pub sorting: TimeListFiltering,
+    pub sorting: ChargeListTimeFilter,
     /// How long a charge may take to appear in a list by time.
     pub lag: Seconds,
-    /// The longest period that one request may name.
+    /// The longest time range that a single request to the provider may cover.
     pub longest_period: Option<Seconds>,
     pub detail: ListedChargeDetail,
-    /// The kind of id that we check every returned charge against. With `None`, the provider lists all charges of a
-    /// period, and a charge is ours if it carries any of our ids.
+    /// The kind of id by which each charge in the response is matched to our payment. With `None`, the provider lists
+    /// all charges of a period, and a charge matches if it carries any of the payment's ids.
     pub matched: Option<LookUpIdKind>,
-    /// Whether a charge that exists is always in the response.
+    /// Whether this look-up always returns an existing charge, or uses a search index that may lag behind.
     pub consistency: LookUpConsistency,
-    pub support: FilterSupport,
+    pub support: ProviderFilterSupport,
     /// The responses that mean "no such object". Any other 404 may be a missing route.
     pub absent: Vec<NotFoundPattern>,
-    /// The query parameter of a list that covers one location at a time.
+    /// The query parameter that selects the merchant location, for a provider that lists the charges of only one
+    /// location per request.
     pub location_parameter: Option<String>,
     /// Headers that only this request has.
     pub headers: HeaderMap,
 }
 
-impl LookUp {
+impl LookUpDefinition {
     /// Whether a complete response holds all charges of a payment. A look-up by provider id or by
     /// order does not.
     pub fn returns_all_payment_charges(&self) -> bool {
@@ -325,15 +331,18 @@ impl LookUp {
             )
     }
 
-    /// Whether the provider may say "no such object" about a payment that exists.
+    /// Whether the provider may respond to this look-up with "not found" although the payment exists.
     pub fn may_falsely_report_not_found(&self) -> bool {
         self.absent
             .iter()
             .any(|one| one.proof == NotFoundProof::None)
     }
 
-    /// Returns the charge within a response of one object.
-    pub(super) fn charge_in_response<'j>(&self, json: &'j Json) -> Result<&'j Json, &'static str> {
+    /// Returns the JSON of the charge within a provider response that holds a single object.
+    pub(super) fn extract_charge_from_response<'j>(
+        &self,
+        json: &'j Json,
+    ) -> Result<&'j Json, &'static str> {
         let item = json.value_at(&self.item);
         item.ok_or("the response has no charge where the adapter expects one")
     }
@@ -344,7 +353,7 @@ pub enum LookUpResponseShape {
     One,
     List {
         items: JsonPointer,
-        /// How to fetch further pages. Without it, the list may be incomplete.
+        /// How to fetch further pages of the list. Without pagination settings, the list may be incomplete.
         paging: Option<Paging>,
     },
 }
@@ -352,10 +361,11 @@ pub enum LookUpResponseShape {
 /// The pagination settings of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Paging {
-    /// The field that says whether more pages follow. Without it, a cursor means that they do.
+    /// The response field that says whether more pages follow. If none is configured, more pages follow whenever the
+    /// response has a cursor.
     pub more: Option<JsonPointer>,
-    /// The source of the value that selects the next page.
-    pub cursor: Cursor,
+    /// Where the pagination cursor comes from, which is the value that selects the next page of the list.
+    pub cursor: PaginationCursorSource,
     pub parameter: String,
     /// The field with the total number of items when paging by offset, or of pages when paging by page number.
     pub total: Option<JsonPointer>,
@@ -363,9 +373,9 @@ pub struct Paging {
     pub size: Option<u64>,
 }
 
-/// The source of the value that selects the next page.
+/// Where the pagination cursor of a provider's list comes from. The cursor is the value that selects the next page.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cursor {
+pub enum PaginationCursorSource {
     /// The id of the last charge on this page.
     LastRef,
     At(JsonPointer),
@@ -379,15 +389,15 @@ pub enum Cursor {
     },
 }
 
-/// The way in which a list by time is limited to its period.
+/// How the charges of one period are selected from the provider's charge list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum TimeListFiltering {
-    /// The provider filters the list by the period.
+pub enum ChargeListTimeFilter {
+    /// The provider itself limits the list of charges to the requested period.
     #[default]
     Filtered,
     /// The list has no time filter, and is read from the newest charge back to the start of the period.
     NewestFirst,
-    /// The list has neither a time filter nor an order, so all of it is read.
+    /// The provider's list has no time filter and is not sorted by time, so the whole list is read.
     Unsorted,
 }
 
@@ -396,7 +406,8 @@ pub enum TimeListFiltering {
 pub enum ListedChargeDetail {
     #[default]
     Whole,
-    /// The items are summaries, so each that is ours is fetched again by its id.
+    /// The list has only summaries of charges, so each charge that belongs to one of our payments is fetched again by
+    /// its id.
     Abridged,
 }
 
@@ -410,24 +421,25 @@ pub enum CustomerFeeHandling {
 
 /// The condition under which a look-up is sent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum LookUpUsage {
+pub enum LookUpSendCondition {
     #[default]
     Always,
-    /// The look-up is sent only if the shop stores ids of the kind of object that it returns, or puts its own ids on
-    /// such objects.
+    /// The look-up is sent only if the shop uses the kind of provider object that the look-up returns. The shop does so
+    /// if it stores the ids of such objects, or puts its own ids on them.
     IfUsed,
-    /// The look-up is always sent, and is also the list that live reconciliation reads.
+    /// The look-up is always sent, and live reconciliation also uses it to list the provider's charges.
     ReconciliationToo,
-    /// The request is always sent when a payment is looked up, but live reconciliation does not use it.
+    /// The request is sent whenever an individual payment is looked up, but never by live reconciliation.
     LookUpsOnly,
 }
 
-/// Whether the provider is known to have the filter that a look-up uses.
+/// Whether the provider is known to support the query filter that a look-up request uses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum FilterSupport {
+pub enum ProviderFilterSupport {
     #[default]
     Declared,
-    /// The provider may reject the request or ignore its filter. Such a response is discarded and is not a failure.
+    /// The provider may reject the request or ignore its filter. If it does, the response is discarded and the look-up
+    /// does not count as failed.
     Optional,
 }
 
@@ -443,7 +455,8 @@ pub enum LookUpConsistency {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotFoundPattern {
     pub status: u16,
-    /// The field with the error code, and the code. With `None`, the response has no content.
+    /// The JSON field that holds the error code, and the code that means "not found". `None` stands for a response
+    /// without content.
     pub code: Option<(JsonPointer, String)>,
     pub proof: NotFoundProof,
 }
@@ -453,13 +466,13 @@ pub struct NotFoundPattern {
 pub enum NotFoundProof {
     #[default]
     Absence,
-    /// The response proves nothing, because the provider also returns it for some payments that exist.
+    /// A "no such object" response proves nothing, because the provider also returns it for some payments that exist.
     None,
 }
 
 /// Who can confirm a Stripe payment intent again after a decline.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum DeclinedIntentConfirmer {
+pub enum WhoRetriesDeclinedIntent {
     #[default]
     Customer,
     /// Only the team's server can confirm a declined intent again, and it never does.

@@ -16,7 +16,8 @@ pub enum AmountNotation {
     Decimal,
 }
 
-/// A provider's notation, and the currencies whose exponents differ from ISO 4217.
+/// The way in which a provider writes amounts: its notation, and the currencies whose number of decimals differs from
+/// ISO 4217.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProviderAmountFormat {
     pub notation: AmountNotation,
@@ -88,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn decimals_follow_the_currency() {
+    fn decimal_amounts_are_converted_by_the_currency_exponent() {
         use AmountNotation::Decimal;
         assert_eq!(read(Decimal, "19.34", "EUR"), Ok(1934));
         assert_eq!(read(Decimal, "19.3", "eur"), Ok(1930));
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn minor_units_are_whole() {
+    fn amount_in_minor_units_must_be_an_integer() {
         use AmountNotation::Minor;
         assert_eq!(read(Minor, "1934", "EUR"), Ok(1934));
         assert_eq!(read(Minor, "0007", "ZZQ"), Ok(7), "no exponent is needed");
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_provider_with_other_exponents_is_brought_to_iso() {
+    fn provider_amounts_are_converted_to_iso_minor_units() {
         use AmountNotation::Minor;
         assert_eq!(
             read(Minor, "50000", "CLP"),
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_number_is_refused() {
+    fn non_numeric_json_is_rejected_as_an_amount() {
         let counting = ProviderAmountFormat {
             notation: AmountNotation::Minor,
             exponents: BTreeMap::new(),
@@ -161,7 +162,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn what_we_write_is_what_we_read(minor in 0..i64::MAX, code in proptest::sample::select(vec!["EUR", "JPY", "KWD"])) {
+        fn formatted_amount_parses_back_to_same_value(minor in 0..i64::MAX, code in proptest::sample::select(vec!["EUR", "JPY", "KWD"])) {
             let money = Money::new(minor, code);
             proptest::prop_assert_eq!(read(AmountNotation::Decimal, &money.format_amount(), code), Ok(minor));
             proptest::prop_assert_eq!(read(AmountNotation::Minor, &minor.to_string(), code), Ok(minor));

@@ -20,29 +20,29 @@ use reqwest::header::HeaderMap;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant as Moment, timeout_at};
 
-use payments::evidence::{LookupOutcome, LookupStep, Observed};
+use payments::evidence::{LookupOutcome, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::live::OrderSearchResult;
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::text::encode_hex;
 use payments::time::Instant;
 
 use super::adapter::{
-    Adapter, FilterSupport, ListedChargeDetail, LookUp, LookUpConsistency, LookUpResponseShape,
-    NotFoundPattern,
+    Adapter, ListedChargeDetail, LookUpConsistency, LookUpDefinition, LookUpResponseShape,
+    NotFoundPattern, ProviderFilterSupport,
 };
 use super::answer::classify_response;
 use super::auth::ProviderAuthScheme;
 use super::caveats;
 use super::checkout;
 use super::clock;
-use super::conclude::{are_all_charges_known, combine_look_up_results};
+use super::conclude::{combine_look_up_results, responses_hold_all_payment_charges};
 use super::get_only::{LookUpRequestKind, ProviderRequestLimits, ReadOnlyHttpClient};
 use super::json::{Json, JsonPointer};
 use super::object::ProviderObjectRole;
 use super::pace::ProviderRateLimiters;
 use super::page::{ParsedChargePage, request_path_with_cursor};
-use super::read::{self, Charge};
+use super::read::{self, ParsedProviderCharge};
 use super::reply::{self, AttemptPeriodListing};
 use super::requests::describe_status_query;
 use super::stored_id;
@@ -51,15 +51,15 @@ use super::window::{ChargeListPeriod, MergedListPeriods};
 
 pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
 use account_list::RefundOrDisputeListCache;
-pub use listing::{ChargeListCursor, ChargePageBatch, RefundedOrDisputedCharges};
+pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult};
 pub use together::MAX_CONCURRENT_LOOK_UPS;
 use together::{ChargeListCache, OnRateLimit};
 
-/// The result of one look-up.
+/// The charges that one look-up of a provider adapter returned, and whether there may be more.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LookUpResponse {
-    /// The charges that may be ours.
-    pub hits: Vec<Observed>,
+    /// The charges that were found and may belong to the payment being looked up.
+    pub hits: Vec<ObservedCharge>,
     /// Whether the provider may have other matching charges besides those in `hits`.
     pub rest: LookUpCompleteness,
 }
@@ -67,11 +67,11 @@ pub struct LookUpResponse {
 /// How complete the result of a look-up is. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LookUpCompleteness {
-    /// There are no other charges with this id or in this period.
+    /// The look-up missed nothing: the provider has no other charges with the requested id or in the requested period.
     Complete,
     /// The adapter declares no paging, so the list may be incomplete.
     Unpaged,
-    /// The list by time has more pages than are read. Trying again does not help.
+    /// The list of charges for the period has more pages than a look-up reads, so trying again does not help.
     TooLong(usize),
     /// The list held charges that were not requested, so its filter cannot be trusted.
     FilterIgnored,
@@ -88,14 +88,14 @@ pub enum LookUpCompleteness {
 
 #[derive(Debug, Clone)]
 pub struct FetchedChargeList {
-    pub charges: Vec<Charge>,
+    pub charges: Vec<ParsedProviderCharge>,
     pub rest: LookUpCompleteness,
-    steps: Vec<LookupStep>,
+    steps: Vec<LookupTraceEntry>,
     started_at: Instant,
     /// The page that is read next; `None` for the first.
     cursor: Option<String>,
-    /// The times of the oldest and the newest object that was read.
-    extent: Option<Window>,
+    /// The period from the oldest to the newest provider object that was read from the list.
+    extent: Option<TimeWindow>,
 }
 
 impl FetchedChargeList {
@@ -111,31 +111,36 @@ impl FetchedChargeList {
     }
 }
 
-/// The condition that every listed charge must meet. If one does not, the rest of the list is not read.
+/// The condition that every charge in a list response is expected to meet. If one charge does not, the rest of the list
+/// is not read.
 #[derive(Debug, Clone, Copy)]
 enum ListedChargeRequirement<'q> {
     Anything,
-    MadeIn(Option<Window>),
-    Carrying(LookUpIdKind, &'q Query),
+    MadeIn(Option<TimeWindow>),
+    Carrying(LookUpIdKind, &'q ProviderLookUpQuery),
 }
 
 impl<'q> ListedChargeRequirement<'q> {
-    fn for_look_up(look_up: &LookUp, query: &'q Query, window: Option<Window>) -> Self {
+    fn for_look_up(
+        look_up: &LookUpDefinition,
+        query: &'q ProviderLookUpQuery,
+        window: Option<TimeWindow>,
+    ) -> Self {
         match (look_up.matched, look_up.support) {
             (None, _) => Self::MadeIn(window),
-            (Some(id), FilterSupport::Optional) => Self::Carrying(id, query),
-            (Some(_), FilterSupport::Declared) => Self::Anything,
+            (Some(id), ProviderFilterSupport::Optional) => Self::Carrying(id, query),
+            (Some(_), ProviderFilterSupport::Declared) => Self::Anything,
         }
     }
 
-    fn creation_time_window(self) -> Option<Window> {
+    fn required_creation_window(self) -> Option<TimeWindow> {
         match self {
             Self::MadeIn(window) => window,
             Self::Anything | Self::Carrying(..) => None,
         }
     }
 
-    fn check_charge(self, charge: &Charge) -> Result<(), LookUpCompleteness> {
+    fn check_charge(self, charge: &ParsedProviderCharge) -> Result<(), LookUpCompleteness> {
         match self {
             Self::Anything => Ok(()),
             Self::MadeIn(window) => {
@@ -162,18 +167,18 @@ impl<'q> ListedChargeRequirement<'q> {
     }
 }
 
-/// The special meanings that a response other than 200 may have.
+/// The options of one provider request, such as the special meanings that a response other than 200 may have.
 #[derive(Debug, Clone, Copy, Default)]
 struct ProviderRequestOptions<'l> {
     absent: &'l [NotFoundPattern],
-    support: FilterSupport,
+    support: ProviderFilterSupport,
     consistency: Option<LookUpConsistency>,
     call: LookUpRequestKind,
     headers: Option<&'l HeaderMap>,
 }
 
-impl<'l> From<&'l LookUp> for ProviderRequestOptions<'l> {
-    fn from(look_up: &'l LookUp) -> Self {
+impl<'l> From<&'l LookUpDefinition> for ProviderRequestOptions<'l> {
+    fn from(look_up: &'l LookUpDefinition) -> Self {
         Self {
             absent: &look_up.absent,
             support: look_up.support,
@@ -187,7 +192,7 @@ impl<'l> From<&'l LookUp> for ProviderRequestOptions<'l> {
 /// Runs one adapter's provider look-ups for a batch of payments, and holds their shared state.
 #[derive(Debug)]
 pub struct LookUpRunner<'a> {
-    queries: &'a [Query],
+    queries: &'a [ProviderLookUpQuery],
     adapter: &'a Adapter,
     client: &'a ReadOnlyHttpClient,
     pace: &'a ProviderRateLimiters,
@@ -196,37 +201,39 @@ pub struct LookUpRunner<'a> {
     spans: Arc<MergedListPeriods>,
     pub attempt_period: AttemptPeriodListing,
     deadline: Moment,
-    /// The account that the next requests are for.
+    /// The provider account on whose behalf the next requests are sent.
     pub account: Option<ProviderAccount>,
-    /// The lists read so far, by account and request, so that each is read once.
+    /// The charge lists that were read so far, keyed by provider account and request, so that each is read only once.
     lists: ChargeListCache,
-    /// The charge lists that were prefetched for all payments of the batch.
+    /// The lists of charges that were fetched in advance and are shared by all payments of the batch.
     shared: Arc<ChargeListCache>,
     account_lists: Arc<RefundOrDisputeListCache>,
-    /// The periods, by account and start time, whose charge list was not read to its end because every charge had been
-    /// found by id.
+    /// The periods whose list of charges was not read to its end, because every wanted charge had already been found by
+    /// its id. Each period is identified by its provider account and start time.
     cut_short: BTreeSet<(Option<ProviderAccount>, Instant)>,
-    /// The objects that a strongly consistent request returned, by their own ids.
-    known: BTreeMap<ProviderRef, Charge>,
-    /// Caches the requested wrapper objects, such as Checkout Sessions, by their kind and the id of their charge.
-    wrappers: BTreeMap<(String, ProviderRef), Option<Charge>>,
-    /// The merchant locations of the charges that were fetched by id. Charges are listed for these as well as for the
-    /// adapter's locations.
+    /// The provider objects that strongly consistent requests have returned, keyed by each object's own id.
+    known: BTreeMap<ProviderRef, ParsedProviderCharge>,
+    /// The cache of the provider objects that wrap a charge, such as Stripe's Checkout Sessions, by object kind and
+    /// charge id.
+    wrappers: BTreeMap<(String, ProviderRef), Option<ParsedProviderCharge>>,
+    /// The merchant locations at the provider that the charges fetched by id belong to. Charges are listed for these
+    /// locations as well as for those that the adapter names.
     pub locations: BTreeSet<String>,
 }
 
 /// The provider requests that were sent to look up one payment.
 #[derive(Debug)]
-pub struct LookUpTrace {
-    /// The start of the oldest request.
+pub struct LookUpRequestLog {
+    /// The time at which the earliest of these provider requests was started.
     pub started_at: Instant,
-    pub steps: Vec<LookupStep>,
+    pub steps: Vec<LookupTraceEntry>,
     pub search: Option<OrderSearchResult>,
-    /// The charges that only a search index has shown.
+    /// The ids of the charges that only the provider's search index has returned, and that no other request has
+    /// confirmed.
     pub unconfirmed: Vec<ProviderRef>,
 }
 
-impl LookUpTrace {
+impl LookUpRequestLog {
     pub fn new() -> Self {
         Self {
             started_at: clock::now(),
@@ -247,7 +254,7 @@ pub fn no_response_outcome(why: impl Into<String>) -> LookUpCompleteness {
 impl<'a> LookUpRunner<'a> {
     /// Prepares the provider look-ups for these payments.
     pub fn for_queries(
-        queries: &'a [Query],
+        queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
         client: &'a ReadOnlyHttpClient,
         pace: &'a ProviderRateLimiters,
@@ -262,7 +269,7 @@ impl<'a> LookUpRunner<'a> {
             queries,
             pace,
             on_rate_limit: OnRateLimit::Report,
-            spans: Arc::new(MergedListPeriods::covering_payments(
+            spans: Arc::new(MergedListPeriods::from_payment_queries(
                 queries,
                 adapter.terms.settle,
             )),
@@ -284,8 +291,8 @@ impl<'a> LookUpRunner<'a> {
     /// Makes every look-up that applies to a payment.
     pub async fn look_up_payment(
         &mut self,
-        query: &Query,
-        trace: &mut LookUpTrace,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookUpRequestLog,
     ) -> LookupOutcome {
         self.account.clone_from(&query.account);
         let adapter = self.adapter;
@@ -298,7 +305,7 @@ impl<'a> LookUpRunner<'a> {
             let is_redundant = lags
                 && look_up.matched != Some(LookUpIdKind::Order)
                 && searched
-                && (are_all_charges_known(&responses)
+                && (responses_hold_all_payment_charges(&responses)
                     || reply::has_search_found_paid_charge(query, &responses));
             let is_skipped =
                 look_up.matched.is_none() && self.attempt_period == AttemptPeriodListing::Skip;
@@ -309,9 +316,11 @@ impl<'a> LookUpRunner<'a> {
                 continue;
             }
             // A stored id names one object, so the other kinds are not tried once it is found.
-            let is_by_id = |look_up: &LookUp| look_up.matched == Some(LookUpIdKind::ProviderRef);
-            let has_found =
-                |(one, part): &(&LookUp, LookUpResponse)| is_by_id(one) && !part.hits.is_empty();
+            let is_by_id =
+                |look_up: &LookUpDefinition| look_up.matched == Some(LookUpIdKind::ProviderRef);
+            let has_found = |(one, part): &(&LookUpDefinition, LookUpResponse)| {
+                is_by_id(one) && !part.hits.is_empty()
+            };
             if is_by_id(look_up) && responses.iter().any(has_found) {
                 continue;
             }
@@ -323,12 +332,18 @@ impl<'a> LookUpRunner<'a> {
                 );
             responses.push((look_up, part));
         }
-        trace.search = reply::order_search_result(adapter, query, &responses, trace.started_at);
-        if self.is_attempt_period_list_incomplete(query) {
-            trace.unconfirmed = reply::charges_only_in_searches(&responses);
+        trace.search =
+            reply::result_of_search_by_order(adapter, query, &responses, trace.started_at);
+        if self.is_payment_charge_list_incomplete(query) {
+            trace.unconfirmed = reply::charges_found_only_in_search_index(&responses);
         }
         let mut outcome = combine_look_up_results(query, &responses, self.attempt_period);
-        checkout::keep_checkout_or_payments(adapter, query, &mut outcome, trace.started_at);
+        checkout::deduplicate_checkouts_and_payments(
+            adapter,
+            query,
+            &mut outcome,
+            trace.started_at,
+        );
         let mut outcome = caveats::apply_provider_limitations(
             adapter,
             query,
@@ -343,9 +358,9 @@ impl<'a> LookUpRunner<'a> {
     /// Runs one provider look-up for one payment. Every returned charge is checked again on our side.
     async fn run_look_up(
         &mut self,
-        look_up: &LookUp,
-        query: &Query,
-        trace: &mut LookUpTrace,
+        look_up: &LookUpDefinition,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookUpRequestLog,
     ) -> LookUpResponse {
         let (charges, rest) = match look_up.shape {
             LookUpResponseShape::One => match self
@@ -369,7 +384,7 @@ impl<'a> LookUpRunner<'a> {
                         (Vec::new(), list.rest.clone())
                     }
                     Ok(list) => {
-                        let is_wanted = |charge: &&Charge| {
+                        let is_wanted = |charge: &&ParsedProviderCharge| {
                             look_up.matched.is_some() || charge.may_belong_to_payment(query, None)
                         };
                         (
@@ -412,11 +427,11 @@ impl<'a> LookUpRunner<'a> {
     /// payment.
     async fn fetch_full_candidate_charge(
         &mut self,
-        charge: Charge,
-        look_up: &LookUp,
-        query: &Query,
-        trace: &mut LookUpTrace,
-    ) -> Result<Option<Observed>, LookUpCompleteness> {
+        charge: ParsedProviderCharge,
+        look_up: &LookUpDefinition,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookUpRequestLog,
+    ) -> Result<Option<ObservedCharge>, LookUpCompleteness> {
         let charge = match look_up.detail {
             ListedChargeDetail::Whole => charge,
             ListedChargeDetail::Abridged => {
@@ -460,19 +475,23 @@ impl<'a> LookUpRunner<'a> {
     /// it belongs to. Without them the charge stays unattributed.
     async fn add_ids_from_wrapper_objects(
         &mut self,
-        mut charge: Charge,
-        query: &Query,
-        trace: &mut LookUpTrace,
-    ) -> Charge {
+        mut charge: ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookUpRequestLog,
+    ) -> ParsedProviderCharge {
         let adapter = self.adapter;
         for object in adapter.objects.iter().filter(|one| one.of_charge.is_some()) {
-            let list = adapter.period_look_up_for_object_kind(object);
+            let list = adapter.look_up_listing_objects_by_time(object);
             let Some(list) =
                 list.filter(|list| adapter.should_send_look_up(list, query.provider_ref.as_ref()))
             else {
                 continue;
             };
-            if charge.refs.iter().any(|id| object.matches_id_prefix(id)) {
+            if charge
+                .refs
+                .iter()
+                .any(|id| object.is_identified_by_id_prefix(id))
+            {
                 continue;
             }
             let listed = self.fetch_list_cached(list, query, trace).await.ok();
@@ -480,12 +499,12 @@ impl<'a> LookUpRunner<'a> {
             let mut wrapper = listed.find(|one| one.shares_id_with(&charge)).cloned();
             if wrapper.is_none() {
                 let asked = self
-                    .fetch_wrapper_of_charge(&charge, object, &mut trace.steps)
+                    .fetch_checkout_or_invoice_of_charge(&charge, object, &mut trace.steps)
                     .await;
                 wrapper = asked.ok().flatten();
             }
             if let Some(wrapper) = wrapper {
-                charge = charge.merge_provider_and_merchant_ids(&wrapper);
+                charge = charge.merge_ids_from_related_object(&wrapper);
             }
         }
         charge
@@ -494,8 +513,8 @@ impl<'a> LookUpRunner<'a> {
     /// Builds the path and query string of a look-up's request for a payment.
     fn build_request_path(
         &self,
-        look_up: &LookUp,
-        query: &Query,
+        look_up: &LookUpDefinition,
+        query: &ProviderLookUpQuery,
         span: Option<ChargeListPeriod>,
     ) -> Result<String, LookUpSkipReason> {
         let fields = &self.adapter.object_kind_by_name(&look_up.object).fields;
@@ -508,12 +527,13 @@ impl<'a> LookUpRunner<'a> {
         path.fill_placeholders(ids, span.map(|span| span.window), look_up.values)
     }
 
-    /// Reads a list, unless it was read for another payment, and adds its requests to the trace once.
+    /// Fetches a list of charges, or reuses it if it was already fetched for another payment. The list's requests are
+    /// added to the look-up's trace only once.
     async fn fetch_list_cached(
         &mut self,
-        look_up: &LookUp,
-        query: &Query,
-        trace: &mut LookUpTrace,
+        look_up: &LookUpDefinition,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookUpRequestLog,
     ) -> Result<&FetchedChargeList, LookUpSkipReason> {
         let span = self.spans.period_covering_payment(query);
         let key = (
@@ -543,10 +563,10 @@ impl<'a> LookUpRunner<'a> {
 
     async fn fetch_single_charge(
         &self,
-        look_up: &LookUp,
-        query: &Query,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        look_up: &LookUpDefinition,
+        query: &ProviderLookUpQuery,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
         let target =
             self.build_request_path(look_up, query, self.spans.period_covering_payment(query));
         let target = target.map_err(LookUpCompleteness::NotAsked)?;
@@ -569,7 +589,7 @@ impl<'a> LookUpRunner<'a> {
             json = json.with_object_member("reference", Json::Text(target));
         }
         let item = look_up
-            .charge_in_response(&json)
+            .extract_charge_from_response(&json)
             .map_err(no_response_outcome)?;
         let charge = read::parse_charge(
             self.adapter,
@@ -593,7 +613,7 @@ impl<'a> LookUpRunner<'a> {
     /// Reads a list page by page into `list`. On an error, the pages read so far are kept.
     async fn read_list_pages(
         &self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         target: &str,
         pages: usize,
         wanted: ListedChargeRequirement<'_>,
@@ -623,7 +643,7 @@ impl<'a> LookUpRunner<'a> {
                 self.adapter,
                 look_up,
                 &json,
-                wanted.creation_time_window(),
+                wanted.required_creation_window(),
             );
             let mut page = page.map_err(no_response_outcome)?;
             for charge in std::mem::take(&mut page.charges) {
@@ -669,7 +689,7 @@ impl<'a> LookUpRunner<'a> {
         &self,
         expected: ProviderRequestOptions<'_>,
         target: &str,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<Json>, LookUpCompleteness> {
         let asked = match expected.call {
             LookUpRequestKind::Get => format!("GET {target}"),
@@ -695,13 +715,13 @@ impl<'a> LookUpRunner<'a> {
         let reply = match reply {
             Ok(reply) => reply,
             Err(why) => {
-                steps.push(LookupStep {
+                steps.push(LookupTraceEntry {
                     asked,
                     answered: why.clone(),
                     body_sha256: None,
                     retry_after_s: None,
                     request_id: None,
-                    ..LookupStep::default()
+                    ..LookupTraceEntry::default()
                 });
                 return Err(no_response_outcome(why));
             }
@@ -722,22 +742,22 @@ impl<'a> LookUpRunner<'a> {
         };
         let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
         let body_sha256 = Some(encode_hex(&Sha256::digest(&reply.body)));
-        steps.push(LookupStep {
+        steps.push(LookupTraceEntry {
             asked,
             answered,
             body_sha256,
             retry_after_s,
             request_id: reply.request_id,
-            ..LookupStep::default()
+            ..LookupTraceEntry::default()
         });
         // A wrong secret, a timeout and a rate limit say nothing about the filter.
         let rejected =
             matches!(reply.status, 400..=499 | 501) && !matches!(reply.status, 401 | 408 | 429);
         answer.map_err(|why| match expected.support {
-            FilterSupport::Optional if rejected => {
+            ProviderFilterSupport::Optional if rejected => {
                 LookUpCompleteness::Unsupported(format!("the provider rejects this filter ({why})"))
             }
-            FilterSupport::Optional | FilterSupport::Declared => {
+            ProviderFilterSupport::Optional | ProviderFilterSupport::Declared => {
                 LookUpCompleteness::NoResponse { why, retry_after_s }
             }
         })

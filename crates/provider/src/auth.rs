@@ -1,32 +1,34 @@
 //! `[auth]` of an adapter: which credentials a provider takes, and how they are sent.
 
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 
 use super::fixed::{SignedStatusQuery, TokenLoginKind};
 
-/// The way in which requests are authenticated. It holds the names of variables, never their values.
+/// How requests to a provider are authenticated. It holds the names of the environment variables with the credentials,
+/// and never their values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Auth {
     pub scheme: ProviderAuthScheme,
     pub variable: String,
-    /// The variable with the second credential, such as a client id or a merchant code.
+    /// The name of the environment variable that holds a second credential besides the secret, such as a client id or a
+    /// merchant code.
     pub user_variable: Option<String>,
     pub header: String,
-    /// The header that carries the second credential.
+    /// The name of the HTTP header that carries the second credential, such as a client id or a merchant code.
     pub user_header: Option<String>,
     /// The text before the secret in the header, such as `Bearer `.
     pub prefix: String,
     /// Prefixes of keys that are refused because they can do more than read.
     pub refused: Vec<String>,
-    /// The key prefixes of each mode.
-    pub modes: Vec<(Mode, String)>,
-    /// A sentence on what else the key can do, if the provider has no key that only reads.
+    /// The prefixes by which an API key is recognised as a live-mode or a test-mode key.
+    pub modes: Vec<(LiveOrTestMode, String)>,
+    /// A warning about what the API key can do besides reading, if the provider offers no read-only keys.
     pub warning: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ProviderAuthScheme {
-    /// The secret goes into a header, after its prefix.
+    /// The secret is sent in an HTTP header, after the configured prefix.
     #[default]
     Header,
     /// HTTP Basic. Without a second credential, the secret is the user name and the password is empty.
@@ -38,13 +40,13 @@ pub enum ProviderAuthScheme {
 }
 
 impl Auth {
-    /// Whether the scheme has a place for a second credential.
+    /// Whether the authentication scheme can send a second credential, such as a client id.
     pub fn accepts_second_credential(&self) -> bool {
         self.scheme != ProviderAuthScheme::Header || self.user_header.is_some()
     }
 
     /// The mode that a key's prefix shows. The longest prefix decides, as with `sk_` and `sk_sbox_`.
-    pub fn mode_from_key_prefix(&self, key: &str) -> Option<Mode> {
+    pub fn mode_from_key_prefix(&self, key: &str) -> Option<LiveOrTestMode> {
         let modes = self.modes.iter();
         let fitting = modes.filter(|(_, prefix)| key.starts_with(prefix));
         let longest = fitting.max_by_key(|(_, prefix)| prefix.len());

@@ -10,17 +10,17 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use payments::calibration::probe::{
-    CALIBRATION_SAMPLE_SIZE, CalibrationTarget, PaidRow, PaidRowLookupOutcome, PaidRowTestLookup,
-    build_calibration_report,
+    CALIBRATION_SAMPLE_SIZE, CalibrationTarget, KnownPaidPaymentLookup, PaidPaymentSample,
+    PaidRowLookupOutcome, build_calibration_report,
 };
-use payments::calibration::{Calibration, ProviderCalibrationReport};
-use payments::evidence::{LookupOutcome, LookupStep, Mode, Observed};
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use payments::evidence::{LiveOrTestMode, LookupOutcome, LookupTraceEntry, ObservedCharge};
 use payments::ids::ProviderRef;
-use payments::links::{ChargeLinkColumn, Links};
-use payments::query::Query;
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::query::ProviderLookUpQuery;
 
-use super::adapter::{Adapter, LookUp, LookUpResponseShape};
-use super::ask::LookUpTrace;
+use super::adapter::{Adapter, LookUpDefinition, LookUpResponseShape};
+use super::ask::LookUpRequestLog;
 use super::clock;
 use super::http::HttpProvider;
 use super::inspect::WrapperObjectsToFetch;
@@ -30,10 +30,10 @@ use super::template::LookUpIdKind;
 /// The number of sampled paid payments that calibration also looks up without their stored charge id.
 const SAMPLES_CHECKED_WITHOUT_CHARGE_ID: usize = 2;
 
-/// The calibrations of a provider's account.
+/// The cached results of calibration (a test search for known paid payments) for one provider account.
 #[derive(Debug)]
 pub(super) struct ProviderCalibrationCache {
-    /// The adapter, including the id-to-field links that the last successful calibration detected.
+    /// The provider's adapter, extended with the charge fields in which the last successful calibration found our ids.
     pub adapter: Arc<Adapter>,
     /// The calibration report of each database.
     pub reports: BTreeMap<String, ProviderCalibrationReport>,
@@ -44,11 +44,11 @@ pub(super) struct ProviderCalibrationCache {
 /// The mode, live or test, that charges are expected to be in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ExpectedLiveOrTestMode {
-    /// The mode that the configuration declares.
-    pub declared: Option<Mode>,
-    /// The mode, live or test, that the kind of environment suggests. It applies only while no paid payment shows
-    /// otherwise.
-    pub assumed: Option<Mode>,
+    /// The mode, live or test, that is set explicitly in the configuration.
+    pub declared: Option<LiveOrTestMode>,
+    /// The mode, live or test, that is assumed from the kind of environment, such as production. It applies only until
+    /// the charge of a paid payment shows another mode.
+    pub assumed: Option<LiveOrTestMode>,
 }
 
 impl HttpProvider {
@@ -58,29 +58,36 @@ impl HttpProvider {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the adapter, including the links from our ids to provider fields that calibration has detected.
-    pub(super) fn calibrated_adapter(&self) -> Arc<Adapter> {
+    /// Returns the provider adapter with the results of calibration applied, including the provider fields that were
+    /// found to hold our ids.
+    pub(super) fn adapter_with_detected_id_fields(&self) -> Arc<Adapter> {
         Arc::clone(&self.lock_calibrations().adapter)
     }
 
-    pub(super) fn is_calibrated(&self) -> bool {
+    pub(super) fn has_confirmed_calibration(&self) -> bool {
         let calibrations = self.lock_calibrations();
         let mut reports = calibrations.reports.values();
-        reports.any(|report| report.calibration == Calibration::Confirmed)
+        reports.any(|report| report.calibration == LookUpCalibrationResult::Confirmed)
     }
 
-    /// Returns which provider field holds each of our ids, as declared or as detected by calibration.
-    pub fn merchant_id_field_mappings(&self) -> Links {
-        self.calibrated_adapter().links.clone()
+    /// Returns which field of the provider's charges holds each of our ids, as configured or as detected by test
+    /// look-ups of paid payments (calibration).
+    pub fn charge_fields_holding_our_ids(&self) -> ChargeFieldLinks {
+        self.adapter_with_detected_id_fields().links.clone()
     }
 
-    /// The calibration for a database, while it is current.
-    pub fn current_calibration(&self, database: &str) -> Option<ProviderCalibrationReport> {
+    /// Returns the result of the provider's calibration (a test look-up of known paid payments) for a database, unless
+    /// that result has expired.
+    pub fn unexpired_calibration_report(
+        &self,
+        database: &str,
+    ) -> Option<ProviderCalibrationReport> {
         let report = self.lock_calibrations().reports.get(database).cloned();
         report.filter(|report| report.is_still_valid(clock::now()))
     }
 
-    /// Uses a calibration from now on, such as one that an earlier run saved.
+    /// Stores a calibration report, such as one that an earlier run saved, and applies it to all later provider
+    /// look-ups.
     pub fn apply_calibration(&self, mut report: ProviderCalibrationReport) {
         let mut calibrations = self.lock_calibrations();
         if report.found > 0 {
@@ -95,30 +102,34 @@ impl HttpProvider {
     pub async fn calibrate_on_paid_payments(
         &self,
         database: &str,
-        rows: &[PaidRow],
+        rows: &[PaidPaymentSample],
         mode: ExpectedLiveOrTestMode,
     ) -> ProviderCalibrationReport {
-        let saved = self.saved_calibration(database, rows);
+        let saved = self.load_saved_calibration_report(database, rows);
         let report = match saved {
             Some(report) => report,
-            None => self.calibrate_afresh(database, rows, mode).boxed().await,
+            None => {
+                self.calibrate_with_test_lookups(database, rows, mode)
+                    .boxed()
+                    .await
+            }
         };
         self.apply_calibration(report.clone());
         report
     }
 
-    async fn calibrate_afresh(
+    async fn calibrate_with_test_lookups(
         &self,
         database: &str,
-        rows: &[PaidRow],
+        rows: &[PaidPaymentSample],
         mode: ExpectedLiveOrTestMode,
     ) -> ProviderCalibrationReport {
         let (samples, others) = rows.split_at(rows.len().min(CALIBRATION_SAMPLE_SIZE));
         let mut adapter = Adapter::clone(&self.declared);
         let (mut probes, steps) = self
-            .look_up_paid_sample_payments(samples, &self.calibrated_adapter())
+            .look_up_paid_sample_payments(samples, &self.adapter_with_detected_id_fields())
             .await;
-        if let Some((linked, found)) = self.find_reference_column(&probes).await {
+        if let Some((linked, found)) = self.detect_merchant_reference_column(&probes).await {
             (adapter, probes) = (linked, found);
         }
         let subject = CalibrationTarget {
@@ -128,7 +139,7 @@ impl HttpProvider {
             key_mode: self.key_mode,
             declared_mode: mode.declared,
             assumed_mode: mode.assumed,
-            declared_links: adapter.verifiable_id_field_mappings(),
+            declared_links: adapter.id_links_visible_on_fetched_charge(),
             default_links: adapter.default_id_field_mappings(),
             learns_links: !adapter.link_fields.is_empty(),
             proves_by_time: adapter.look_ups.iter().any(|one| one.matched.is_none()),
@@ -139,21 +150,21 @@ impl HttpProvider {
             clock::now(),
         ));
         let blind = probes.iter_mut().take(SAMPLES_CHECKED_WITHOUT_CHARGE_ID);
-        join_all(blind.map(|probe| self.verify_found_without_charge_id(probe, &learned))).await;
+        join_all(blind.map(|probe| self.check_charge_is_found_by_our_ids(probe, &learned))).await;
         let mut report = build_calibration_report(&subject, &probes, clock::now());
         if !adapter.main.fields.price.is_empty() && probes.iter().any(has_customer_paid_fee) {
             report.objects.insert(PARENT_JSON_FIELD.to_owned());
         }
         match &mut report.calibration {
-            Calibration::Failed { why } => {
+            LookUpCalibrationResult::Failed { why } => {
                 why.extend(missing_permission_advice(&probes, &steps));
                 why.extend(reference_setting_advice(&adapter, &probes));
             }
-            Calibration::Confirmed => {
-                report.locations = self.discover_locations(learned, others).await;
+            LookUpCalibrationResult::Confirmed => {
+                report.locations = self.discover_merchant_locations(learned, others).await;
                 self.save_calibration(&report, samples);
             }
-            Calibration::NoPaidRows => {}
+            LookUpCalibrationResult::NoPaidRows => {}
         }
         report
     }
@@ -161,9 +172,9 @@ impl HttpProvider {
     /// Looks up paid payments at the provider, and returns the results up to the first that got no response.
     async fn look_up_paid_sample_payments<'r>(
         &self,
-        rows: impl IntoIterator<Item = &'r PaidRow>,
+        rows: impl IntoIterator<Item = &'r PaidPaymentSample>,
         adapter: &Adapter,
-    ) -> (Vec<PaidRowTestLookup<'r>>, Vec<LookupStep>) {
+    ) -> (Vec<KnownPaidPaymentLookup<'r>>, Vec<LookupTraceEntry>) {
         let turn = self.ensure_not_backing_off();
         let mut probing = Vec::new();
         for row in rows {
@@ -177,7 +188,7 @@ impl HttpProvider {
                     }
                     Err(why) => PaidRowLookupOutcome::Unanswered(why),
                 };
-                (PaidRowTestLookup { row, answer }, steps)
+                (KnownPaidPaymentLookup { row, answer }, steps)
             });
         }
         let (mut probes, mut steps) = (Vec::new(), Vec::new());
@@ -194,9 +205,9 @@ impl HttpProvider {
 
     async fn look_up_paid_sample_payment(
         &self,
-        row: &PaidRow,
+        row: &PaidPaymentSample,
         adapter: &Adapter,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> PaidRowLookupOutcome {
         let stored = row
             .provider_ref
@@ -208,7 +219,7 @@ impl HttpProvider {
                 return answer;
             }
         }
-        let blind = row.lookup_without_provider_id(&adapter.links);
+        let blind = row.provider_query_without_charge_id(&adapter.links);
         let other_kind = stored.and_then(|id| adapter.explain_unsupported_id(id));
         if stored.is_some() && other_kind.is_none() && adapter.main.fields.checkout.is_empty() {
             return PaidRowLookupOutcome::Missing;
@@ -220,12 +231,12 @@ impl HttpProvider {
             }
             LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Vec::new(),
         };
-        let is_stored = |hit: &&Observed| {
+        let is_stored = |hit: &&ObservedCharge| {
             row.provider_ref
                 .as_ref()
                 .is_some_and(|id| hit.is_known_by_id(id))
         };
-        let fits = |hit: &Observed| {
+        let fits = |hit: &ObservedCharge| {
             is_stored(&hit) || row.money.as_ref().is_none_or(|ours| *ours == hit.money())
         };
         match (stored, hits.iter().find(is_stored), other_kind) {
@@ -239,7 +250,10 @@ impl HttpProvider {
             }
             (Some(_), None, None) => PaidRowLookupOutcome::Missing,
             (Some(_), None, Some(why)) => {
-                match hits.iter().find(|hit| !hit.is_unattributed() && fits(hit)) {
+                match hits
+                    .iter()
+                    .find(|hit| !hit.is_matched_only_by_amount_and_time() && fits(hit))
+                {
                     Some(hit) => {
                         self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
                             .await
@@ -252,9 +266,9 @@ impl HttpProvider {
 
     async fn look_up_sample_by_charge_id(
         &self,
-        row: &PaidRow,
+        row: &PaidPaymentSample,
         id: &ProviderRef,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> PaidRowLookupOutcome {
         let found = self.inspect_charge_ignoring_backoff(
             id,
@@ -271,17 +285,17 @@ impl HttpProvider {
 
     /// Checks that a charge which was found by its stored id is also found without it, by the look-ups that are relied
     /// on to prove that a charge is absent.
-    async fn verify_found_without_charge_id(
+    async fn check_charge_is_found_by_our_ids(
         &self,
-        probe: &mut PaidRowTestLookup<'_>,
+        probe: &mut KnownPaidPaymentLookup<'_>,
         adapter: &Adapter,
     ) {
         let PaidRowLookupOutcome::Found(inspected) = &probe.answer else {
             return;
         };
-        let blind = probe.row.lookup_without_provider_id(&adapter.links);
+        let blind = probe.row.provider_query_without_charge_id(&adapter.links);
         let mut by_our_ids = adapter.clone();
-        let can_be_sent = |look_up: &LookUp| {
+        let can_be_sent = |look_up: &LookUpDefinition| {
             let mut ids = look_up.path.id_placeholders();
             ids.all(|id| {
                 id.id_value_of_payment(&blind, adapter.key_encoding)
@@ -296,7 +310,7 @@ impl HttpProvider {
         if by_our_ids.look_ups.is_empty() {
             return;
         }
-        let is_same = |hit: &Observed| hit.is_same_charge(&inspected.charge);
+        let is_same = |hit: &ObservedCharge| hit.is_same_charge(&inspected.charge);
         probe.answer = match self.look_up_using_adapter(&blind, &by_our_ids).await {
             LookupOutcome::Found { observed, .. } if observed.iter().any(is_same) => return,
             LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
@@ -306,29 +320,30 @@ impl HttpProvider {
         };
     }
 
-    /// Tries our other ids as the merchant reference, if no charge can be fetched by a stored id and our payment id
-    /// finds none. Returns the adapter that finds all sampled payments, with its results.
-    async fn find_reference_column<'r>(
+    /// Finds out which of our other ids the provider stores as the merchant reference, if no charge can be fetched by a
+    /// stored id and searching by our payment id finds none. Returns the adapter variant that finds all sampled
+    /// payments, with its look-up results.
+    async fn detect_merchant_reference_column<'r>(
         &self,
-        probes: &[PaidRowTestLookup<'r>],
-    ) -> Option<(Adapter, Vec<PaidRowTestLookup<'r>>)> {
-        const CANDIDATE_REFERENCE_COLUMNS: [ChargeLinkColumn; 4] = [
+        probes: &[KnownPaidPaymentLookup<'r>],
+    ) -> Option<(Adapter, Vec<KnownPaidPaymentLookup<'r>>)> {
+        const MERCHANT_REFERENCE_CANDIDATES: [ChargeLinkColumn; 4] = [
             ChargeLinkColumn::Reference,
             ChargeLinkColumn::OrderCode,
             ChargeLinkColumn::Order,
             ChargeLinkColumn::Key,
         ];
         let declared = &self.declared;
-        let is_missed = |one: &PaidRowTestLookup<'_>| {
+        let is_missed = |one: &KnownPaidPaymentLookup<'_>| {
             matches!(
                 one.answer,
                 PaidRowLookupOutcome::Missing | PaidRowLookupOutcome::AnotherCharge
             )
         };
-        let has_id = |one: &PaidRowTestLookup<'_>| {
+        let has_id = |one: &KnownPaidPaymentLookup<'_>| {
             declared.has_look_up_by_id() && one.row.provider_ref.is_some()
         };
-        let is_by_payment = |one: &LookUp| one.matched == Some(LookUpIdKind::Payment);
+        let is_by_payment = |one: &LookUpDefinition| one.matched == Some(LookUpIdKind::Payment);
         let missed = probes.iter().find(|one| is_missed(one))?.row;
         if probes.iter().any(has_id)
             || !declared.links.is_empty()
@@ -337,39 +352,46 @@ impl HttpProvider {
             return None;
         }
         let mut tried = vec![missed.link_column_value(ChargeLinkColumn::Payment), None];
-        for column in CANDIDATE_REFERENCE_COLUMNS {
+        for column in MERCHANT_REFERENCE_CANDIDATES {
             if tried.contains(&missed.link_column_value(column)) {
                 continue;
             }
             tried.push(missed.link_column_value(column));
-            let linked = declared.with_reference_column(column)?;
+            let linked = declared.with_merchant_reference_column(column)?;
             let mut by_reference = linked.clone();
             by_reference.look_ups.retain(|one| one.matched.is_some());
             let rows = probes.iter().map(|one| one.row);
             let (found, _) = self.look_up_paid_sample_payments(rows, &by_reference).await;
-            if found.iter().all(PaidRowTestLookup::is_found) {
+            if found.iter().all(KnownPaidPaymentLookup::is_found) {
                 return Some((linked, found));
             }
         }
         None
     }
 
-    async fn look_up_using_adapter(&self, query: &Query, adapter: &Adapter) -> LookupOutcome {
+    async fn look_up_using_adapter(
+        &self,
+        query: &ProviderLookUpQuery,
+        adapter: &Adapter,
+    ) -> LookupOutcome {
         let mut asking = self.new_look_up_runner(std::slice::from_ref(query), adapter);
-        asking.look_up_payment(query, &mut LookUpTrace::new()).await
+        asking
+            .look_up_payment(query, &mut LookUpRequestLog::new())
+            .await
     }
 }
 
-/// Whether a sampled charge matches its payment row only because a fee that the customer paid was left out. Such a
-/// charge has a captured amount, which the provider itself does not report.
-fn has_customer_paid_fee(probe: &PaidRowTestLookup<'_>) -> bool {
+/// Whether a sampled charge matches its payment row's amount only after a fee that the customer paid was subtracted.
+/// Such a charge is recognised by having a captured amount, which the provider itself does not report.
+fn has_customer_paid_fee(probe: &KnownPaidPaymentLookup<'_>) -> bool {
     matches!(&probe.answer, PaidRowLookupOutcome::Found(found) if found.charge.money.captured.is_some())
 }
 
-/// Names a request that the key was not allowed to make, if a paid payment was not found.
+/// Returns a sentence that names a request for which the API key lacks permission, if a known paid payment was not
+/// found.
 fn missing_permission_advice(
-    probes: &[PaidRowTestLookup<'_>],
-    steps: &[LookupStep],
+    probes: &[KnownPaidPaymentLookup<'_>],
+    steps: &[LookupTraceEntry],
 ) -> Option<String> {
     probes
         .iter()
@@ -378,15 +400,19 @@ fn missing_permission_advice(
     Some(format!(" The key also needs the right for {}.", step.asked))
 }
 
-/// Names the likeliest fix where a provider that is asked by our reference misses a paid payment.
-fn reference_setting_advice(adapter: &Adapter, probes: &[PaidRowTestLookup<'_>]) -> Option<String> {
-    let is_missed = |probe: &PaidRowTestLookup<'_>| {
+/// Returns advice to check the `reference` setting, if a provider that is queried by our merchant reference did not
+/// find a payment that is known to be paid. A wrong setting is the likeliest cause.
+fn reference_setting_advice(
+    adapter: &Adapter,
+    probes: &[KnownPaidPaymentLookup<'_>],
+) -> Option<String> {
+    let is_missed = |probe: &KnownPaidPaymentLookup<'_>| {
         matches!(
             probe.answer,
             PaidRowLookupOutcome::Missing | PaidRowLookupOutcome::FoundOnlyByStoredId(_)
         )
     };
-    let is_by_reference = |one: &LookUp| {
+    let is_by_reference = |one: &LookUpDefinition| {
         one.shape == LookUpResponseShape::One && one.matched != Some(LookUpIdKind::ProviderRef)
     };
     (probes.iter().any(is_missed) && adapter.look_ups.iter().any(is_by_reference)).then(|| {

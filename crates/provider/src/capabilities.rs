@@ -2,22 +2,24 @@
 
 use payments::ids::ProviderRef;
 use payments::live::{
-    ChargeListProperties, ChargeListTimeField, ListedChargeCompleteness, ListingCapabilities,
+    ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
 };
 use payments::time::Seconds;
 
-use super::adapter::{ListedChargeDetail, LookUp, LookUpConsistency, LookUpResponseShape};
+use super::adapter::{
+    ListedChargeDetail, LookUpConsistency, LookUpDefinition, LookUpResponseShape,
+};
 use super::http::HttpProvider;
 use super::template::LookUpIdKind;
 
-/// How far back a list reaches if the provider limits the period of a request. Such providers also limit its age,
-/// Mercado Pago to twelve months.
+/// How far back charges are listed at a provider that limits the period of one list request. Such providers also limit
+/// the age of listed charges; Mercado Pago's limit is twelve months.
 const MAX_LIST_HISTORY_AGE: Seconds = Seconds(360 * 86_400);
 
 impl HttpProvider {
     pub fn listing_capabilities(&self) -> ListingCapabilities {
         let adapter = &self.declared;
-        let terms = |list: &LookUp| ChargeListProperties {
+        let terms = |list: &LookUpDefinition| ChargeListProperties {
             lag: list.lag,
             index_delay: match list.consistency {
                 LookUpConsistency::Strong => Seconds(0),
@@ -25,8 +27,8 @@ impl HttpProvider {
             },
             history: list.longest_period.map(|_| MAX_LIST_HISTORY_AGE),
             items: match list.detail {
-                ListedChargeDetail::Whole => ListedChargeCompleteness::Whole,
-                ListedChargeDetail::Abridged => ListedChargeCompleteness::Abridged,
+                ListedChargeDetail::Whole => ChargeListDetailLevel::Whole,
+                ListedChargeDetail::Abridged => ChargeListDetailLevel::Abridged,
             },
             selected_by: match adapter.object_kind_by_name(&list.object).fields.updated {
                 Some(_) => ChargeListTimeField::LastUpdate,
@@ -34,14 +36,15 @@ impl HttpProvider {
             },
         };
         ListingCapabilities {
-            list: adapter.period_charge_list_look_up().map(terms),
+            list: adapter.look_up_listing_charges_by_time().map(terms),
             lists_changes: !adapter.changes.is_empty(),
             settle: adapter.terms.settle,
         }
     }
 
-    /// Whether a look-up adds a warning to a paid charge, which a listed charge would lack.
-    pub fn has_caveats_on_paid_charges(&self) -> bool {
+    /// Whether a provider look-up attaches a warning from the adapter to a paid charge. A charge that comes from the
+    /// provider's list would lack that warning.
+    pub fn look_ups_warn_about_paid_charges(&self) -> bool {
         let caveats = &self.declared.caveats;
         caveats.paid.is_some() || !caveats.refunds.is_shown()
     }
@@ -53,13 +56,14 @@ impl HttpProvider {
 
     /// Whether the provider's charge list for a period includes the kind of object that this id names. It has no
     /// payouts, for example.
-    pub fn lists_object_kind_of_id(&self, id: &ProviderRef) -> bool {
+    pub fn charge_list_includes_kind_of_id(&self, id: &ProviderRef) -> bool {
         let kind = &self.declared.object_kind_for_id(id).name;
-        let list = self.declared.period_charge_list_look_up();
+        let list = self.declared.look_up_listing_charges_by_time();
         list.is_some_and(|list| kind.is_empty() || *kind == list.object)
     }
 
-    /// Whether the provider shows nothing for such an id if nobody has tried to pay it.
+    /// Whether the provider returns nothing for an id of this kind, such as a checkout's, until somebody has tried to
+    /// pay it.
     pub fn hides_unattempted_payments(&self, id: &ProviderRef) -> bool {
         self.declared.look_ups.iter().any(|look_up| {
             look_up.matched == Some(LookUpIdKind::ProviderRef)

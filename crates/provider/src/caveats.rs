@@ -1,7 +1,9 @@
 //! Applies what an adapter says about its provider's limits to the outcome of a look-up.
 
-use payments::evidence::{Absence, Class, LookupOutcome, Observed, RefundVisibility};
-use payments::query::Query;
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge, RefundVisibility,
+};
+use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
 use super::adapter::Adapter;
@@ -11,11 +13,11 @@ use super::conclude::LookUpWithResponse;
 /// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProviderLimitationWarnings {
-    /// A sentence that is shown with every successful charge.
+    /// The warning that is shown with every successful charge of this provider.
     pub paid: Option<String>,
-    /// A sentence that is shown with a refund or chargeback whose amount was not read.
+    /// The warning that is shown with a refund or chargeback whose amount was not read from the provider's response.
     pub returned: Option<String>,
-    /// A sentence that is shown when nothing is found.
+    /// The warning that is shown when a look-up at this provider finds no charge.
     pub not_found: Option<String>,
     /// A sentence that says which unpaid checkouts the provider does not show.
     pub unknown_id: Option<String>,
@@ -24,7 +26,7 @@ pub struct ProviderLimitationWarnings {
 
 pub fn apply_provider_limitations(
     adapter: &Adapter,
-    query: &Query,
+    query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
     mut outcome: LookupOutcome,
     now: Instant,
@@ -33,7 +35,7 @@ pub fn apply_provider_limitations(
         LookupOutcome::Found {
             observed, others, ..
         } => {
-            let is_paid = |hit: &&mut Observed| hit.class == Class::Succeeded;
+            let is_paid = |hit: &&mut ObservedCharge| hit.class == ChargeStatusClass::Succeeded;
             for hit in observed.iter_mut().filter(is_paid) {
                 hit.details.caveats.extend(adapter.caveats.paid.clone());
                 hit.details.refund_visibility = adapter.caveats.refunds;
@@ -59,7 +61,7 @@ pub fn apply_provider_limitations(
             if responses.iter().all(is_read)
                 && are_all_declines_final(observed, query, adapter.terms.settle, now)
             {
-                *others = Absence::Consistent;
+                *others = AbsenceCertainty::Consistent;
             }
         }
         LookupOutcome::NotFound { why, .. } => {
@@ -72,33 +74,38 @@ pub fn apply_provider_limitations(
     outcome
 }
 
-fn lacks_refund_or_chargeback_amount(hit: &Observed) -> bool {
-    hit.class == Class::ChargedBack
-        || (hit.class == Class::Reversed && hit.money.refunded.is_none())
+fn lacks_refund_or_chargeback_amount(hit: &ObservedCharge) -> bool {
+    hit.class == ChargeStatusClass::ChargedBack
+        || (hit.class == ChargeStatusClass::Reversed && hit.money.refunded.is_none())
 }
 
-/// The time of a charge, or of our request where the provider gives none.
-fn charge_or_request_time(hit: &Observed, query: &Query) -> Option<Instant> {
+/// Returns the creation time of a charge, or the time of our request if the provider reports none.
+fn charge_or_request_time(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> Option<Instant> {
     hit.created_at.or(query.window.map(|window| window.from))
 }
 
 /// Treats a decline that the bank may still overturn as pending. If the payment also has a successful charge, the
 /// decline only adds a warning, so that a customer who paid at the second attempt does not wait for days.
 fn treat_recent_declines_as_pending(
-    observed: &mut [Observed],
-    query: &Query,
+    observed: &mut [ObservedCharge],
+    query: &ProviderLookUpQuery,
     delay: Seconds,
     now: Instant,
 ) {
     if delay == Seconds(0) {
         return;
     }
-    let is_paid = |hit: &Observed| hit.class == Class::Succeeded && !hit.is_unattributed();
+    let is_paid = |hit: &ObservedCharge| {
+        hit.class == ChargeStatusClass::Succeeded && !hit.is_matched_only_by_amount_and_time()
+    };
     let has_paid = observed.iter().any(is_paid);
     let mut mentions = Vec::new();
     for hit in observed.iter_mut() {
         let until = delay.after(charge_or_request_time(hit, query).unwrap_or(now));
-        if hit.class != Class::Failed || hit.is_unattributed() || until <= now {
+        if hit.class != ChargeStatusClass::Failed
+            || hit.is_matched_only_by_amount_and_time()
+            || until <= now
+        {
             continue;
         }
         let until = until.format("%Y-%m-%d at %H:%M UTC");
@@ -106,7 +113,7 @@ fn treat_recent_declines_as_pending(
         if has_paid {
             mentions.push(format!("{} was {limit}.", hit.provider_ref));
         } else {
-            hit.class = Class::Pending;
+            hit.class = ChargeStatusClass::Pending;
             hit.raw = format!("{}: {limit}", hit.raw);
         }
     }
@@ -115,17 +122,22 @@ fn treat_recent_declines_as_pending(
     }
 }
 
-/// Whether all of the payment's own charges were declined so long ago that a search would show a later one.
+/// Whether all charges of the payment were declined, and so long ago that the provider's search would by now show any
+/// later charge.
 fn are_all_declines_final(
-    observed: &[Observed],
-    query: &Query,
+    observed: &[ObservedCharge],
+    query: &ProviderLookUpQuery,
     settle: Seconds,
     now: Instant,
 ) -> bool {
-    let is_over = |hit: &Observed| {
-        hit.class == Class::Failed
+    let is_over = |hit: &ObservedCharge| {
+        hit.class == ChargeStatusClass::Failed
             && charge_or_request_time(hit, query).is_some_and(|at| settle.after(at) < now)
     };
-    let own = || observed.iter().filter(|hit| hit.matches_queried_ids(query));
+    let own = || {
+        observed
+            .iter()
+            .filter(|hit| hit.has_any_id_from_query(query))
+    };
     own().next().is_some() && own().all(is_over)
 }

@@ -6,19 +6,19 @@
 
 use std::collections::BTreeSet;
 
-use payments::evidence::{Class, LookupOutcome, Observed};
+use payments::evidence::{ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::ProviderRef;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 
 use super::adapter::Adapter;
-use super::read::Charge;
+use super::read::ParsedProviderCharge;
 
-/// Keeps either each checkout or its payments in the outcome of a look-up, but not both, regardless of which request
-/// found them.
-pub fn keep_checkout_or_payments(
+/// Removes duplicates from the outcome of a provider look-up: it keeps either a hosted checkout or the payments made in
+/// it, never both, whichever request found them.
+pub fn deduplicate_checkouts_and_payments(
     adapter: &Adapter,
-    query: &Query,
+    query: &ProviderLookUpQuery,
     outcome: &mut LookupOutcome,
     now: Instant,
 ) {
@@ -30,14 +30,14 @@ pub fn keep_checkout_or_payments(
     };
     for mut checkout in observed.clone() {
         let id = checkout.provider_ref.clone();
-        let is_within = |hit: &Observed| hit.aliases.contains(&id);
+        let is_within = |hit: &ObservedCharge| hit.aliases.contains(&id);
         let attempts = || observed.iter().filter(|hit| is_within(hit));
         let Some(last) = attempts().max_by_key(|hit| hit.created_at) else {
             continue;
         };
-        let stands = checkout.class != Class::Failed
-            && !(is_over && checkout.class == Class::Open)
-            && attempts().all(|hit| hit.class == Class::Failed);
+        let stands = checkout.class != ChargeStatusClass::Failed
+            && !(is_over && checkout.class == ChargeStatusClass::Open)
+            && attempts().all(|hit| hit.class == ChargeStatusClass::Failed);
         checkout.details.declined_because = Some(last.raw.clone());
         observed.retain(|hit| hit.provider_ref != id && !(stands && is_within(hit)));
         observed.extend(stands.then_some(checkout));
@@ -45,32 +45,45 @@ pub fn keep_checkout_or_payments(
 }
 
 /// Given a hosted checkout and its payments, returns the one that best shows the checkout's state.
-pub fn representative_charge(charges: Vec<Charge>) -> Option<Charge> {
+pub fn representative_charge(charges: Vec<ParsedProviderCharge>) -> Option<ParsedProviderCharge> {
     charges.into_iter().min_by_key(|charge| {
         let rank = match charge.class {
-            Class::Succeeded | Class::Disputed | Class::Refunding => 0,
-            Class::Authorised | Class::Pending => 1,
-            Class::Reversed | Class::ChargedBack => 2,
-            Class::Unrecognised => 3,
-            Class::Open => 4,
-            Class::Failed => 5,
+            ChargeStatusClass::Succeeded
+            | ChargeStatusClass::Disputed
+            | ChargeStatusClass::Refunding => 0,
+            ChargeStatusClass::Authorised | ChargeStatusClass::Pending => 1,
+            ChargeStatusClass::Reversed | ChargeStatusClass::ChargedBack => 2,
+            ChargeStatusClass::Unrecognised => 3,
+            ChargeStatusClass::Open => 4,
+            ChargeStatusClass::Failed => 5,
         };
         (rank, charge.created_at)
     })
 }
 
-/// Leaves the id of each checkout on the one listed charge that pays it. A paid row that stores the
-/// id is then not compared with an earlier attempt, and does not record a second charge.
-pub fn assign_checkout_to_paying_charge(charges: &mut [Charge]) {
-    let mut sharing: Vec<&mut Charge> = charges
+/// Keeps each checkout's id only on the one listed charge that pays the checkout, and removes it from the other
+/// attempts. A paid payment row that stores the checkout's id is then not compared with an earlier attempt, and does
+/// not count as recording a second charge.
+pub fn assign_checkout_to_paying_charge(charges: &mut [ParsedProviderCharge]) {
+    let mut sharing: Vec<&mut ParsedProviderCharge> = charges
         .iter_mut()
         .filter(|charge| !charge.checkout_ids().is_empty())
         .collect();
-    sharing.sort_by_key(|charge| (charge.class != Class::Succeeded, charge.created_at));
+    sharing.sort_by_key(|charge| {
+        (
+            charge.class != ChargeStatusClass::Succeeded,
+            charge.created_at,
+        )
+    });
     let mut paid: BTreeSet<ProviderRef> = BTreeSet::new();
     for charge in sharing {
         let is_taken = charge.checkout_ids().iter().any(|id| paid.contains(id));
-        if is_taken || matches!(charge.class, Class::Failed | Class::Open) {
+        if is_taken
+            || matches!(
+                charge.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Open
+            )
+        {
             charge.remove_checkout_ids();
         }
         paid.extend(charge.checkout_ids().iter().cloned());

@@ -5,21 +5,23 @@
 
 use std::collections::BTreeMap;
 
-use payments::evidence::{Absence, ChargeMatchBasis, Class, LookupOutcome, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, LookupOutcome, ObservedCharge,
+};
 use payments::ids::ProviderRef;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
-use super::adapter::{FilterSupport, LookUp, LookUpConsistency};
+use super::adapter::{LookUpConsistency, LookUpDefinition, ProviderFilterSupport};
 use super::ask::{LookUpCompleteness, LookUpResponse};
 use super::reply::AttemptPeriodListing;
 use super::template::{LookUpIdKind, LookUpSkipReason};
 
-pub type LookUpWithResponse<'a> = (&'a LookUp, LookUpResponse);
+pub type LookUpWithResponse<'a> = (&'a LookUpDefinition, LookUpResponse);
 
-/// Returns the overall outcome of the given look-ups.
+/// Combines the responses to several provider look-ups for one payment into one outcome.
 pub fn combine_look_up_results(
-    query: &Query,
+    query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
     period: AttemptPeriodListing,
 ) -> LookupOutcome {
@@ -29,12 +31,12 @@ pub fn combine_look_up_results(
         );
     };
     let (complete, failed) = (
-        are_all_charges_known(responses),
+        responses_hold_all_payment_charges(responses),
         describe_failed_look_ups(query, responses, &observed),
     );
     // A declined charge of another payment took no money. If all charges are known, this payment
     // has none.
-    let declined = |hit: &Observed| hit.class == Class::Failed;
+    let declined = |hit: &ObservedCharge| hit.class == ChargeStatusClass::Failed;
     let none_of_it = complete
         && observed
             .iter()
@@ -58,7 +60,7 @@ pub fn combine_look_up_results(
                 unreachable_outcome("the record has no id that this provider can look up")
             }
             AttemptPeriodListing::Skip => LookupOutcome::NotFound {
-                absence: Absence::MayHaveMissed,
+                absence: AbsenceCertainty::MayHaveMissed,
                 why: "the provider has no search by our ids".to_owned(),
             },
         };
@@ -99,9 +101,9 @@ fn unreachable_outcome(why: &str) -> LookupOutcome {
     }
 }
 
-/// Whether the responses certainly hold all charges of the payment. That takes one list by our id,
-/// or the lists by time of every kind of object together.
-pub fn are_all_charges_known(responses: &[LookUpWithResponse<'_>]) -> bool {
+/// Whether the provider's responses certainly contain all charges of the payment. That requires one complete list
+/// filtered by our id, or a complete list by time for every kind of provider object.
+pub fn responses_hold_all_payment_charges(responses: &[LookUpWithResponse<'_>]) -> bool {
     let is_whole = |(look_up, part): &&LookUpWithResponse<'_>| {
         look_up.returns_all_payment_charges()
             && part.rest == LookUpCompleteness::Complete
@@ -120,10 +122,13 @@ pub fn are_all_charges_known(responses: &[LookUpWithResponse<'_>]) -> bool {
     whole.any(|(look_up, _)| look_up.matched.is_some() || by_time().all(is_listed))
 }
 
-/// Returns every charge once, or `None` if two equally reliable responses describe one charge
-/// differently.
-fn merge_charges(query: &Query, responses: &[LookUpWithResponse<'_>]) -> Option<Vec<Observed>> {
-    let mut hits: BTreeMap<&ProviderRef, (&LookUp, Observed)> = BTreeMap::new();
+/// Merges the charges from several provider responses so that each appears once. Returns `None` if two equally reliable
+/// responses describe the same charge differently.
+fn merge_charges(
+    query: &ProviderLookUpQuery,
+    responses: &[LookUpWithResponse<'_>],
+) -> Option<Vec<ObservedCharge>> {
+    let mut hits: BTreeMap<&ProviderRef, (&LookUpDefinition, ObservedCharge)> = BTreeMap::new();
     for (look_up, part) in responses {
         for hit in &part.hits {
             let mut newer = hit.clone();
@@ -146,8 +151,9 @@ fn merge_charges(query: &Query, responses: &[LookUpWithResponse<'_>]) -> Option<
                 }
                 (LookUpConsistency::Strong, LookUpConsistency::Search) => {}
                 // An attempt whose payment intent could not be read again does not contradict that intent.
-                _ if first.object != look_up.object && newer.class == Class::Failed => {}
-                _ if first.object != look_up.object && known.class == Class::Failed => {
+                _ if first.object != look_up.object && newer.class == ChargeStatusClass::Failed => {
+                }
+                _ if first.object != look_up.object && known.class == ChargeStatusClass::Failed => {
                     *known = newer;
                 }
                 _ if observations_disagree(known, &newer) => return None,
@@ -160,7 +166,7 @@ fn merge_charges(query: &Query, responses: &[LookUpWithResponse<'_>]) -> Option<
 
 /// Adds the ids that another response has for the same charge. One response may have come through a wrapper object,
 /// such as a Checkout Session.
-fn merge_charge_ids(hit: &mut Observed, other: &Observed) {
+fn merge_charge_ids(hit: &mut ObservedCharge, other: &ObservedCharge) {
     for alias in &other.aliases {
         if !hit.is_known_by_id(alias) {
             hit.aliases.push(alias.clone());
@@ -177,7 +183,7 @@ fn merge_charge_ids(hit: &mut Observed, other: &Observed) {
     }
 }
 
-fn observations_disagree(one: &Observed, other: &Observed) -> bool {
+fn observations_disagree(one: &ObservedCharge, other: &ObservedCharge) -> bool {
     one.class != other.class
         || one.money != other.money
         || one.mode != other.mode
@@ -186,14 +192,14 @@ fn observations_disagree(one: &Observed, other: &Observed) -> bool {
         || one.provider_key != other.provider_key
 }
 
-fn belongs_to_order(hit: &Observed, query: &Query) -> bool {
+fn belongs_to_order(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
     let orders = hit.order.as_ref().zip(query.order.as_ref());
     orders.is_some_and(|(theirs, ours)| {
         compare_order_ids(theirs.as_str(), ours.as_str()) != OrderIdSimilarity::Other
     })
 }
 
-fn belongs_to_payment(hit: &Observed, query: &Query) -> bool {
+fn belongs_to_payment(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
     (query.provider_key.is_some() && hit.provider_key == query.provider_key)
         || (query.payment.is_some() && hit.reference == query.payment)
         || query
@@ -202,27 +208,27 @@ fn belongs_to_payment(hit: &Observed, query: &Query) -> bool {
             .is_some_and(|wanted| has_provider_ref(hit, wanted))
 }
 
-fn has_provider_ref(hit: &Observed, wanted: &ProviderRef) -> bool {
+fn has_provider_ref(hit: &ObservedCharge, wanted: &ProviderRef) -> bool {
     hit.provider_ref == *wanted || hit.aliases.contains(wanted)
 }
 
 /// Describes the failed look-ups that could have found more charges.
 fn describe_failed_look_ups(
-    query: &Query,
+    query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
-    observed: &[Observed],
+    observed: &[ObservedCharge],
 ) -> Option<(String, Option<u64>)> {
-    let complete = are_all_charges_known(responses);
+    let complete = responses_hold_all_payment_charges(responses);
     let stored_is_there = || {
         let stored = query.provider_ref.as_ref();
         stored.is_some_and(|stored| observed.iter().any(|hit| has_provider_ref(hit, stored)))
     };
     // Some providers answer an unknown parameter with a server error. That must not block what the others found.
-    let found_by_declared = responses
-        .iter()
-        .any(|(look_up, part)| look_up.support == FilterSupport::Declared && !part.hits.is_empty());
-    let needed = |look_up: &LookUp| match (look_up.matched, look_up.consistency) {
-        _ if look_up.support == FilterSupport::Optional && found_by_declared => false,
+    let found_by_declared = responses.iter().any(|(look_up, part)| {
+        look_up.support == ProviderFilterSupport::Declared && !part.hits.is_empty()
+    });
+    let needed = |look_up: &LookUpDefinition| match (look_up.matched, look_up.consistency) {
+        _ if look_up.support == ProviderFilterSupport::Optional && found_by_declared => false,
         _ if !complete => true,
         (_, LookUpConsistency::Search)
         | (
@@ -238,7 +244,7 @@ fn describe_failed_look_ups(
             && part.rest < LookUpCompleteness::TooLong(0)
     });
     let is_paid =
-        |hit: &Observed| hit.class.has_ever_moved_money() && belongs_to_payment(hit, query);
+        |hit: &ObservedCharge| hit.class.has_ever_moved_money() && belongs_to_payment(hit, query);
     let by_id = by_id || observed.iter().any(is_paid);
     // A reason that several look-ups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
@@ -273,21 +279,21 @@ fn describe_failed_look_ups(
     (!message.is_empty()).then(|| (message.join("; "), longest))
 }
 
-/// Returns how certain it is that no charge exists. It is certain only if a consistent look-up by key, by our reference
-/// or by time was read to its end. An unknown provider id says nothing about other charges, and an order covers more
-/// than this payment.
-fn certainty_that_no_charge_exists(responses: &[LookUpWithResponse<'_>]) -> Absence {
+/// Returns how certain it is that no charge exists. It is certain only if a strongly consistent look-up by idempotency
+/// key, by our reference or by time was read to its last page. A charge id that the provider does not know says nothing
+/// about other charges, and a look-up by order covers more than this payment.
+fn certainty_that_no_charge_exists(responses: &[LookUpWithResponse<'_>]) -> AbsenceCertainty {
     let foreign = responses
         .iter()
         .any(|(_, part)| part.rest == LookUpCompleteness::FilterIgnored);
-    if are_all_charges_known(responses) && !foreign {
-        Absence::Consistent
+    if responses_hold_all_payment_charges(responses) && !foreign {
+        AbsenceCertainty::Consistent
     } else {
-        Absence::MayHaveMissed
+        AbsenceCertainty::MayHaveMissed
     }
 }
 
-fn describe_look_up_result(look_up: &LookUp, part: &LookUpResponse) -> String {
+fn describe_look_up_result(look_up: &LookUpDefinition, part: &LookUpResponse) -> String {
     let name = &look_up.name;
     match &part.rest {
         LookUpCompleteness::NotAsked(LookUpSkipReason::Absent(id)) => {

@@ -12,13 +12,13 @@ pub struct JsonFieldCondition(pub Vec<(JsonPointer, Vec<ExpectedValue>)>);
 pub enum ExpectedValue {
     /// Matches any value but null.
     Any,
-    /// A number above zero, which may be written as a string.
+    /// Matches a number above zero, including one that is written as a JSON string.
     Positive,
-    /// A time in the past.
+    /// The field has to hold a time in the past.
     Past,
     /// A string that begins with this text.
     Prefix(String),
-    /// Exactly this string, number or boolean.
+    /// The field has to equal this string, number or boolean.
     Value(Json),
 }
 

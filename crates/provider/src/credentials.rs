@@ -25,7 +25,8 @@ pub struct Credentials {
     pub scheme: ProviderAuthScheme,
     secret: SecretString,
     user: SecretString,
-    /// The headers that authenticate each request. Logins and signed queries have none.
+    /// The HTTP headers that authenticate each request. They are empty if the provider uses a token login or signed
+    /// status queries.
     headers: HeaderMap,
 }
 
@@ -51,7 +52,7 @@ impl Credentials {
                 if let Some(user_header) = &auth.user_header {
                     headers.push((
                         header(user_header)?,
-                        credentials.second_credential().to_owned(),
+                        credentials.client_id_or_merchant_code().to_owned(),
                     ));
                 }
             }
@@ -85,7 +86,7 @@ impl Credentials {
     }
 
     /// Returns the second credential, such as a client id, or an empty string if there is none.
-    pub fn second_credential(&self) -> &str {
+    pub fn client_id_or_merchant_code(&self) -> &str {
         self.user.expose_secret()
     }
 
@@ -95,7 +96,7 @@ impl Credentials {
 
     /// The credentials as HTTP Basic encodes them.
     pub fn encode_basic_auth(&self) -> String {
-        STANDARD.encode(match self.second_credential() {
+        STANDARD.encode(match self.client_id_or_merchant_code() {
             "" => format!("{}:", self.secret()),
             user => format!("{user}:{}", self.secret()),
         })
@@ -107,7 +108,7 @@ impl Credentials {
             return text.to_owned();
         }
         let basic = self.encode_basic_auth();
-        let users = self.second_credential().split(':');
+        let users = self.client_id_or_merchant_code().split(':');
         let users = users.filter(|part| part.len() >= MIN_CREDENTIAL_LENGTH_TO_REDACT);
         // A variable may hold the scheme's word too, as in "Bearer abc".
         let secret = self.secret().split_whitespace().last();

@@ -1,6 +1,6 @@
 //! The address of a charge in the provider's dashboard. It is shown, and never requested.
 
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use payments::ids::ProviderRef;
 
 use super::json::{Json, JsonPointer};
@@ -10,7 +10,7 @@ use super::template::percent_encoded;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DashboardUrls {
     pub live: DashboardUrlTemplate,
-    /// The address of a test charge, where it differs.
+    /// The dashboard URL template for a test-mode charge, if it differs from the one for a live charge.
     pub test: Option<DashboardUrlTemplate>,
 }
 
@@ -18,15 +18,24 @@ pub struct DashboardUrls {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DashboardUrlTemplate {
     before: String,
-    /// The field with the id, or `None` for the charge's main id.
+    /// The JSON field that holds the id to put into the URL, or `None` to use the charge's main id.
     field: Option<JsonPointer>,
     after: String,
 }
 
 impl DashboardUrls {
-    /// Returns the address of a charge, unless it lacks the id that the address needs.
-    pub fn charge_url(&self, id: &ProviderRef, json: &Json, mode: Option<Mode>) -> Option<String> {
-        let test = self.test.as_ref().filter(|_| mode == Some(Mode::Test));
+    /// Returns the URL of a charge in the provider's dashboard, or `None` if the charge lacks the id that the URL
+    /// needs.
+    pub fn charge_url(
+        &self,
+        id: &ProviderRef,
+        json: &Json,
+        mode: Option<LiveOrTestMode>,
+    ) -> Option<String> {
+        let test = self
+            .test
+            .as_ref()
+            .filter(|_| mode == Some(LiveOrTestMode::Test));
         let address = test.unwrap_or(&self.live);
         let id = match &address.field {
             Some(field) => json.value_at(field)?.scalar_text()?,

@@ -1,9 +1,9 @@
 //! Finds the event that announced a charge, so that a person can send it to the application again.
 
-use payments::application::{ResendableWebhookEvent, WebhookEventIdLookup};
-use payments::evidence::Observed;
+use payments::application::{ResendableWebhookEvent, WebhookEventIdSearchResult};
+use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::Seconds;
 
 use super::answer::classify_response;
@@ -15,15 +15,15 @@ use super::template::{RequestPathTemplate, percent_encoded};
 /// The provider normally creates a charge's event within this time of the charge.
 const TYPICAL_EVENT_DELAY: Seconds = Seconds(60);
 
-/// The most pages that are read of each period.
+/// The maximum number of pages of the provider's event list that are read for each searched period.
 const MAX_PAGES_PER_PERIOD: usize = 3;
 
 /// The `[events]` section of an adapter, which says how to list and read the provider's events.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EventListSettings {
-    /// Lists the events of a period.
+    /// The path of the request that lists the provider's events of a period.
     pub path: RequestPathTemplate,
-    /// The query parameter that is repeated for each wanted type.
+    /// The name of the query parameter that filters the event list by type. It is repeated for each wanted event type.
     pub type_parameter: String,
     /// The query parameter that takes the id of a page's last event.
     pub page_parameter: String,
@@ -31,11 +31,11 @@ pub struct EventListSettings {
     pub more: JsonPointer,
     pub id: JsonPointer,
     pub kind: JsonPointer,
-    /// The fields in which an event names its charge, by any of the charge's ids.
+    /// The fields of a provider event that identify its charge. They may hold any of the charge's ids.
     pub charge: Vec<JsonPointer>,
     /// The field with the number of an event's deliveries that have not succeeded.
     pub undelivered: Option<JsonPointer>,
-    /// The types that announce a paid charge, the most specific first.
+    /// The event types that announce a paid charge, the most specific first.
     pub paid: Vec<PaidEventType>,
     /// A sentence that explains how to have the provider send an event again.
     pub resend: Option<String>,
@@ -56,8 +56,8 @@ struct ListedEvent {
 }
 
 impl EventListSettings {
-    /// The types that may announce this charge, the likeliest first.
-    fn event_types_for_charge(&self, charge: &Observed) -> Vec<&str> {
+    /// Returns the types of provider event that may announce this charge, the likeliest first.
+    fn event_types_for_charge(&self, charge: &ObservedCharge) -> Vec<&str> {
         let has_id = |paid: &&PaidEventType| {
             let mut ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
             ids.any(|id| id.as_str().starts_with(&paid.id_prefix))
@@ -67,7 +67,7 @@ impl EventListSettings {
         all.map(|paid| paid.kind.as_str()).collect()
     }
 
-    fn parse_event_of_charge(&self, event: &Json, charge: &Observed) -> Option<ListedEvent> {
+    fn parse_event_of_charge(&self, event: &Json, charge: &ObservedCharge) -> Option<ListedEvent> {
         let mut names = self
             .charge
             .iter()
@@ -83,11 +83,12 @@ impl EventListSettings {
 }
 
 impl HttpProvider {
-    /// Returns the event to send again for a paid charge: one of type `wanted`, or else the likeliest. An event that could not
-    /// be found is named by its type. `None`: the adapter declares no events.
+    /// Returns the webhook event to send again for a paid charge, which is one of type `wanted` or else of the
+    /// likeliest type. If no such event is found, only its type is returned, and if the adapter declares no events, the
+    /// result is `None`.
     pub async fn find_event_to_resend(
         &self,
-        charge: &Observed,
+        charge: &ObservedCharge,
         wanted: Option<&str>,
         account: Option<&ProviderAccount>,
     ) -> Option<ResendableWebhookEvent> {
@@ -102,7 +103,7 @@ impl HttpProvider {
             account,
         };
         let (kind, id) = match search.find_best_charge_event().await {
-            Ok(found) => (found.kind, WebhookEventIdLookup::Found(found.id)),
+            Ok(found) => (found.kind, WebhookEventIdSearchResult::Found(found.id)),
             Err(missing) => (likeliest, missing),
         };
         Some(ResendableWebhookEvent {
@@ -116,7 +117,7 @@ impl HttpProvider {
 struct EventSearch<'a> {
     provider: &'a HttpProvider,
     events: &'a EventListSettings,
-    charge: &'a Observed,
+    charge: &'a ObservedCharge,
     types: Vec<&'a str>,
     account: Option<&'a ProviderAccount>,
 }
@@ -124,9 +125,9 @@ struct EventSearch<'a> {
 impl EventSearch<'_> {
     /// Searches the provider's events in the minutes around the charge, and then in the time since, because a bank
     /// debit succeeds days later.
-    async fn find_best_charge_event(&self) -> Result<ListedEvent, WebhookEventIdLookup> {
+    async fn find_best_charge_event(&self) -> Result<ListedEvent, WebhookEventIdSearchResult> {
         let at = self.charge.details.paid_at.or(self.charge.created_at);
-        let at = at.ok_or(WebhookEventIdLookup::NotKnown)?;
+        let at = at.ok_or(WebhookEventIdSearchResult::NotKnown)?;
         let periods = [
             (
                 TYPICAL_EVENT_DELAY.before(at),
@@ -138,7 +139,7 @@ impl EventSearch<'_> {
             ),
         ];
         for (from, to) in periods.into_iter().filter(|(from, to)| from < to) {
-            let listed = self.list_charge_events(Window { from, to }).await?;
+            let listed = self.list_charge_events(TimeWindow { from, to }).await?;
             // The event whose delivery failed is the one that the application listens to.
             let ranked = listed.into_iter().filter_map(|event| {
                 let place = self.types.iter().position(|kind| *kind == event.kind)?;
@@ -148,26 +149,26 @@ impl EventSearch<'_> {
                 return Ok(best);
             }
         }
-        Err(WebhookEventIdLookup::NotListed)
+        Err(WebhookEventIdSearchResult::NotListed)
     }
 
     async fn list_charge_events(
         &self,
-        period: Window,
-    ) -> Result<Vec<ListedEvent>, WebhookEventIdLookup> {
+        period: TimeWindow,
+    ) -> Result<Vec<ListedEvent>, WebhookEventIdSearchResult> {
         let events = self.events;
         let mut target = events
             .path
             .fill_for_period(period)
-            .map_err(|_| WebhookEventIdLookup::NotKnown)?;
+            .map_err(|_| WebhookEventIdSearchResult::NotKnown)?;
         for kind in &self.types {
             target = append_query_parameter(&target, &events.type_parameter, kind);
         }
         let mut listed = Vec::new();
-        let mut page = self.fetch_page(&target).await?;
+        let mut page = self.fetch_page_of_events(&target).await?;
         for pages_read in 1.. {
             let Some(Json::List(items)) = page.value_at(&events.items) else {
-                return Err(WebhookEventIdLookup::NotKnown);
+                return Err(WebhookEventIdSearchResult::NotKnown);
             };
             listed.extend(
                 items
@@ -182,22 +183,24 @@ impl EventSearch<'_> {
                 break;
             };
             let next = append_query_parameter(&target, &events.page_parameter, last);
-            page = self.fetch_page(&next).await?;
+            page = self.fetch_page_of_events(&next).await?;
         }
         Ok(listed)
     }
 
-    async fn fetch_page(&self, target: &str) -> Result<Json, WebhookEventIdLookup> {
+    async fn fetch_page_of_events(&self, target: &str) -> Result<Json, WebhookEventIdSearchResult> {
         let client = &self.provider.client;
         let header = self.provider.declared.account_header.as_ref();
         let account = header.zip(self.account.map(ProviderAccount::as_str));
         let reply = client.get(target, account, None).await;
-        let reply = reply.map_err(|_| WebhookEventIdLookup::NotKnown)?;
+        let reply = reply.map_err(|_| WebhookEventIdSearchResult::NotKnown)?;
         if reply.status == 403 {
-            return Err(WebhookEventIdLookup::Forbidden);
+            return Err(WebhookEventIdSearchResult::Forbidden);
         }
         let body = classify_response(&reply, &[], &self.provider.declared, client);
-        body.ok().flatten().ok_or(WebhookEventIdLookup::NotKnown)
+        body.ok()
+            .flatten()
+            .ok_or(WebhookEventIdSearchResult::NotKnown)
     }
 }
 

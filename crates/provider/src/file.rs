@@ -13,9 +13,9 @@ mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use payments::evidence::{Mode, RefundVisibility};
+use payments::evidence::{LiveOrTestMode, RefundVisibility};
 use payments::ids::ProviderName;
-use payments::links::Links;
+use payments::links::ChargeFieldLinks;
 use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
@@ -25,7 +25,7 @@ use super::amount::{AmountNotation, ProviderAmountFormat};
 use super::auth::ProviderAuthScheme;
 use super::caveats::ProviderLimitationWarnings;
 use super::condition::JsonFieldCondition;
-use super::declared::{self, Section, TomlFileError, TomlReader};
+use super::declared::{self, TomlFileError, TomlReader, TomlSection};
 use super::json::JsonPointer;
 use super::object::ProviderObjectKind;
 use look_up::LookUpPurpose;
@@ -41,7 +41,7 @@ pub fn parse_adapter_file(text: &str) -> Result<Adapter, Vec<TomlFileError>> {
     }
 }
 
-fn parse_adapter_sections(mut top: Section<'_>) -> Adapter {
+fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
     let definition = vec![top.canonical_text()];
     let auth = top.read_subtable("auth").map(auth::parse_auth_section);
     let own_header = auth.as_ref().map(|auth| auth.header.as_str());
@@ -57,13 +57,13 @@ fn parse_adapter_sections(mut top: Section<'_>) -> Adapter {
     let main = object::main(&mut top);
     let mut objects: Vec<ProviderObjectKind> = top
         .read_subtable("objects")
-        .map(Section::into_named_subtables)
+        .map(TomlSection::into_named_subtables)
         .unwrap_or_default()
         .into_iter()
         .map(|(name, section)| object::parse_object_kind_section(name.into_inner(), section))
         .collect();
     for object in &mut objects {
-        object.pair_id_fields_with_charge_object(&main.fields);
+        object.map_id_fields_to_main_object(&main.fields);
     }
     let read_look_up = |section| {
         look_up::parse_look_up(
@@ -128,7 +128,7 @@ fn parse_adapter_sections(mut top: Section<'_>) -> Adapter {
             .read_subtable("limits")
             .map(parse_provider_limits_section)
             .unwrap_or_default(),
-        confirms: super::adapter::DeclinedIntentConfirmer::default(),
+        confirms: super::adapter::WhoRetriesDeclinedIntent::default(),
         key_encoding: parse_optional_value(&mut top, "key_encoding", |word| {
             parse_keyword(
                 word,
@@ -167,7 +167,7 @@ fn parse_adapter_sections(mut top: Section<'_>) -> Adapter {
         objects,
         link_fields: top.parse_string_list("link_fields", JsonPointer::parse),
         wrapper_fields: top.parse_string_list("wrapper_fields", JsonPointer::parse),
-        links: Links::default(),
+        links: ChargeFieldLinks::default(),
         used_objects: BTreeSet::new(),
         capacity: top
             .read_subtable("capacity")
@@ -187,7 +187,7 @@ fn parse_adapter_sections(mut top: Section<'_>) -> Adapter {
     adapter
 }
 
-fn required_section<'r>(top: &mut Section<'r>, key: &'static str) -> Option<Section<'r>> {
+fn required_section<'r>(top: &mut TomlSection<'r>, key: &'static str) -> Option<TomlSection<'r>> {
     let found = top.read_subtable(key);
     if found.is_none() {
         top.report_error(
@@ -200,7 +200,7 @@ fn required_section<'r>(top: &mut Section<'r>, key: &'static str) -> Option<Sect
 
 /// Reads an optional value with `parse`, whose error says what is expected.
 fn parse_optional_value<T: Default>(
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
     key: &'static str,
     parse: impl FnOnce(&str) -> Result<T, String>,
 ) -> T {
@@ -212,7 +212,7 @@ fn parse_optional_value<T: Default>(
 
 /// Reads a required value with `parse`.
 fn parse_required_value<T: Default>(
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
     key: &'static str,
     parse: impl FnOnce(&str) -> Result<T, String>,
 ) -> T {
@@ -225,17 +225,18 @@ fn parse_plain_text(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-fn optional_text(section: &mut Section<'_>, key: &'static str) -> Option<String> {
+fn optional_text(section: &mut TomlSection<'_>, key: &'static str) -> Option<String> {
     section.read_string(key).map(toml::Spanned::into_inner)
 }
 
-pub fn optional_duration(section: &mut Section<'_>, key: &'static str) -> Option<Seconds> {
+pub fn optional_duration(section: &mut TomlSection<'_>, key: &'static str) -> Option<Seconds> {
     section.read_duration(key).map(toml::Spanned::into_inner)
 }
 
-/// Reads a boolean key, and returns `value` if it equals `when`. Otherwise, or without the key, returns the default.
+/// Reads a boolean TOML key, and returns `value` if the boolean equals `when`. Returns the default of `T` if the
+/// boolean differs or the key is missing.
 fn value_if_boolean_key_matches<T: Default>(
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
     key: &'static str,
     when: bool,
     value: T,
@@ -248,7 +249,7 @@ fn value_if_boolean_key_matches<T: Default>(
     }
 }
 
-fn optional_json_pointer(section: &mut Section<'_>, key: &'static str) -> Option<JsonPointer> {
+fn optional_json_pointer(section: &mut TomlSection<'_>, key: &'static str) -> Option<JsonPointer> {
     parse_optional_value(section, key, |text| JsonPointer::parse(text).map(Some))
 }
 
@@ -264,7 +265,7 @@ fn parse_keyword<T: Copy>(word: &str, known: &[(&str, T)]) -> Result<T, String> 
         })
 }
 
-fn parse_amount_format(top: &mut Section<'_>) -> ProviderAmountFormat {
+fn parse_amount_format(top: &mut TomlSection<'_>) -> ProviderAmountFormat {
     let notation = parse_required_value(top, "amounts", |word| {
         parse_keyword(
             word,
@@ -293,7 +294,7 @@ fn parse_amount_format(top: &mut Section<'_>) -> ProviderAmountFormat {
     }
 }
 
-fn parse_provider_limits_section(mut section: Section<'_>) -> ProviderLimitationWarnings {
+fn parse_provider_limits_section(mut section: TomlSection<'_>) -> ProviderLimitationWarnings {
     const REFUND_VISIBILITY_KEYWORDS: [(&str, RefundVisibility); 2] = [
         ("shown", RefundVisibility::Shown),
         ("hidden", RefundVisibility::Hidden),
@@ -311,7 +312,7 @@ fn parse_provider_limits_section(mut section: Section<'_>) -> ProviderLimitation
     caveats
 }
 
-fn parse_unsupported_id_prefixes(mut section: Section<'_>) -> BTreeMap<String, String> {
+fn parse_unsupported_id_prefixes(mut section: TomlSection<'_>) -> BTreeMap<String, String> {
     let kinds = section
         .read_remaining_values("a text in quotes, such as \"a subscription\"", |value| {
             value.as_str().map(str::to_owned)
@@ -326,25 +327,28 @@ fn parse_unsupported_id_prefixes(mut section: Section<'_>) -> BTreeMap<String, S
     by_prefix
 }
 
-fn parse_success_condition(mut section: Section<'_>) -> Option<JsonFieldCondition> {
+fn parse_success_condition(mut section: TomlSection<'_>) -> Option<JsonFieldCondition> {
     section.require_key("when");
     let when = section.read_subtable("when").map(state::parse_condition);
     section.report_unknown_keys();
     when
 }
 
-fn parse_live_and_test_urls(top: &mut Section<'_>) -> Vec<(Mode, String)> {
+fn parse_live_and_test_urls(top: &mut TomlSection<'_>) -> Vec<(LiveOrTestMode, String)> {
     let read = |(key, mode)| {
         top.parse_string_list(key, |url| {
             address::validate_base_url(url).map(|_| (mode, url.to_owned()))
         })
     };
-    let keys = [("live_urls", Mode::Live), ("test_urls", Mode::Test)];
+    let keys = [
+        ("live_urls", LiveOrTestMode::Live),
+        ("test_urls", LiveOrTestMode::Test),
+    ];
     keys.into_iter().flat_map(read).collect()
 }
 
-/// Reads `timeout`, which an adapter and a provider's section both have.
-pub fn parse_timeout(section: &mut Section<'_>) -> Option<Seconds> {
+/// Parses the key `timeout`, which may appear both in an adapter file and in a provider's configuration section.
+pub fn parse_timeout(section: &mut TomlSection<'_>) -> Option<Seconds> {
     const MAX_TIMEOUT_SECONDS: u64 = 3_600;
     parse_optional_value(section, "timeout", |text| {
         match declared::parse_duration(text)? {
@@ -355,7 +359,7 @@ pub fn parse_timeout(section: &mut Section<'_>) -> Option<Seconds> {
 }
 
 /// Reports the mistakes that involve several sections of an adapter file.
-fn report_cross_section_mistakes(adapter: &Adapter, top: &Section<'_>) {
+fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
     let wrong = |what| top.report_error(&top.source_span(), what);
     let mut lists = adapter
         .look_ups

@@ -10,8 +10,8 @@ use payments::text::encode_hex;
 
 use super::adapter::Adapter;
 
-/// Identifies a provider account by a hash of its address, headers, declared links and credentials, in each storage key
-/// format.
+/// Identifies a provider account by a hash of its URL, HTTP headers, configured id links and credentials. It holds one
+/// hash for each format of the key under which the reconciliation state is stored.
 pub struct ProviderAccountFingerprint {
     v1: String,
     v2: String,

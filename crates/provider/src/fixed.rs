@@ -34,14 +34,14 @@ pub enum SignedStatusQuery {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub enum HardCodedPostRequest<'q> {
+pub enum LoginOrStatusPostRequest<'q> {
     Login(TokenLoginKind),
-    Status(SignedStatusQuery, &'q StatusQueryInputs),
+    Status(SignedStatusQuery, &'q SignedStatusQueryInputs),
 }
 
-/// The inputs of a status query.
+/// The values from which a signed request for a payment's status is built.
 #[derive(Debug, Clone)]
-pub struct StatusQueryInputs {
+pub struct SignedStatusQueryInputs {
     /// Our payment id, as it was sent to the provider.
     pub reference: InjectionSafeId,
     /// The time at which the payment was created.
@@ -91,7 +91,8 @@ impl SignedStatusQuery {
         }
     }
 
-    /// Whether the second credential has the expected format. An invalid one is never sent.
+    /// Whether the provider's second credential from `user_env`, such as a merchant code, has the expected format. An
+    /// invalid credential is never sent.
     pub fn is_valid_second_credential(self, user: &str) -> bool {
         let is_plain = |text| InjectionSafeId::new(text).is_some();
         match self {
@@ -104,8 +105,9 @@ impl SignedStatusQuery {
     }
 }
 
-impl HardCodedPostRequest<'_> {
-    /// Builds the request below `base`. Returns `None` if a credential cannot be sent.
+impl LoginOrStatusPostRequest<'_> {
+    /// Builds the POST request, with its path appended to the URL `base`. Returns `None` if a credential cannot be
+    /// sent.
     pub fn build(self, client: &Client, base: &Url, keys: &Credentials) -> Option<RequestBuilder> {
         let path = match self {
             Self::Login(login) => login.path(),
@@ -125,14 +127,14 @@ impl HardCodedPostRequest<'_> {
             Self::Login(TokenLoginKind::Airwallex) => request
                 .header(
                     "x-client-id",
-                    sensitive_header_value(keys.second_credential())?,
+                    sensitive_header_value(keys.client_id_or_merchant_code())?,
                 )
                 .header("x-api-key", sensitive_header_value(keys.secret())?)
                 .header(CONTENT_TYPE, JSON_CONTENT_TYPE)
                 .header(CONTENT_LENGTH, "0")
                 .body(""),
             Self::Status(query, _)
-                if !query.is_valid_second_credential(keys.second_credential()) =>
+                if !query.is_valid_second_credential(keys.client_id_or_merchant_code()) =>
             {
                 return None;
             }
@@ -151,7 +153,7 @@ impl HardCodedPostRequest<'_> {
 
 /// Builds the body of VNPay's status query. VNPay takes refunds at the same path; the command `querydr` makes this a
 /// query, and is part of the signed text.
-fn vnpay_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<String> {
+fn vnpay_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Option<String> {
     let (InjectionSafeId(reference), InjectionSafeId(nonce)) = (&inputs.reference, &inputs.nonce);
     let in_vietnam = |at: Instant| {
         let local = at.checked_add_signed(TimeDelta::hours(7))?;
@@ -163,7 +165,7 @@ fn vnpay_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<St
         ("vnp_RequestId", nonce.as_str()),
         ("vnp_Version", "2.1.0"),
         ("vnp_Command", "querydr"),
-        ("vnp_TmnCode", keys.second_credential()),
+        ("vnp_TmnCode", keys.client_id_or_merchant_code()),
         ("vnp_TxnRef", reference),
         ("vnp_TransactionDate", &created),
         ("vnp_CreateDate", &now),
@@ -181,9 +183,9 @@ pub fn vnpay_signature(keys: &Credentials, values: &[&str]) -> Option<String> {
     hex_hmac_signature::<Hmac<Sha512>>(keys, &values.join("|"))
 }
 
-fn momo_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<String> {
+fn momo_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Option<String> {
     let (InjectionSafeId(reference), InjectionSafeId(nonce)) = (&inputs.reference, &inputs.nonce);
-    let (partner, access) = keys.second_credential().split_once(':')?;
+    let (partner, access) = keys.client_id_or_merchant_code().split_once(':')?;
     let signed =
         format!("accessKey={access}&orderId={reference}&partnerCode={partner}&requestId={nonce}");
     let signature = hex_hmac_signature::<Hmac<Sha256>>(keys, &signed)?;
@@ -192,9 +194,9 @@ fn momo_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<Str
     ))
 }
 
-fn zalopay_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<String> {
+fn zalopay_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Option<String> {
     let InjectionSafeId(reference) = &inputs.reference;
-    let app = keys.second_credential();
+    let app = keys.client_id_or_merchant_code();
     let mac =
         hex_hmac_signature::<Hmac<Sha256>>(keys, &format!("{app}|{reference}|{}", keys.secret()))?;
     Some(format!(

@@ -14,7 +14,7 @@ use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 
 use super::auth::ProviderAuthScheme;
 use super::credentials::Credentials;
-use super::fixed::{HardCodedPostRequest, SignedStatusQuery};
+use super::fixed::{LoginOrStatusPostRequest, SignedStatusQuery};
 use super::{address, clock};
 use payments::fault::step;
 use payments::time::{Instant, Seconds};
@@ -24,13 +24,13 @@ use payments::time::{Instant, Seconds};
 pub struct ProviderRequestLimits {
     /// The timeout of one request, including the connection.
     pub request: Duration,
-    /// The timeout of a whole look-up with all its requests.
+    /// The timeout for one whole provider look-up, including all its HTTP requests.
     pub whole: Duration,
     /// The maximum size of one body in bytes. A hundred expanded charges fill a megabyte.
     pub body: usize,
     /// The maximum number of pages read from one charge list, for each payment that the list covers.
     pub pages: usize,
-    /// The number of requests that may start within one second, unless the adapter declares one.
+    /// The maximum number of requests per second, unless the provider's adapter declares its own limit.
     pub per_second: usize,
 }
 
@@ -56,7 +56,8 @@ pub struct ProviderHttpResponse {
     /// The number of seconds that the server asks us to wait.
     pub retry_after_s: Option<u64>,
     pub request_id: Option<String>,
-    /// The age of a cached response that was reused because the provider refused a repeated query.
+    /// The age of this response, if it is a cached one that was reused because the provider refused to answer the same
+    /// query again.
     pub reused_after: Option<Seconds>,
 }
 
@@ -74,7 +75,7 @@ pub enum LookUpRequestKind {
 /// The reason why no readable response arrived. The value never holds an address, a header or a body.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProviderRequestError {
-    /// The request could not be put together.
+    /// The request was not sent, because it could not be built.
     #[error("the request was not sent, because the id would change its address")]
     NotSent,
     /// No server responded at the address, or its certificate was rejected.
@@ -99,7 +100,7 @@ pub enum ProviderRequestError {
     Repeated,
 }
 
-/// A client for one provider that can GET, log in and ask for a status.
+/// An HTTP client for one provider that can send only GET requests, login requests and payment status queries.
 pub struct ReadOnlyHttpClient {
     client: Client,
     base: Url,
@@ -171,7 +172,8 @@ impl ReadOnlyHttpClient {
         }
     }
 
-    /// Asks for `target`, a path with query below the base URL. `account` is the header that selects an account, and its value.
+    /// Sends a GET request for `target`, which is a path and query string relative to the base URL. `account` is the
+    /// name and value of the header that selects a provider account.
     pub async fn get(
         &self,
         target: &str,
@@ -199,7 +201,7 @@ impl ReadOnlyHttpClient {
 
     async fn send_login_or_status_query(
         &self,
-        request: HardCodedPostRequest<'_>,
+        request: LoginOrStatusPostRequest<'_>,
     ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let request = request.build(&self.client, &self.base, &self.credentials);
         self.send_and_read_response("POST", request.ok_or(ProviderRequestError::NotSent)?)
@@ -292,7 +294,8 @@ fn classify_transport_error(error: &reqwest::Error) -> ProviderRequestError {
     }
 }
 
-/// `Retry-After` as seconds, whether it names seconds or a date; at most an hour.
+/// Parses a `Retry-After` header, which holds either seconds or a date, into a number of seconds. The result is capped
+/// at one hour.
 fn parse_retry_after(text: &str) -> Option<u64> {
     const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
     let text = text.trim();

@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 
-use payments::evidence::{Evidence, LookupOutcome, LookupStep, Mode};
+use payments::evidence::{Evidence, LiveOrTestMode, LookupOutcome, LookupTraceEntry};
 use payments::ids::{ProviderAccount, ProviderName};
 use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
 use payments::policy::ProviderGuarantees;
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
-use super::adapter::{Adapter, TimeListFiltering};
+use super::adapter::{Adapter, ChargeListTimeFilter};
 use super::address;
 use super::ask::{
-    ChargeListCursor, ChargePageBatch, LookUpCompleteness, LookUpRunner, LookUpTrace,
-    MAX_CONCURRENT_LOOK_UPS, RefundedOrDisputedCharges,
+    ChargeListCursor, ChargePageBatch, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
+    MAX_CONCURRENT_LOOK_UPS, RefundAndDisputeListResult,
 };
 use super::calibrate::ProviderCalibrationCache;
 use super::credentials::Credentials;
@@ -60,7 +60,7 @@ pub enum ProviderSetupError {
         name: ProviderName,
         variable: String,
     },
-    /// The second credential is not set, or has the wrong format.
+    /// The environment variable for the second credential, such as a client id, is not set or has the wrong format.
     #[error("provider {name}: the environment variable {variable} must hold {expected}")]
     UserUnusable {
         name: ProviderName,
@@ -78,11 +78,12 @@ pub enum ProviderSetupError {
 
 /// A provider's HTTP API, as its adapter describes it. It supports only look-ups.
 pub struct HttpProvider {
-    /// The adapter as it is configured, without anything that calibration learned.
+    /// The provider's adapter as it is configured, without the settings that calibration (a test search for known paid
+    /// payments) has detected.
     pub(super) declared: Box<Adapter>,
     pub(super) calibrations: Mutex<ProviderCalibrationCache>,
     /// The mode, live or test, that the API key's prefix or the address indicates.
-    pub(super) key_mode: Option<Mode>,
+    pub(super) key_mode: Option<LiveOrTestMode>,
     fingerprint: ProviderAccountFingerprint,
     pub(super) client: ReadOnlyHttpClient,
     limits: ProviderRequestLimits,
@@ -100,10 +101,14 @@ impl fmt::Debug for HttpProvider {
 /// Returns the rate limits. Providers allow fewer requests in test mode.
 fn build_rate_limiters(
     adapter: &Adapter,
-    mode: Option<Mode>,
+    mode: Option<LiveOrTestMode>,
     limits: ProviderRequestLimits,
 ) -> ProviderRateLimiters {
-    let share = if mode == Some(Mode::Test) { 2 } else { 1 };
+    let share = if mode == Some(LiveOrTestMode::Test) {
+        2
+    } else {
+        1
+    };
     let declared = adapter.capacity.requests_per_second;
     ProviderRateLimiters {
         requests: RequestRateLimiter::new(declared.map_or(limits.per_second, |rate| rate / share)),
@@ -115,7 +120,8 @@ fn build_rate_limiters(
 }
 
 impl HttpProvider {
-    /// Opens a declared provider; `variable` reads the environment.
+    /// Creates the HTTP client for the provider that `adapter` describes. `variable` reads environment variables, such
+    /// as the API key.
     pub fn open(
         mut adapter: Adapter,
         variable: &dyn Fn(&str) -> Option<String>,
@@ -142,7 +148,7 @@ impl HttpProvider {
             addresses.find_map(|(mode, address)| is_base(address).then_some(*mode))
         };
         let key_mode = auth.and_then(|auth| {
-            let by_user = || auth.mode_from_key_prefix(credentials.second_credential());
+            let by_user = || auth.mode_from_key_prefix(credentials.client_id_or_merchant_code());
             auth.mode_from_key_prefix(credentials.secret())
                 .or_else(by_user)
         });
@@ -184,10 +190,10 @@ impl HttpProvider {
     /// that covers more than one of them is read once.
     pub async fn lookup_many(
         &self,
-        queries: &[Query],
+        queries: &[ProviderLookUpQuery],
         period: AttemptPeriodListing,
     ) -> Vec<LookUpReply> {
-        let adapter = self.calibrated_adapter();
+        let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(queries, &adapter);
         asking.attempt_period = period;
         if let [only] = queries {
@@ -202,9 +208,12 @@ impl HttpProvider {
         self.look_up_concurrently(queries, &asking).await
     }
 
-    /// Reads charges as they are now. Each query comes from [`Query::for_single_charge`].
-    pub async fn fetch_current_charge_states(&self, queries: &[Query]) -> Vec<Evidence> {
-        let adapter = self.calibrated_adapter();
+    /// Reads charges as they are now. Each query comes from [`ProviderLookUpQuery::for_single_charge`].
+    pub async fn fetch_current_charge_states(
+        &self,
+        queries: &[ProviderLookUpQuery],
+    ) -> Vec<Evidence> {
+        let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(queries, &adapter);
         asking.attempt_period = AttemptPeriodListing::Skip;
         if self.pace.requests.ensure_not_paused().is_ok() {
@@ -216,12 +225,12 @@ impl HttpProvider {
 
     async fn look_up_concurrently(
         &self,
-        queries: &[Query],
+        queries: &[ProviderLookUpQuery],
         asking: &LookUpRunner<'_>,
     ) -> Vec<LookUpReply> {
         let mut look_ups = Vec::with_capacity(queries.len());
         for query in queries {
-            let mut own = asking.fork_for_account(query.account.clone());
+            let mut own = asking.new_runner_for_account(query.account.clone());
             look_ups.push(async move {
                 self.look_up_payment_unless_backing_off(query, &mut own)
                     .await
@@ -233,8 +242,8 @@ impl HttpProvider {
             .await
     }
 
-    /// Returns a hash of the provider's address, headers, declared links and API key. Saved state is valid only for the
-    /// same hash.
+    /// Returns a hash of the provider's address, headers, declared id fields and API key. Saved reconciliation state is
+    /// valid only while this hash stays the same.
     pub fn account_fingerprint(&self, format: ReconciliationStateKeyFormat) -> &str {
         self.fingerprint.hash_in_format(format)
     }
@@ -246,7 +255,7 @@ impl HttpProvider {
 
     pub(super) fn new_look_up_runner<'a>(
         &'a self,
-        queries: &'a [Query],
+        queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
     ) -> LookUpRunner<'a> {
         LookUpRunner::for_queries(queries, adapter, &self.client, &self.pace, self.limits)
@@ -263,8 +272,9 @@ impl HttpProvider {
         self.pace.requests.ensure_not_paused().map_err(wait)
     }
 
-    /// Explains why a request had no usable response, and backs off if the provider asked for that.
-    pub(super) fn explain_failure_and_back_off(&self, rest: LookUpCompleteness) -> String {
+    /// Returns the reason why a provider request got no usable response, and pauses further requests if the provider
+    /// asked for that.
+    pub(super) fn describe_failure_and_apply_backoff(&self, rest: LookUpCompleteness) -> String {
         match rest {
             LookUpCompleteness::NoResponse { why, retry_after_s } => {
                 self.pace
@@ -287,22 +297,22 @@ impl HttpProvider {
 
     async fn look_up_payment_unless_backing_off(
         &self,
-        query: &Query,
+        query: &ProviderLookUpQuery,
         asking: &mut LookUpRunner<'_>,
     ) -> LookUpReply {
         let turn = self.pace.requests.ensure_not_paused();
-        let mut trace = LookUpTrace::new();
+        let mut trace = LookUpRequestLog::new();
         let outcome = if let Err(too_soon) = turn {
             let why = "not asked, because the provider asked for a pause or too many look-ups are \
              waiting";
             let retry_after_s = Some(too_soon.wait_s);
-            trace.steps.push(LookupStep {
+            trace.steps.push(LookupTraceEntry {
                 asked: "nothing".to_owned(),
                 answered: why.to_owned(),
                 body_sha256: None,
                 retry_after_s,
                 request_id: None,
-                ..LookupStep::default()
+                ..LookupTraceEntry::default()
             });
             LookupOutcome::Unreachable {
                 why: why.to_owned(),
@@ -338,14 +348,14 @@ impl HttpProvider {
 
     /// Whether the provider lists its charges by time.
     pub fn can_list_charges_by_time(&self) -> bool {
-        self.declared.period_charge_list_look_up().is_some()
+        self.declared.look_up_listing_charges_by_time().is_some()
     }
 
     /// Whether a part of a period can be listed without reading all newer charges first.
     pub fn can_filter_charge_list_by_time(&self) -> bool {
         self.declared
-            .period_charge_list_look_up()
-            .is_some_and(|list| list.sorting == TimeListFiltering::Filtered)
+            .look_up_listing_charges_by_time()
+            .is_some_and(|list| list.sorting == ChargeListTimeFilter::Filtered)
     }
 
     /// Returns the next few pages of all charges made in a period.
@@ -353,36 +363,36 @@ impl HttpProvider {
         &self,
         list: ChargeListCursor,
     ) -> Result<ChargePageBatch, String> {
-        let adapter = self.calibrated_adapter();
+        let adapter = self.adapter_with_detected_id_fields();
         let look_up = adapter
-            .period_charge_list_look_up()
+            .look_up_listing_charges_by_time()
             .ok_or("the provider does not list charges by time")?;
         self.ensure_not_backing_off()?;
         let pages = Box::pin(
             self.new_look_up_runner(&[], &adapter)
-                .fork_for_account(None)
+                .new_runner_for_account(None)
                 .read_next_pages(look_up, list),
         )
         .await;
-        pages.map_err(|rest| self.explain_failure_and_back_off(rest))
+        pages.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
     }
 
     /// Returns the charges that got a refund or a dispute in a period. An adapter without such
     /// lists returns none.
     pub async fn list_refunded_or_disputed(
         &self,
-        window: Window,
+        window: TimeWindow,
         account: Option<&ProviderAccount>,
-    ) -> Result<RefundedOrDisputedCharges, String> {
-        let adapter = self.calibrated_adapter();
+    ) -> Result<RefundAndDisputeListResult, String> {
+        let adapter = self.adapter_with_detected_id_fields();
         if adapter.changes.is_empty() {
-            return Ok(RefundedOrDisputedCharges::default());
+            return Ok(RefundAndDisputeListResult::default());
         }
         self.ensure_not_backing_off()?;
         let mut asking = self.new_look_up_runner(&[], &adapter);
         asking.account = account.cloned();
         let changes = asking.list_refunds_and_disputes(window).await;
-        changes.map_err(|rest| self.explain_failure_and_back_off(rest))
+        changes.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
     }
 
     /// Returns the provider's name, as the service writes it.
@@ -391,8 +401,8 @@ impl HttpProvider {
     }
 
     /// Runs every provider look-up that applies to a payment. A failure is reported as `Unreachable`.
-    pub async fn lookup(&self, query: &Query) -> Evidence {
-        let adapter = self.calibrated_adapter();
+    pub async fn lookup(&self, query: &ProviderLookUpQuery) -> Evidence {
+        let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(std::slice::from_ref(query), &adapter);
         self.look_up_payment_unless_backing_off(query, &mut asking)
             .await

@@ -4,9 +4,9 @@
 use futures_util::FutureExt as _;
 
 use payments::calibration::probe::InspectedCharge;
-use payments::evidence::LookupStep;
+use payments::evidence::LookupTraceEntry;
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::query::Window;
+use payments::query::TimeWindow;
 
 use super::ask::{LookUpCompleteness, LookUpRunner};
 use super::checkout;
@@ -17,9 +17,9 @@ use super::object::ProviderObjectKind;
 /// Whether the API key may read one kind of provider object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyReadPermission {
-    /// The name of the list that was tried, such as "charges by time".
+    /// The name of the provider list that was requested to test the API key, such as "charges by time".
     pub list: String,
-    /// Whether provider look-ups or live reconciliation need this list for this shop.
+    /// Whether this shop's provider look-ups or live reconciliation need permission to read this provider list.
     pub is_needed: bool,
     /// The reason why the list could not be read.
     pub refusal: Option<String>,
@@ -52,29 +52,30 @@ impl HttpProvider {
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
         wrappers: WrapperObjectsToFetch,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<InspectedCharge>, String> {
-        let adapter = self.calibrated_adapter();
+        let adapter = self.adapter_with_detected_id_fields();
         let wrappers: Vec<&ProviderObjectKind> =
-            if wrappers == WrapperObjectsToFetch::All || !self.is_calibrated() {
+            if wrappers == WrapperObjectsToFetch::All || !self.has_confirmed_calibration() {
                 adapter.objects.iter().collect()
             } else {
                 adapter.wrapper_object_kinds_in_use().collect()
             };
         let mut asking = self.new_look_up_runner(&[], &adapter);
         asking.account = account.cloned();
-        let found = read_charge_with_wrappers(&mut asking, id, &wrappers, steps)
+        let found = read_charge_and_enclosing_objects(&mut asking, id, &wrappers, steps)
             .boxed()
             .await;
-        found.map_err(|rest| self.explain_failure_and_back_off(rest))
+        found.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
     }
 
-    /// Sends one request to each of the provider's lists by time, to find out what the API key may read.
+    /// Finds out what the API key may read, by sending one request to each of the provider's endpoints that list
+    /// objects by time.
     pub async fn probe_key_permissions(&self) -> Vec<KeyReadPermission> {
-        let adapter = self.calibrated_adapter();
+        let adapter = self.adapter_with_detected_id_fields();
         let asking = self.new_look_up_runner(&[], &adapter);
         let now = clock::now();
-        let window = Window { from: now, to: now };
+        let window = TimeWindow { from: now, to: now };
         let lists = adapter.look_ups.iter().chain(&adapter.changes);
         let lists = lists.chain(adapter.reconciliation_list.iter());
         let mut rights = Vec::new();
@@ -106,11 +107,11 @@ pub(super) enum WrapperObjectsToFetch {
     All,
 }
 
-async fn read_charge_with_wrappers(
+async fn read_charge_and_enclosing_objects(
     asking: &mut LookUpRunner<'_>,
     id: &ProviderRef,
     wrappers: &[&ProviderObjectKind],
-    steps: &mut Vec<LookupStep>,
+    steps: &mut Vec<LookupTraceEntry>,
 ) -> Result<Option<InspectedCharge>, LookUpCompleteness> {
     let Some(first) = asking.fetch_object_by_provider_id(id, steps).await? else {
         return Ok(None);
@@ -125,10 +126,10 @@ async fn read_charge_with_wrappers(
     for wrapper in wrappers.iter().filter(|wrapper| wrapper.name != object) {
         // A key without the right to read wrappers still finds the charge.
         if let Ok(Some(found)) = asking
-            .fetch_wrapper_of_charge(&charge, wrapper, steps)
+            .fetch_checkout_or_invoice_of_charge(&charge, wrapper, steps)
             .await
         {
-            charge = charge.merge_provider_and_merchant_ids(&found);
+            charge = charge.merge_ids_from_related_object(&found);
         }
     }
     let charge = asking.add_dispute_outcome(charge, steps).await;

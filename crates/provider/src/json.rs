@@ -28,7 +28,7 @@ pub enum Json {
 }
 
 impl Json {
-    /// Reads a whole body.
+    /// Parses a complete JSON document, such as the body of a provider's response.
     pub fn parse(text: &str) -> Result<Self, String> {
         let raw: &RawValue =
             serde_json::from_str(text).map_err(|error| describe_parse_error(&error))?;
@@ -43,7 +43,7 @@ impl Json {
         let below = depth.saturating_add(1);
         match text.bytes().next() {
             Some(b'{') => {
-                let UniqueObjectMembers(members) =
+                let JsonMembersWithUniqueKeys(members) =
                     serde_json::from_str(text).map_err(|e| describe_parse_error(&e))?;
                 let object: Result<_, String> = members
                     .into_iter()
@@ -153,13 +153,13 @@ fn describe_parse_error(error: &serde_json::Error) -> String {
 }
 
 /// The members of an object, in order, every key once.
-struct UniqueObjectMembers<'a>(BTreeMap<String, &'a RawValue>);
+struct JsonMembersWithUniqueKeys<'a>(BTreeMap<String, &'a RawValue>);
 
-impl<'de: 'a, 'a> Deserialize<'de> for UniqueObjectMembers<'a> {
+impl<'de: 'a, 'a> Deserialize<'de> for JsonMembersWithUniqueKeys<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
         impl<'de> Visitor<'de> for Reader {
-            type Value = UniqueObjectMembers<'de>;
+            type Value = JsonMembersWithUniqueKeys<'de>;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("an object")
             }
@@ -170,7 +170,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for UniqueObjectMembers<'a> {
                         return Err(A::Error::custom("an object has the same key twice"));
                     }
                 }
-                Ok(UniqueObjectMembers(members))
+                Ok(JsonMembersWithUniqueKeys(members))
             }
         }
         deserializer.deserialize_map(Reader)
@@ -213,7 +213,7 @@ impl JsonPointer {
         (outer, parts.next().map(|inner| Self(inner.to_vec())))
     }
 
-    /// Whether this points into the member `name` of the whole object.
+    /// Whether the first segment of this JSON pointer is `name`.
     pub fn starts_with_member(&self, name: &str) -> bool {
         self.0.first().is_some_and(|first| first == name)
     }
@@ -222,7 +222,7 @@ impl JsonPointer {
         self.0.join(".")
     }
 
-    /// The name, if this points at one entry of an object's metadata.
+    /// Returns the metadata key, if this pointer refers to one entry of a provider object's metadata.
     pub fn metadata_key(&self) -> Option<&str> {
         match self.0.as_slice() {
             [parent, name] if parent == METADATA_FIELD => Some(name),
@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_stay_as_they_were_sent() {
+    fn json_numbers_keep_their_original_text() {
         let json = Json::parse(r#" {"amount": 12.30, "list": [1, "x", null, true]} "#).unwrap();
         let at = |pointer: &str| {
             json.value_at(&JsonPointer::parse(pointer).unwrap())
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_named_twice_is_refused_at_any_depth() {
+    fn duplicate_json_key_is_rejected_at_any_depth() {
         assert!(Json::parse(r#"{"a":{"status":"failed","status":"succeeded"}}"#).is_err());
         assert!(
             Json::parse(r#"{"a":1,"\u0061":2}"#).is_err(),
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn depth_and_garbage_are_refused() {
+    fn deeply_nested_or_malformed_json_is_rejected() {
         let deep = format!("{}1{}", "[".repeat(60), "]".repeat(60));
         assert!(Json::parse(&deep).is_err());
         for bad in ["", "{", "{}x", "nul", "\"\\ud800\"", "01"] {
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn pointers_follow_the_standard() {
+    fn json_pointers_follow_rfc_6901() {
         let json = Json::parse(r#"{"a/b":{"~":1}}"#).unwrap();
         assert!(
             json.value_at(&JsonPointer::parse("/a~1b/~0").unwrap())
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_is_every_item_of_a_list() {
+    fn pointer_wildcard_matches_every_array_item() {
         let json = Json::parse(
             r#"{"refunds":{"data":[{"status":"succeeded"},{"status":null},{"status":"pending"}]}}"#,
         );
@@ -294,7 +294,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn it_agrees_with_the_usual_reader_or_refuses(text in r#"[\[\]{}:,"a-c0-9.\-eE \\ntrufls]{0,40}"#) {
+        fn parser_accepts_only_what_serde_json_accepts(text in r#"[\[\]{}:,"a-c0-9.\-eE \\ntrufls]{0,40}"#) {
             let usual = serde_json::from_str::<serde_json::Value>(&text);
             if Json::parse(&text).is_ok() {
                 proptest::prop_assert!(usual.is_ok(), "{}", text);

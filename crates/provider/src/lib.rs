@@ -49,17 +49,19 @@ mod stored_id;
 mod template;
 mod window;
 
-pub use adapter::{Adapter, UserCredentialUnsupported};
+pub use adapter::{Adapter, SecondCredentialUnsupported};
 pub use address::validate_base_url as check_address;
 pub use ask::{
-    ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundedOrDisputedCharges,
+    ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
 };
 pub use calibrate::ExpectedLiveOrTestMode;
 pub use file::parse_adapter_file as read_adapter;
 pub use get_only::ProviderRequestLimits;
 pub use http::{HttpProvider, ProviderSetupError};
 pub use inspect::KeyReadPermission;
-pub use optional::{FilterGuarantee, NoOptionalLookUp, OptionalLookUpFilter};
+pub use optional::{
+    LookUpFilterConsistency, MissingOptionalLookUpError, OptionalChargeSearchFilter,
+};
 pub use payments::calibration::probe::InspectedCharge;
 pub use reply::{AttemptPeriodListing, LookUpReply};
 

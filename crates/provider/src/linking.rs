@@ -3,12 +3,12 @@
 use strum::VariantArray as _;
 
 use payments::calibration::ProviderCalibrationReport;
-use payments::links::{ChargeLinkColumn, LinkedIdKind, Links};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn, LinkedIdKind};
 
 use super::adapter::{
-    Adapter, DeclinedIntentConfirmer, LookUp, LookUpConsistency, LookUpResponseShape,
+    Adapter, LookUpConsistency, LookUpDefinition, LookUpResponseShape, WhoRetriesDeclinedIntent,
 };
-use super::declared::Section;
+use super::declared::TomlSection;
 use super::file::{headers, optional_duration, parse_timeout};
 use super::json::JsonPointer;
 use super::object::PARENT_JSON_FIELD;
@@ -16,12 +16,12 @@ use super::template::LookUpIdKind;
 
 impl Adapter {
     /// Reads the keys of `[providers.NAME]` that change how the provider is asked.
-    pub fn apply_provider_settings(&mut self, section: &mut Section<'_>) {
+    pub fn apply_provider_settings(&mut self, section: &mut TomlSection<'_>) {
         if let Some(links) = section.read_subtable("links") {
             self.links = parse_id_field_mappings(links);
         }
         self.read_reference_setting(section);
-        self.read_intent_confirmer_setting(section);
+        self.parse_confirms_setting(section);
         self.apply_id_field_mappings(&self.links.clone());
         if let Some(parameters) = section.read_subtable("list_parameters") {
             self.read_list_parameters(parameters);
@@ -38,7 +38,7 @@ impl Adapter {
     }
 
     /// Reads `reference`, which links one of our columns to the provider's field for the merchant's id.
-    fn read_reference_setting(&mut self, section: &mut Section<'_>) {
+    fn read_reference_setting(&mut self, section: &mut TomlSection<'_>) {
         let parse = |word: &str| {
             word.parse::<ChargeLinkColumn>()
                 .map_err(|_| format!("must be {}", describe_mappable_id_columns()))
@@ -57,11 +57,11 @@ impl Adapter {
         section.report_error(&column.span(), format!("`reference`: {mistake}"));
     }
 
-    fn read_intent_confirmer_setting(&mut self, section: &mut Section<'_>) {
+    fn parse_confirms_setting(&mut self, section: &mut TomlSection<'_>) {
         let is_stripe = self.kind == "stripe";
         let parse = |word: &str| match word {
-            "customer" => Ok(DeclinedIntentConfirmer::Customer),
-            "server" if is_stripe => Ok(DeclinedIntentConfirmer::Server),
+            "customer" => Ok(WhoRetriesDeclinedIntent::Customer),
+            "server" if is_stripe => Ok(WhoRetriesDeclinedIntent::Server),
             "server" => Err("can be \"server\" only with the adapter `stripe`".to_owned()),
             _ => Err("must be one of: customer, server".to_owned()),
         };
@@ -70,7 +70,7 @@ impl Adapter {
         }
     }
 
-    fn read_list_parameters(&mut self, mut section: Section<'_>) {
+    fn read_list_parameters(&mut self, mut section: TomlSection<'_>) {
         let text = |value: &toml::de::DeValue<'_>| value.as_str().map(str::to_owned);
         for (name, value) in section.read_remaining_values("a text in quotes", text) {
             // Some servers take the HTTP method from a parameter such as `_method`.
@@ -90,7 +90,7 @@ impl Adapter {
                 .look_ups
                 .iter_mut()
                 .chain(&mut self.reconciliation_list);
-            let is_list = |one: &&mut LookUp| {
+            let is_list = |one: &&mut LookUpDefinition| {
                 one.shape != LookUpResponseShape::One
                     && one.matched != Some(LookUpIdKind::ProviderRef)
             };
@@ -100,9 +100,10 @@ impl Adapter {
         }
     }
 
-    /// Returns the declared links from our ids to provider fields that calibration can check. A charge that is fetched
-    /// by its id may lack the merchant reference, as Razorpay's does.
-    pub(super) fn verifiable_id_field_mappings(&self) -> Links {
+    /// Returns the declared links from our ids to provider fields that can be verified by test look-ups of paid
+    /// payments (calibration). A charge that is fetched by its id may lack the merchant reference, as at Razorpay, so
+    /// that link may be left out.
+    pub(super) fn id_links_visible_on_fetched_charge(&self) -> ChargeFieldLinks {
         let is_hidden = |field: &str| {
             self.is_reference_field(field)
                 && !self.link_fields.is_empty()
@@ -111,7 +112,7 @@ impl Adapter {
                     .iter()
                     .any(|at| field.starts_with(&at.dotted_path()))
         };
-        let mut links = Links::default();
+        let mut links = ChargeFieldLinks::default();
         for (column, field) in self.links.iter().filter(|(_, field)| !is_hidden(field)) {
             links.set(column, field);
         }
@@ -122,8 +123,8 @@ impl Adapter {
         self.reference_field == Some(JsonPointer::from_dotted(field))
     }
 
-    /// Makes the look-ups by merchant reference send our order id or our key, because the shop sent that as its
-    /// reference.
+    /// Makes the look-ups by merchant reference search for our order id or our idempotency key, because the shop sent
+    /// that id to the provider as its merchant reference.
     fn use_id_as_merchant_reference(&mut self, target: LinkedIdKind) {
         let id = match target {
             LinkedIdKind::Payment => return,
@@ -131,7 +132,7 @@ impl Adapter {
             LinkedIdKind::Key => LookUpIdKind::ProviderKey,
         };
         if self.main.fields.reference == self.reference_field {
-            self.set_id_field_on_all_objects(LinkedIdKind::Payment, None);
+            self.set_id_field_for_all_object_kinds(LinkedIdKind::Payment, None);
         }
         for look_up in &mut self.look_ups {
             if look_up.matched == Some(LookUpIdKind::Payment)
@@ -144,8 +145,8 @@ impl Adapter {
     }
 
     /// Returns the provider fields in which the adapter file itself expects our ids, such as `metadata.order_id`.
-    pub fn default_id_field_mappings(&self) -> Links {
-        let mut links = Links::default();
+    pub fn default_id_field_mappings(&self) -> ChargeFieldLinks {
+        let mut links = ChargeFieldLinks::default();
         for column in [
             ChargeLinkColumn::Order,
             ChargeLinkColumn::Payment,
@@ -158,12 +159,13 @@ impl Adapter {
         links
     }
 
-    /// Returns the adapter with the results of a calibration applied.
+    /// Returns a copy of the adapter that uses what the calibration learned about this shop, such as the charge fields
+    /// that hold our ids.
     pub(super) fn with_calibration_applied(&self, report: &ProviderCalibrationReport) -> Self {
         let mut adapter = self.clone();
         for (column, field) in self.default_id_field_mappings().iter() {
             if report.misleading_fields.contains(field) {
-                adapter.set_id_field_on_all_objects(column.linked_id_kind(), None);
+                adapter.set_id_field_for_all_object_kinds(column.linked_id_kind(), None);
             }
         }
         adapter.apply_id_field_mappings(&report.links);
@@ -171,14 +173,15 @@ impl Adapter {
         adapter.locations.extend(report.locations.iter().cloned());
         let misleads = |field: &String| self.is_reference_field(field);
         if report.misleading_fields.iter().any(misleads) {
-            adapter.remove_searches_by_payment_id();
+            adapter.drop_useless_payment_id_searches();
         }
         adapter
     }
 
-    /// Removes the searches by our payment's id for a shop that sends another value as its reference, if a list by time
-    /// can replace them. Such searches could only find another customer's charge.
-    fn remove_searches_by_payment_id(&mut self) {
+    /// Removes the adapter's searches by our payment id if a list of charges by time can replace them. This is for a
+    /// shop that sends another value as its merchant reference, where such a search could only find another customer's
+    /// charge.
+    fn drop_useless_payment_id_searches(&mut self) {
         let is_listed = self.look_ups.iter().any(|one| one.matched.is_none());
         if is_listed && self.main.fields.reference.is_none() {
             self.look_ups.retain(|one| {
@@ -188,8 +191,9 @@ impl Adapter {
         }
     }
 
-    /// Returns the adapter for a shop that sends this column as its reference.
-    pub(super) fn with_reference_column(&self, column: ChargeLinkColumn) -> Option<Self> {
+    /// Returns a copy of the adapter for a shop that sends the value of `column` to the provider as its merchant
+    /// reference.
+    pub(super) fn with_merchant_reference_column(&self, column: ChargeLinkColumn) -> Option<Self> {
         let mut adapter = self.clone();
         adapter
             .links
@@ -198,7 +202,7 @@ impl Adapter {
         Some(adapter)
     }
 
-    fn apply_id_field_mappings(&mut self, links: &Links) {
+    fn apply_id_field_mappings(&mut self, links: &ChargeFieldLinks) {
         // The reference may equal two of our ids, as where a payment has the id of its order.
         let of_payment = links.link_for_id_kind(LinkedIdKind::Payment);
         let holds_payment = of_payment.is_some_and(|(_, field)| self.is_reference_field(field));
@@ -216,12 +220,13 @@ impl Adapter {
             if pointer.starts_with_member(PARENT_JSON_FIELD) {
                 self.used_objects.insert(PARENT_JSON_FIELD.to_owned());
             }
-            self.set_id_field_on_all_objects(column.linked_id_kind(), Some(&pointer));
+            self.set_id_field_for_all_object_kinds(column.linked_id_kind(), Some(&pointer));
             self.links.set(column, field);
         }
         // Often only the first search is sent, so the searches by a known link go first. Other look-ups keep their places.
         let links = &self.links;
-        let is_search = |look_up: &LookUp| look_up.consistency == LookUpConsistency::Search;
+        let is_search =
+            |look_up: &LookUpDefinition| look_up.consistency == LookUpConsistency::Search;
         for searches in self
             .look_ups
             .chunk_by_mut(|one, next| is_search(one) && is_search(next))
@@ -235,7 +240,11 @@ impl Adapter {
         }
     }
 
-    fn set_id_field_on_all_objects(&mut self, target: LinkedIdKind, field: Option<&JsonPointer>) {
+    fn set_id_field_for_all_object_kinds(
+        &mut self,
+        target: LinkedIdKind,
+        field: Option<&JsonPointer>,
+    ) {
         for object in self.objects.iter_mut().chain([&mut self.main]) {
             let own = field.map(|field| object.equivalent_of_charge_field(field).clone());
             object.fields.set_merchant_id_field(target, own);
@@ -248,8 +257,8 @@ fn describe_mappable_id_columns() -> String {
     format!("one of: {}", columns.collect::<Vec<_>>().join(", "))
 }
 
-fn parse_id_field_mappings(mut section: Section<'_>) -> Links {
-    let mut links = Links::default();
+fn parse_id_field_mappings(mut section: TomlSection<'_>) -> ChargeFieldLinks {
+    let mut links = ChargeFieldLinks::default();
     let expected = "the provider's field in quotes, such as \"metadata.order_id\"";
     for (name, field) in
         section.read_remaining_values(expected, |value| value.as_str().map(str::to_owned))

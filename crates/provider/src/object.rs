@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use strum::VariantArray as _;
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::links::LinkedIdKind;
 
@@ -35,15 +35,15 @@ pub struct ProviderObjectKind {
     pub prefixes: Vec<String>,
     pub role: ProviderObjectRole,
     pub fields: ObjectFieldPointers,
-    /// States that several fields determine together. The first that holds takes precedence over
-    /// the status.
+    /// The rules that derive a charge's state from several fields together. The first rule that matches takes
+    /// precedence over the status field.
     pub states: Vec<MultiFieldStatusRule>,
     /// Maps each provider status to its class, such as succeeded or pending. Any other status is unrecognised and never
     /// final.
-    pub words: BTreeMap<String, Class>,
-    /// Lists the objects of this kind that refer to a given charge.
+    pub words: BTreeMap<String, ChargeStatusClass>,
+    /// The request that lists the provider objects of this kind that refer to a given charge.
     pub of_charge: Option<RelatedObjectsRequest>,
-    /// Lists the disputes of an object of this kind.
+    /// The request that lists the disputes of a provider object of this kind.
     pub disputes: Option<RelatedObjectsRequest>,
     pub follow_up: Option<RefundOrDisputeLookUp>,
     pub refund_list: Option<RefundListSettings>,
@@ -51,41 +51,44 @@ pub struct ProviderObjectKind {
     pub payments: Vec<CheckoutPaymentsSource>,
     pub parent: Option<ParentObjectLookUp>,
     pub dashboard: Option<DashboardUrls>,
-    /// Pairs each field of the main object that holds one of our ids with the field that holds the same value in this
-    /// kind of object.
+    /// The fields that hold our ids, as pairs. Each pair has a field of the provider's main object, and the field that
+    /// holds the same id in this kind of object.
     pub counterparts: Vec<(JsonPointer, JsonPointer)>,
 }
 
 /// One way to get the payments of a hosted checkout, such as an order or a payment link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CheckoutPaymentsSource {
-    /// The condition that a checkout must meet for its payments to be read in this way.
+    /// The condition that a checkout must meet for its payments to be read from this source.
     pub when: Option<JsonFieldCondition>,
-    /// The request for the payments. Without it, the checkout's own response has them.
+    /// The path of the request that lists the checkout's payments. If it is `None`, the payments are part of the
+    /// response for the checkout itself.
     pub path: Option<RequestPathTemplate>,
-    /// The checkout's field with the value to send, if that value is not the checkout's id.
+    /// The field of the checkout whose value is sent to request its payments, if that value is not the checkout's id.
     pub id: Option<JsonPointer>,
     /// The condition that a usable response meets.
     pub success: Option<JsonFieldCondition>,
-    pub payments: CheckoutPaymentsForm,
+    pub payments: CheckoutPaymentListFormat,
 }
 
-/// The form in which a response has the payments of a checkout.
+/// Says whether a provider's response holds a checkout's payments as full objects or only as ids.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CheckoutPaymentsForm {
-    /// The response has the checkout's payments as a list of full charge objects.
+pub enum CheckoutPaymentListFormat {
+    /// The response lists the checkout's payments as full charge objects, at this JSON pointer.
     Whole(JsonPointer),
-    /// The ids of the payments, at a pointer that contains `*`.
+    /// The response has only the ids of the checkout's payments. The JSON pointer to them contains `*`, which stands
+    /// for each item of a list.
     Ids(JsonPointer),
 }
 
 /// The request for a charge's parent object, which is fetched only if the charge itself does not show enough.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ParentObjectLookUp {
-    /// The charge's field with the parent's id.
+    /// The JSON field of the charge that holds the id of its parent object.
     pub id: JsonPointer,
     pub path: RequestPathTemplate,
-    /// The list of parents by time, which avoids one request per charge when there are many charges.
+    /// The request that lists the parent objects of a time period, which avoids one request per charge when there are
+    /// many charges.
     pub list: Option<ParentObjectListRequest>,
 }
 
@@ -98,7 +101,7 @@ pub struct ParentObjectListRequest {
 
 /// The request that fetches the full object for an abridged item in a list of refunds or disputes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FullRefundOrDisputeRequest {
+pub struct RefundOrDisputeDetailRequest {
     pub id: JsonPointer,
     pub path: RequestPathTemplate,
 }
@@ -107,14 +110,14 @@ pub struct FullRefundOrDisputeRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefundOrDisputeLookUp {
     pub path: RequestPathTemplate,
-    /// The field with the id to send, if it is not the object's own.
+    /// The field of the charge that holds the id to send in this request, if that is not the charge object's own id.
     pub id: Option<JsonPointer>,
     pub items: JsonPointer,
-    /// The field in which each item names the id of the charge that it belongs to.
+    /// The JSON field in which each refund or dispute holds the id of the charge that it belongs to.
     pub refers_to: Option<JsonPointer>,
     pub topic: RefundsOrDisputes,
     pub extent: RefundOrDisputeListScope,
-    pub entry: Option<FullRefundOrDisputeRequest>,
+    pub entry: Option<RefundOrDisputeDetailRequest>,
     /// The condition for a dispute that is over and has left the money with the merchant.
     pub won: Option<JsonFieldCondition>,
     /// The condition for a dispute that has returned the money to the customer.
@@ -131,33 +134,35 @@ impl RefundOrDisputeLookUp {
 /// Whether a list of refunds or disputes covers one charge or the whole provider account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundOrDisputeListScope {
-    /// The list has one charge's refunds or disputes, on one page. `more` is the field that indicates further pages.
+    /// The list has the refunds or disputes of one charge, and must fit on one page. `more` points to the field that
+    /// says whether there are further pages.
     Charge { more: Option<JsonPointer> },
     /// The list has the whole account's refunds or disputes, because the provider has no filter by charge.
     Account {
         paging: Paging,
-        /// The responses that stand for an empty list.
+        /// The "not found" responses that the provider sends in place of an empty list.
         empty: Vec<NotFoundPattern>,
     },
 }
 
-/// Whether a charge's second request lists refunds or disputes, which decides what its failure means.
+/// Whether the follow-up request for a charge lists its refunds or its disputes. This decides whether the charge still
+/// counts as evidence if that request fails.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum RefundsOrDisputes {
-    /// If the refunds cannot be read, the charge is not used as evidence.
+    /// The request lists refunds. If it fails, the charge is not used as evidence.
     #[default]
     Refunds,
-    /// If the disputes cannot be read, the charge still counts, with a note on what is missing.
+    /// The request lists disputes. If it fails, the charge is still used, with a note on what could not be read.
     Disputes,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ProviderObjectRole {
-    /// The object reports what happened to the money.
+    /// The provider's object is a charge, so it reports what happened to the money.
     #[default]
     Charge,
-    /// The object only refers to a charge, as a Checkout Session does. Its own status is used until
-    /// it has a charge.
+    /// The provider object is not a charge but refers to one, as a Stripe Checkout Session does. The object's own
+    /// status is used until it has a charge.
     Wrapper,
 }
 
@@ -170,21 +175,22 @@ pub struct RelatedObjectsRequest {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObjectFieldPointers {
-    /// The id fields. The first that has a value is the charge's main id, and the last is the
-    /// object's own id.
+    /// The JSON pointers to the object's provider ids. The first one that has a value gives the charge's main id, and
+    /// the last one gives the object's own id.
     pub provider_ref: Vec<JsonPointer>,
-    /// The value that stands for "no id yet". The first alias then names the charge.
+    /// The value that the provider returns as the id of a charge that has no id yet. The charge is then identified by
+    /// the first of its `aliases`.
     pub placeholder_id: Option<String>,
     /// The provider's other ids for the same charge. Reports and our database may use one of them.
     pub aliases: Vec<JsonPointer>,
     /// The ids of the checkout that the charge belongs to. Other charges may have them too.
     pub checkout: Vec<JsonPointer>,
-    /// The id that the provider's refund call takes.
+    /// The field that holds the id which has to be passed to the provider's refund API.
     pub refund_by: Option<JsonPointer>,
     pub location: Option<JsonPointer>,
     /// Our payment's id, as it was sent to the provider.
     pub reference: Option<JsonPointer>,
-    /// Our order's id, as it was sent to the provider.
+    /// The JSON pointer to the field that holds our order id, as it was sent to the provider.
     pub order: Option<JsonPointer>,
     pub provider_key: Option<JsonPointer>,
     /// The field with the object's status. Only a wrapper object, such as a Checkout Session, may lack a status or an
@@ -193,14 +199,16 @@ pub struct ObjectFieldPointers {
     /// The provider's decline code.
     pub reason: Option<JsonPointer>,
     pub amount: Option<JsonPointer>,
-    /// Parts of the price that `amount` leaves out, such as shipping.
+    /// The JSON pointers to parts of the price that `amount` leaves out, such as shipping.
     pub added: Vec<JsonPointer>,
-    /// The amount that was asked for, where `amount` may include a fee that the customer paid.
+    /// The JSON fields with the amount that the merchant requested, for a provider whose `amount` may include a fee
+    /// that the customer paid.
     pub price: Vec<JsonPointer>,
-    /// The provider's fee, which is the most that a customer can have paid on top of the price.
+    /// The JSON pointers to the provider's fee. The fee is the most that a customer can have paid on top of the price.
     pub fee: Vec<JsonPointer>,
     pub captured: Option<JsonPointer>,
-    /// The captured amount, in a field that also has a value while nothing is captured.
+    /// The JSON field with the captured amount, for a provider that fills it in even while nothing is captured. It is
+    /// read as the captured amount only if the charge has moved money.
     pub paid: Option<JsonPointer>,
     pub refunded: Option<JsonPointer>,
     /// The boolean that says that all of the captured amount was refunded.
@@ -209,7 +217,7 @@ pub struct ObjectFieldPointers {
     pub currency: Option<JsonPointer>,
     /// The creation time, in Unix seconds or RFC 3339.
     pub created: Option<JsonPointer>,
-    /// The time of the last update, where lists select by it.
+    /// The pointer to the time of the object's last update, for providers whose lists filter by that time.
     pub updated: Option<JsonPointer>,
     /// The field that tells live from test mode: `true` or `"live"`, `false` or `"test"`.
     pub live: Option<JsonPointer>,
@@ -240,9 +248,9 @@ impl ObjectFieldPointers {
 }
 
 impl ProviderObjectKind {
-    /// Records which of this object's fields for our ids correspond to those of the main object, which represents a
-    /// charge.
-    pub fn pair_id_fields_with_charge_object(&mut self, main: &ObjectFieldPointers) {
+    /// Pairs each field that holds one of our ids in this kind of provider object with the field that holds the same id
+    /// in the charge object, `main`.
+    pub fn map_id_fields_to_main_object(&mut self, main: &ObjectFieldPointers) {
         let pair = |target: &LinkedIdKind| {
             Some((
                 main.merchant_id_field(*target)?.clone(),
@@ -252,13 +260,14 @@ impl ProviderObjectKind {
         self.counterparts = LinkedIdKind::VARIANTS.iter().filter_map(pair).collect();
     }
 
-    /// Returns the field of this object that corresponds to a field of the main object.
+    /// Returns the field of this kind of provider object that corresponds to `field` of the adapter's main kind, which
+    /// represents a charge.
     pub fn equivalent_of_charge_field<'p>(&'p self, field: &'p JsonPointer) -> &'p JsonPointer {
         let pair = self.counterparts.iter().find(|(main, _)| main == field);
         pair.map_or(field, |(_, own)| own)
     }
 
-    pub fn matches_id_prefix(&self, id: &ProviderRef) -> bool {
+    pub fn is_identified_by_id_prefix(&self, id: &ProviderRef) -> bool {
         self.prefixes
             .iter()
             .any(|prefix| id.as_str().starts_with(prefix))

@@ -1,25 +1,25 @@
 //! Lets a team declare how its provider answers the optional look-ups of an adapter.
 
-use super::adapter::{Adapter, FilterSupport, LookUpConsistency};
+use super::adapter::{Adapter, LookUpConsistency, ProviderFilterSupport};
 use super::template::LookUpIdKind;
 
-/// A filter for which an adapter may have an optional look-up.
+/// The id, idempotency key or order id, by which an optional look-up of an adapter filters the provider's charges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "snake_case")]
-pub enum OptionalLookUpFilter {
+pub enum OptionalChargeSearchFilter {
     Key,
     Order,
 }
 
-/// A team's statement about one filter of its provider.
+/// How reliably the provider filters its charges by one kind of id, as the team declares it in the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum FilterGuarantee {
-    /// Every charge that exists is in the response.
+pub enum LookUpFilterConsistency {
+    /// A look-up with this filter is strongly consistent, so its response has every matching charge that exists.
     Strong,
-    /// The filter works, but its results may lag.
+    /// The provider supports the filter, but recent charges may take a while to appear in its results.
     Search,
-    /// The request is never sent.
+    /// The optional look-up that uses this filter is never sent to the provider.
     Off,
 }
 
@@ -28,29 +28,29 @@ pub enum FilterGuarantee {
 #[error(
     "this adapter has no optional look-up by {0}. Remove the line, or set `consistency` in an adapter file of your own"
 )]
-pub struct NoOptionalLookUp(OptionalLookUpFilter);
+pub struct MissingOptionalLookUpError(OptionalChargeSearchFilter);
 
 impl Adapter {
     /// Applies a team's statement to the optional look-ups that use `filter`.
     ///
     /// Other look-ups cannot be changed, so that a search index that is known to lag never becomes proof.
-    pub fn apply_filter_guarantee(
+    pub fn configure_optional_look_ups(
         &mut self,
-        filter: OptionalLookUpFilter,
-        guarantee: FilterGuarantee,
-    ) -> Result<(), NoOptionalLookUp> {
+        filter: OptionalChargeSearchFilter,
+        guarantee: LookUpFilterConsistency,
+    ) -> Result<(), MissingOptionalLookUpError> {
         let id = match filter {
-            OptionalLookUpFilter::Key => LookUpIdKind::ProviderKey,
-            OptionalLookUpFilter::Order => LookUpIdKind::Order,
+            OptionalChargeSearchFilter::Key => LookUpIdKind::ProviderKey,
+            OptionalChargeSearchFilter::Order => LookUpIdKind::Order,
         };
         let consistency = match guarantee {
-            FilterGuarantee::Strong => Some(LookUpConsistency::Strong),
-            FilterGuarantee::Search => Some(LookUpConsistency::Search),
-            FilterGuarantee::Off => None,
+            LookUpFilterConsistency::Strong => Some(LookUpConsistency::Strong),
+            LookUpFilterConsistency::Search => Some(LookUpConsistency::Search),
+            LookUpFilterConsistency::Off => None,
         };
-        let mut result = Err(NoOptionalLookUp(filter));
+        let mut result = Err(MissingOptionalLookUpError(filter));
         self.look_ups.retain_mut(|look_up| {
-            if look_up.support != FilterSupport::Optional || look_up.matched != Some(id) {
+            if look_up.support != ProviderFilterSupport::Optional || look_up.matched != Some(id) {
                 return true;
             }
             result = Ok(());
@@ -58,7 +58,7 @@ impl Adapter {
                 return false;
             };
             look_up.consistency = consistency;
-            look_up.support = FilterSupport::Declared;
+            look_up.support = ProviderFilterSupport::Declared;
             true
         });
         result

@@ -17,7 +17,7 @@ const RATE_RECOVERY_INTERVAL: Duration = Duration::from_secs(30);
 
 const ONE_SECOND: Duration = Duration::from_secs(1);
 
-/// The rates and the search syntax that an adapter declares.
+/// The request rate limits that an adapter declares, and its syntax for searching for several ids in one request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProviderRequestCapacity {
     pub requests_per_second: Option<usize>,
@@ -29,10 +29,10 @@ pub struct ProviderRequestCapacity {
 /// The way to search for several ids in one request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MultiIdSearchSyntax {
-    /// The query parameter whose values are joined.
+    /// The query parameter in which the search values of several ids are joined.
     pub parameter: String,
     pub separator: String,
-    /// The number of values that one request may have.
+    /// The maximum number of ids that one search request may contain.
     pub most: usize,
 }
 
@@ -68,7 +68,7 @@ pub struct RateLimitDelay {
 }
 
 impl RateLimitDelay {
-    fn until(time: Instant, now: Instant) -> Self {
+    fn from_next_allowed_time(time: Instant, now: Instant) -> Self {
         let wait_s = time.saturating_duration_since(now).as_secs();
         Self {
             wait_s: wait_s.saturating_add(1),
@@ -77,7 +77,7 @@ impl RateLimitDelay {
 }
 
 impl RequestRateLimiter {
-    /// Allows at most `per_second` starts in any one second.
+    /// Creates a rate limiter that lets at most `per_second` requests start in any one second.
     pub fn new(per_second: usize) -> Self {
         let per_second = per_second.max(1);
         Self {
@@ -107,7 +107,7 @@ impl RequestRateLimiter {
     pub fn ensure_not_paused(&self) -> Result<(), RateLimitDelay> {
         let now = Instant::now();
         match self.lock_state().quiet_until.filter(|until| *until > now) {
-            Some(until) => Err(RateLimitDelay::until(until, now)),
+            Some(until) => Err(RateLimitDelay::from_next_allowed_time(until, now)),
             None => Ok(()),
         }
     }
@@ -119,7 +119,8 @@ impl RequestRateLimiter {
         state.quiet_until = state.quiet_until.max(until);
     }
 
-    /// Halves the rate. Refusals that arrive within one second count as one.
+    /// Halves the request rate after the provider reported its rate limit. Rejections that arrive within one second
+    /// count as one.
     pub fn slow_down(&self, now: Instant) {
         let mut state = self.lock_state();
         if state.adjusted_at.is_none_or(|at| now >= at + ONE_SECOND) {
@@ -145,7 +146,7 @@ impl RequestRateLimiter {
         let oldest = state.starts.front().filter(|_| is_full);
         let turn = oldest.map_or(now, |oldest| now.max(*oldest + ONE_SECOND));
         if turn.saturating_duration_since(now) > MAX_RATE_LIMIT_WAIT {
-            return Err(RateLimitDelay::until(turn, now));
+            return Err(RateLimitDelay::from_next_allowed_time(turn, now));
         }
         state.starts.push_back(turn);
         Ok(turn)
@@ -156,7 +157,11 @@ impl RequestRateLimiter {
 mod tests {
     use super::*;
 
-    fn turns(pace: &RequestRateLimiter, now: Instant, count: usize) -> Vec<u128> {
+    fn reserve_request_delays_ms(
+        pace: &RequestRateLimiter,
+        now: Instant,
+        count: usize,
+    ) -> Vec<u128> {
         let turn = |_| {
             pace.reserve_start_time(now)
                 .unwrap()
@@ -167,9 +172,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn two_a_second_and_no_more() {
+    async fn limit_of_two_allows_only_two_requests_per_second() {
         assert_eq!(
-            turns(&RequestRateLimiter::new(2), Instant::now(), 5),
+            reserve_request_delays_ms(&RequestRateLimiter::new(2), Instant::now(), 5),
             [0, 0, 1000, 1000, 2000]
         );
     }
@@ -179,15 +184,15 @@ mod tests {
         let pace = RequestRateLimiter::new(4);
         let now = Instant::now();
         pace.slow_down(now);
-        assert_eq!(turns(&pace, now, 3), [0, 0, 1000]);
+        assert_eq!(reserve_request_delays_ms(&pace, now, 3), [0, 0, 1000]);
         assert_eq!(
-            turns(&pace, now + RATE_RECOVERY_INTERVAL, 5),
+            reserve_request_delays_ms(&pace, now + RATE_RECOVERY_INTERVAL, 5),
             [0, 0, 0, 0, 1000]
         );
     }
 
     #[tokio::test]
-    async fn a_long_queue_and_a_pause_refuse_a_request() {
+    async fn request_is_refused_when_queue_is_too_long_or_limiter_is_paused() {
         let pace = RequestRateLimiter::new(1);
         let now = Instant::now();
         let reserved = (0..100)

@@ -2,33 +2,37 @@
 
 use reqwest::Url;
 
-use payments::query::Window;
+use payments::query::TimeWindow;
 
-use super::adapter::{Adapter, Cursor, LookUp, LookUpResponseShape, Paging, TimeListFiltering};
+use super::adapter::{
+    Adapter, ChargeListTimeFilter, LookUpDefinition, LookUpResponseShape, PaginationCursorSource,
+    Paging,
+};
 use super::json::{Json, JsonPointer};
 use super::object::PARENT_JSON_FIELD;
-use super::read::{self, Charge};
+use super::read::{self, ParsedProviderCharge};
 use super::template::percent_encoded;
 
 const MISSING_LIST_MESSAGE: &str = "the response has no list where the adapter expects one";
 
 #[derive(Debug, Default)]
 pub struct ParsedChargePage {
-    pub charges: Vec<Charge>,
-    /// The number of items on the page as the provider counts them, including those that we left out.
+    pub charges: Vec<ParsedProviderCharge>,
+    /// The number of items that the provider returned on this page, including those that we left out.
     count: usize,
     last_id: Option<String>,
-    /// Whether a list that is sorted by time has reached the time before the requested period.
+    /// Whether this page of a list that is sorted by time has reached charges older than the requested period.
     is_past_period: bool,
 }
 
 impl ParsedChargePage {
-    /// Reads a response of a list. `window` is the requested period of a list by time.
+    /// Parses the provider's response for one page of a charge list. `window` is the requested period, if charges are
+    /// listed by time.
     pub fn from_response(
         adapter: &Adapter,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         json: &Json,
-        window: Option<Window>,
+        window: Option<TimeWindow>,
     ) -> Result<Self, String> {
         let LookUpResponseShape::List { items, .. } = &look_up.shape else {
             return Err("this look-up returns one charge, not a list".to_owned());
@@ -58,13 +62,14 @@ impl ParsedChargePage {
                     .with_object_member(PARENT_JSON_FIELD, entry.clone()));
             }
         }
-        if let Some(window) = window.filter(|_| look_up.sorting != TimeListFiltering::Filtered) {
+        if let Some(window) = window.filter(|_| look_up.sorting != ChargeListTimeFilter::Filtered) {
             page.retain_charges_in_period(window, look_up.sorting)?;
         }
         Ok(page)
     }
 
-    /// Creates a page whose items are not charges. It serves only to find the next page.
+    /// Creates a page that records only its number of items, for a list of objects other than charges. It is used only
+    /// to work out which page comes next.
     pub fn from_item_count(count: usize) -> Self {
         Self {
             count,
@@ -75,13 +80,13 @@ impl ParsedChargePage {
     /// Keeps only the charges within the period, for a provider that has no filter by time.
     fn retain_charges_in_period(
         &mut self,
-        window: Window,
-        sorting: TimeListFiltering,
+        window: TimeWindow,
+        sorting: ChargeListTimeFilter,
     ) -> Result<(), String> {
-        let second = |charge: &Charge| charge.created_at.map(|at| at.timestamp());
+        let second = |charge: &ParsedProviderCharge| charge.created_at.map(|at| at.timestamp());
         let newest = self.charges.first().and_then(second);
         let oldest = self.charges.last().and_then(second);
-        let is_sorted = sorting == TimeListFiltering::NewestFirst;
+        let is_sorted = sorting == ChargeListTimeFilter::NewestFirst;
         if is_sorted && newest < oldest {
             return Err("the list does not begin with the newest charge".to_owned());
         }
@@ -92,7 +97,8 @@ impl ParsedChargePage {
         Ok(())
     }
 
-    /// Returns the cursor of the next page, or `None` at the end of the list. `current` selected this page.
+    /// Returns the cursor of the next page, or `None` at the end of the list. `current` is the cursor that was used to
+    /// fetch this page.
     pub fn next(
         &self,
         json: &Json,
@@ -113,17 +119,21 @@ impl ParsedChargePage {
         let current = current.and_then(|number| number.parse::<u64>().ok());
         let count = u64::try_from(self.count).unwrap_or(u64::MAX);
         let cursor = match &paging.cursor {
-            Cursor::LastRef if paging.more.is_none() && Some(count) < paging.size => None,
-            Cursor::LastRef => self.last_id.clone(),
-            Cursor::At(pointer) => cursor_at(json, pointer)?.map(str::to_owned),
-            Cursor::InLink(pointer) => cursor_at(json, pointer)?
+            PaginationCursorSource::LastRef
+                if paging.more.is_none() && Some(count) < paging.size =>
+            {
+                None
+            }
+            PaginationCursorSource::LastRef => self.last_id.clone(),
+            PaginationCursorSource::At(pointer) => cursor_at(json, pointer)?.map(str::to_owned),
+            PaginationCursorSource::InLink(pointer) => cursor_at(json, pointer)?
                 .map(|link| next_page_url_parameter(link, &paging.parameter))
                 .transpose()?,
-            Cursor::Offset => {
+            PaginationCursorSource::Offset => {
                 let read = current.unwrap_or(0).saturating_add(count);
                 numbered_list_has_more(json, paging, read, count)?.then(|| read.to_string())
             }
-            Cursor::Page { first } => {
+            PaginationCursorSource::Page { first } => {
                 let next = current.unwrap_or(*first).saturating_add(1);
                 let read = next.saturating_sub(*first);
                 numbered_list_has_more(json, paging, read, count)?.then(|| next.to_string())
@@ -174,7 +184,8 @@ fn next_page_url_parameter(link: &str, name: &str) -> Result<String, String> {
     value.ok_or_else(|| format!("the link to the next page has no parameter `{name}`"))
 }
 
-/// Whether a numbered list goes on. `read` counts the items or pages so far, and `count` the items of this page.
+/// Whether a list that is paged by offset or page number has another page. `read` is the number of items or pages read
+/// so far, and `count` is the number of items on this page.
 fn numbered_list_has_more(
     json: &Json,
     paging: &Paging,

@@ -9,12 +9,13 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
 
 use payments::evidence::{
-    ChargeAmounts, ChargeDetails, Class, DisputeState, Mode, Observed, Refund, RefundState,
+    ChargeAmounts, ChargeDetails, ChargeStatusClass, DisputeState, LiveOrTestMode, ObservedCharge,
+    Refund, RefundState,
 };
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::money::{Currency, Money};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 
 use super::adapter::{Adapter, MultiFieldStatusRule};
@@ -25,25 +26,28 @@ use super::object::{
 };
 use super::refund_list;
 use super::template::LookUpIdKind;
-use release::HoldReleaseInRefunds;
+use release::ReleasedHoldInRefundedAmount;
 
 /// The maximum length of an id or a status.
 const MAX_ID_OR_STATUS_CHARS: usize = 512;
 
 /// A charge in a provider's response, as far as it could be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Charge {
+pub struct ParsedProviderCharge {
     /// The provider's ids for the charge, with the main id first.
     pub refs: Vec<ProviderRef>,
-    /// The id of the provider object that was read. It is not the charge's main id if that object refers to another.
+    /// The id of the provider object that was parsed. It differs from the charge's main id if that object only refers
+    /// to the charge.
     pub own_id: Option<ProviderRef>,
-    /// The name of the kind of object that was read.
+    /// The adapter's name for the kind of provider object from which this charge was parsed.
     pub object: String,
-    /// The ids in `refs` that name the charge's checkout. Other charges may have them too.
+    /// The ids in `refs` that identify the checkout that this charge belongs to. Other charges of that checkout may
+    /// have the same ids.
     checkouts: Vec<ProviderRef>,
-    pub class: Class,
+    pub class: ChargeStatusClass,
     pub location: Option<String>,
-    /// Whether the refunded amount can only be determined with the capture time from the charge's parent object.
+    /// Whether the refunded amount cannot be determined without the capture time, which only the charge's parent object
+    /// at the provider has.
     pub needs_capture_time: bool,
     pub link_fields: ChargeMetadataFields,
     /// The fields for our ids that only a wrapper object, such as a Checkout Session, has, each with the name of the
@@ -55,14 +59,19 @@ pub struct Charge {
     money: Option<Money>,
     pub created_at: Option<Instant>,
     pub updated_at: Option<Instant>,
-    /// The response, kept while further requests may be needed to complete the charge.
+    /// The provider's JSON response, which is kept while further requests may be needed to fill in the charge's
+    /// details.
     pub source: Option<Json>,
     /// The complete charge, or the reason why it cannot be read. The reason names fields, never
     /// values.
-    pub whole: Result<Observed, String>,
+    pub whole: Result<ObservedCharge, String>,
 }
 
-pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json) -> Charge {
+pub fn parse_charge(
+    adapter: &Adapter,
+    object: &ProviderObjectKind,
+    json: &Json,
+) -> ParsedProviderCharge {
     let fields = &object.fields;
     let read = |at: Option<&JsonPointer>| read_id_or_status(json, at, "").ok().flatten();
     let link_fields = parse_merchant_id_fields(adapter, object, json);
@@ -77,11 +86,11 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
     });
     let class = classify_status(object, json);
     let whole = parse_observed_charge(adapter, object, json);
-    let needs_capture_time = matches!(whole, Ok((_, HoldReleaseInRefunds::Assumed)));
-    let is_incomplete = (object.follow_up.is_some() && class == Class::Succeeded)
+    let needs_capture_time = matches!(whole, Ok((_, ReleasedHoldInRefundedAmount::Assumed)));
+    let is_incomplete = (object.follow_up.is_some() && class == ChargeStatusClass::Succeeded)
         || !object.payments.is_empty()
         || (object.parent.is_some() && (needs_capture_time || adapter.reads_parents(object)));
-    Charge {
+    ParsedProviderCharge {
         refs: parse_charge_ids(fields, json),
         own_id: parse_provider_object_id(fields, json).ok().flatten(),
         object: object.name.clone(),
@@ -93,10 +102,10 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
         wrapper_fields: wrapper_fields.collect(),
         link_fields,
         provider_key: read(fields.provider_key.as_ref())
-            .map(|stored| adapter.key_encoding.decode_stored_key(stored)),
+            .map(|stored| adapter.key_encoding.decode_stored_idempotency_key(stored)),
         reference: read(fields.reference.as_ref()).map(PaymentId::new),
         order: read(fields.order.as_ref()).map(OrderId::new),
-        money: money::read_requested_money(adapter, fields, json).ok(),
+        money: money::parse_requested_charge_amount(adapter, fields, json).ok(),
         created_at: timestamp_at_pointer(adapter, json, fields.created.as_ref()),
         updated_at: timestamp_at_pointer(adapter, json, fields.updated.as_ref()),
         whole: whole.map(|(whole, _)| whole),
@@ -121,21 +130,21 @@ pub fn matching_multi_field_status_rule<'o>(
     object.states.iter().find(|state| state.when.holds(json))
 }
 
-fn classify_status(object: &ProviderObjectKind, json: &Json) -> Class {
+fn classify_status(object: &ProviderObjectKind, json: &Json) -> ChargeStatusClass {
     let state = matching_multi_field_status_rule(object, json);
     let by_word = || {
         let word = read_id_or_status(json, object.fields.status.as_ref(), "").ok()??;
         object.words.get(&word).copied()
     };
     let class = state.map(|state| state.class).or_else(by_word);
-    class.unwrap_or(Class::Unrecognised)
+    class.unwrap_or(ChargeStatusClass::Unrecognised)
 }
 
 fn parse_observed_charge(
     adapter: &Adapter,
     object: &ProviderObjectKind,
     json: &Json,
-) -> Result<(Observed, HoldReleaseInRefunds), String> {
+) -> Result<(ObservedCharge, ReleasedHoldInRefundedAmount), String> {
     let fields = &object.fields;
     parse_provider_object_id(fields, json)?.ok_or("the response has a charge without its id")?;
     let mut refs = parse_charge_ids(fields, json).into_iter();
@@ -149,15 +158,25 @@ fn parse_observed_charge(
     let mut class = classify_status(object, json);
     let mut money = money::read_observed_money(adapter, object, json, class)?;
     let mut refunds = parse_refunds(adapter, fields, json, &money);
-    let release = release::subtract_released_hold(adapter, object, json, &mut money, &mut refunds);
+    let release = release::exclude_released_hold_from_refunds(
+        adapter,
+        object,
+        json,
+        &mut money,
+        &mut refunds,
+    );
     if let Some(list) = &object.refund_list {
         refunds = list.parse_refunds(json, &adapter.counting, &Currency::new(&money.currency))?;
         money.refunded = money
             .refunded
             .max(Some(refund_list::sum_succeeded_refunds(&refunds)));
         let is_pending = |refund: &Refund| refund.state == RefundState::Pending;
-        if matches!(class, Class::Succeeded | Class::Reversed) && refunds.iter().any(is_pending) {
-            class = Class::Refunding;
+        if matches!(
+            class,
+            ChargeStatusClass::Succeeded | ChargeStatusClass::Reversed
+        ) && refunds.iter().any(is_pending)
+        {
+            class = ChargeStatusClass::Refunding;
         }
     }
     let optional =
@@ -166,7 +185,7 @@ fn parse_observed_charge(
     // The decline code is stored unchanged as the payment's failure reason, which clients compare.
     let raw = reason
         .clone()
-        .filter(|_| class == Class::Failed)
+        .filter(|_| class == ChargeStatusClass::Failed)
         .unwrap_or(raw);
     let created_at = timestamp_at_pointer(adapter, json, fields.created.as_ref());
     let mode = fields.live.as_ref().map_or(adapter.mode, |at| {
@@ -174,17 +193,17 @@ fn parse_observed_charge(
     });
     let by_life = || Some(adapter.hold_life?.after(created_at?));
     let hold_expires_at = timestamp_at_pointer(adapter, json, fields.hold_expires.as_ref())
-        .or_else(|| by_life().filter(|_| class == Class::Authorised));
+        .or_else(|| by_life().filter(|_| class == ChargeStatusClass::Authorised));
     let dashboard = object.dashboard.as_ref();
     let dashboard = dashboard.and_then(|one| one.charge_url(&provider_ref, json, mode));
-    let whole = Observed {
+    let whole = ObservedCharge {
         provider_ref,
         aliases: refs.collect(),
         reference: read_id_or_status(json, fields.reference.as_ref(), "reference")?
             .map(PaymentId::new),
         order: read_id_or_status(json, fields.order.as_ref(), "order")?.map(OrderId::new),
         provider_key: read_id_or_status(json, fields.provider_key.as_ref(), "key")?
-            .map(|stored| adapter.key_encoding.decode_stored_key(stored)),
+            .map(|stored| adapter.key_encoding.decode_stored_idempotency_key(stored)),
         class: reclassify_if_fully_refunded(class, &money),
         raw,
         created_at,
@@ -194,10 +213,14 @@ fn parse_observed_charge(
             card: optional(&fields.card),
             paid_at: timestamp_at_pointer(adapter, json, fields.paid_at.as_ref()),
             hold_expires_at: hold_expires_at.filter(|_| !class.has_ever_moved_money()),
-            declined_because: reason.filter(|_| matches!(class, Class::Open | Class::Failed)),
+            declined_because: reason
+                .filter(|_| matches!(class, ChargeStatusClass::Open | ChargeStatusClass::Failed)),
             refunds,
-            dispute: (class == Class::Disputed).then_some(DisputeState::Open),
-            caveats: release.assumed_release_warning().into_iter().collect(),
+            dispute: (class == ChargeStatusClass::Disputed).then_some(DisputeState::Open),
+            caveats: release
+                .warning_if_refund_taken_as_release()
+                .into_iter()
+                .collect(),
             refund_by: optional(&fields.refund_by).map(ProviderRef::new),
             dashboard,
             checkouts: provider_ids_at_pointers(&fields.checkout, json).collect(),
@@ -210,17 +233,20 @@ fn parse_observed_charge(
 
 /// Returns `Reversed` for a succeeded charge that was refunded in full, because many providers keep the status of a
 /// paid charge in that case.
-fn reclassify_if_fully_refunded(class: Class, money: &ChargeAmounts) -> Class {
+fn reclassify_if_fully_refunded(
+    class: ChargeStatusClass,
+    money: &ChargeAmounts,
+) -> ChargeStatusClass {
     let taken = money.captured.unwrap_or(money.amount);
     let is_refunded = taken > 0 && money.refunded.is_some_and(|refunded| refunded >= taken);
-    if class == Class::Succeeded && is_refunded {
-        Class::Reversed
+    if class == ChargeStatusClass::Succeeded && is_refunded {
+        ChargeStatusClass::Reversed
     } else {
         class
     }
 }
 
-/// Every id of a charge once, the main one first.
+/// Returns all ids of a charge without duplicates, with the primary id first.
 fn parse_charge_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRef> {
     let main = fields.provider_ref.iter().filter_map(|at| {
         // A provider may return the object that is referred to in place of its id.
@@ -242,7 +268,7 @@ fn parse_charge_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRe
     refs
 }
 
-/// Every id at these pointers, in which `*` stands for each item of a list.
+/// Returns all provider ids that `json` has at these JSON pointers. A `*` in a pointer stands for each item of a list.
 pub fn provider_ids_at_pointers(
     pointers: &[JsonPointer],
     json: &Json,
@@ -315,16 +341,16 @@ fn parse_refunds(
             .and_then(|at| item.value_at(at))
             .and_then(|amount| adapter.counting.parse_minor_units(amount, &currency).ok()),
         state: match classify_status(object, item) {
-            Class::Succeeded => RefundState::Succeeded,
-            Class::Failed => RefundState::Failed,
-            Class::Authorised
-            | Class::Pending
-            | Class::Open
-            | Class::Reversed
-            | Class::Refunding
-            | Class::Disputed
-            | Class::ChargedBack
-            | Class::Unrecognised => RefundState::Pending,
+            ChargeStatusClass::Succeeded => RefundState::Succeeded,
+            ChargeStatusClass::Failed => RefundState::Failed,
+            ChargeStatusClass::Authorised
+            | ChargeStatusClass::Pending
+            | ChargeStatusClass::Open
+            | ChargeStatusClass::Reversed
+            | ChargeStatusClass::Refunding
+            | ChargeStatusClass::Disputed
+            | ChargeStatusClass::ChargedBack
+            | ChargeStatusClass::Unrecognised => RefundState::Pending,
         },
         created_at: timestamp_at_pointer(adapter, item, object.fields.created.as_ref()),
     };
@@ -375,7 +401,8 @@ pub fn parse_json_time(value: &Json, offset: Option<FixedOffset>) -> Option<Inst
     }
 }
 
-/// Parses RFC 3339, also without the colon in its offset. A time without a zone needs `offset`.
+/// Parses an RFC 3339 timestamp, whose UTC offset may lack the colon. A timestamp without a time zone can be parsed
+/// only if `offset` is given.
 pub fn parse_time(text: &str, offset: Option<FixedOffset>) -> Option<Instant> {
     const TIME_FORMATS_WITHOUT_ZONE: [&str; 3] =
         ["%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S%.f", "%Y%m%d%H%M%S"];
@@ -391,16 +418,16 @@ pub fn parse_time(text: &str, offset: Option<FixedOffset>) -> Option<Instant> {
     Some(at.to_utc())
 }
 
-fn parse_live_or_test_mode(value: &Json) -> Option<Mode> {
+fn parse_live_or_test_mode(value: &Json) -> Option<LiveOrTestMode> {
     match value {
-        Json::Truth(live) => Some(Mode::from(*live)),
-        Json::Text(word) if word.eq_ignore_ascii_case("live") => Some(Mode::Live),
-        Json::Text(word) if word.eq_ignore_ascii_case("test") => Some(Mode::Test),
+        Json::Truth(live) => Some(LiveOrTestMode::from(*live)),
+        Json::Text(word) if word.eq_ignore_ascii_case("live") => Some(LiveOrTestMode::Live),
+        Json::Text(word) if word.eq_ignore_ascii_case("test") => Some(LiveOrTestMode::Test),
         Json::Text(_) | Json::Null | Json::Number(_) | Json::List(_) | Json::Object(_) => None,
     }
 }
 
-impl Charge {
+impl ParsedProviderCharge {
     /// The id of the object that this one refers to, such as the payment intent of a Checkout Session.
     pub fn referenced_object_id(&self) -> Option<&ProviderRef> {
         self.refs
@@ -413,7 +440,7 @@ impl Charge {
     }
 
     /// Adds the provider ids of another object of the same payment, and those of our own ids that this charge lacks.
-    pub fn merge_provider_and_merchant_ids(mut self, other: &Self) -> Self {
+    pub fn merge_ids_from_related_object(mut self, other: &Self) -> Self {
         add_missing_ids(&mut self.refs, other.refs.iter().cloned());
         add_missing_ids(&mut self.checkouts, other.checkouts.iter().cloned());
         self.provider_key = self.provider_key.or_else(|| other.provider_key.clone());
@@ -442,10 +469,10 @@ impl Charge {
         self
     }
 
-    /// Makes this charge one of the payments of a checkout.
+    /// Marks this charge as one of the payments of a hosted checkout, and copies the checkout's ids to it.
     pub fn attach_to_checkout(mut self, checkout: &Self) -> Self {
         add_missing_ids(&mut self.checkouts, checkout.own_id.clone());
-        self.merge_provider_and_merchant_ids(checkout)
+        self.merge_ids_from_related_object(checkout)
     }
 
     pub fn checkout_ids(&self) -> &[ProviderRef] {
@@ -464,13 +491,14 @@ impl Charge {
     }
 
     /// Whether this charge has a different amount or currency from the payment that is looked up.
-    pub fn differs_in_amount(&self, query: &Query) -> bool {
+    pub fn differs_in_amount(&self, query: &ProviderLookUpQuery) -> bool {
         equal_if_both_present(query.money.as_ref(), self.money.as_ref()) == Some(false)
     }
 
-    /// Keeps a declined attempt under its own id, apart from the payment intent that it belongs to.
+    /// If this charge is a declined attempt of a payment intent, identifies it by its own id only, so that it stays
+    /// separate from that payment intent.
     pub fn detach_from_intent_if_declined(mut self) -> Self {
-        if let (Class::Failed, Some(_), Some(id)) =
+        if let (ChargeStatusClass::Failed, Some(_), Some(id)) =
             (self.class, self.referenced_object_id(), &self.own_id)
         {
             if let Ok(whole) = &mut self.whole {
@@ -487,39 +515,45 @@ impl Charge {
         let Ok(whole) = &mut self.whole else { return };
         let mut refunds = whole.details.refunds.iter();
         whole.class = match result {
-            DisputeState::Open => Class::Disputed,
-            DisputeState::Lost => Class::ChargedBack,
+            DisputeState::Open => ChargeStatusClass::Disputed,
+            DisputeState::Lost => ChargeStatusClass::ChargedBack,
             DisputeState::Won if refunds.any(|one| one.state == RefundState::Pending) => {
-                Class::Refunding
+                ChargeStatusClass::Refunding
             }
-            DisputeState::Won => reclassify_if_fully_refunded(Class::Succeeded, &whole.money),
+            DisputeState::Won => {
+                reclassify_if_fully_refunded(ChargeStatusClass::Succeeded, &whole.money)
+            }
         };
         whole.details.dispute = Some(result);
         self.class = whole.class;
     }
 
     /// Whether this charge carries any id of the payment that is looked up.
-    pub fn has_any_id_of_payment(&self, query: &Query) -> bool {
+    pub fn has_any_id_of_payment(&self, query: &ProviderLookUpQuery) -> bool {
         LookUpIdKind::ALL
             .into_iter()
             .any(|id| self.matches_query_id(query, id) == Some(true))
     }
 
-    /// Checks on our side whether this may be a charge of the payment that is looked up. `matched` is the id that was
-    /// sent to the provider, or `None` for a list by time.
-    pub fn may_belong_to_payment(&self, query: &Query, matched: Option<LookUpIdKind>) -> bool {
+    /// Whether this charge may belong to the payment that is looked up, judged locally from the charge's fields.
+    /// `matched` is the kind of id that was sent to the provider, or `None` if charges were listed by time.
+    pub fn may_belong_to_payment(
+        &self,
+        query: &ProviderLookUpQuery,
+        matched: Option<LookUpIdKind>,
+    ) -> bool {
         if self.has_any_id_of_payment(query) {
             return true;
         }
         match matched {
             Some(id) => self.matches_query_id(query, id).is_none(),
-            None => !self.names_another_payment(query) && !self.differs_in_amount(query),
+            None => !self.refers_to_other_payment_or_order(query) && !self.differs_in_amount(query),
         }
     }
 
     /// Whether the charge has the same `id` as the payment that is looked up. Returns `None` if either of them lacks
     /// that id.
-    pub fn matches_query_id(&self, query: &Query, id: LookUpIdKind) -> Option<bool> {
+    pub fn matches_query_id(&self, query: &ProviderLookUpQuery, id: LookUpIdKind) -> Option<bool> {
         match id {
             LookUpIdKind::ProviderRef => query
                 .provider_ref
@@ -537,7 +571,7 @@ impl Charge {
 
     /// Whether this charge names another payment or order. A different key alone does not count, because a retry may
     /// have used a new key.
-    fn names_another_payment(&self, query: &Query) -> bool {
+    fn refers_to_other_payment_or_order(&self, query: &ProviderLookUpQuery) -> bool {
         let differs = |ours: Option<&str>, theirs: Option<&str>| {
             ours.zip(theirs).is_some_and(|(ours, theirs)| {
                 !ours.eq_ignore_ascii_case(theirs) && id_format(ours) == id_format(theirs)
@@ -553,9 +587,9 @@ impl Charge {
     }
 }
 
-/// Returns the format of an id: whether it is a number, and its punctuation with each run of
-/// letters and digits reduced to one character. An id of another format says nothing about ours:
-/// `#1001` may be our 1001, and an order's number is never its UUID.
+/// Returns the format of an id: whether it is a number, and its punctuation with each run of letters and digits reduced
+/// to one character. Ids of different formats cannot be compared, because `#1001` may be our 1001, and an order's
+/// number never equals its UUID.
 fn id_format(id: &str) -> (bool, String) {
     let mut signs = String::new();
     for c in id

@@ -1,10 +1,10 @@
 //! What a look-up shows besides its charges: whether it searched for all charges of the order, and
 //! which of its charges have to be read again.
 
-use payments::evidence::{Evidence, Observed};
+use payments::evidence::{Evidence, ObservedCharge};
 use payments::ids::ProviderRef;
 use payments::live::OrderSearchResult;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
 use super::adapter::{Adapter, LookUpConsistency, LookUpResponseShape};
@@ -24,9 +24,10 @@ pub enum AttemptPeriodListing {
 #[derive(Debug, Clone)]
 pub struct LookUpReply {
     pub evidence: Evidence,
-    /// The search for the order's charges, if one was read to its end and lacked no known charge.
+    /// The result of the provider search for all charges of the order. It is set only if a search was read to its last
+    /// page and contained every charge that is already known.
     pub search: Option<OrderSearchResult>,
-    /// The charges that only a search index has shown, which may be out of date.
+    /// The ids of the charges that came only from the provider's search index, whose data may be out of date.
     pub unconfirmed: Vec<ProviderRef>,
 }
 
@@ -35,22 +36,24 @@ fn is_search_index_look_up((look_up, _): &LookUpWithResponse<'_>) -> bool {
 }
 
 pub(super) fn has_search_found_paid_charge(
-    query: &Query,
+    query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
 ) -> bool {
     let mut hits = responses
         .iter()
         .filter(|part| is_search_index_look_up(part))
         .flat_map(|(_, part)| &part.hits);
-    hits.any(|hit| hit.class.has_ever_moved_money() && hit.matches_queried_ids(query))
+    hits.any(|hit| hit.class.has_ever_moved_money() && hit.has_any_id_from_query(query))
 }
 
-pub(super) fn charges_only_in_searches(responses: &[LookUpWithResponse<'_>]) -> Vec<ProviderRef> {
+pub(super) fn charges_found_only_in_search_index(
+    responses: &[LookUpWithResponse<'_>],
+) -> Vec<ProviderRef> {
     let (searches, others): (Vec<&LookUpWithResponse<'_>>, Vec<&LookUpWithResponse<'_>>) =
         responses
             .iter()
             .partition(|part| is_search_index_look_up(part));
-    let is_confirmed = |hit: &Observed| {
+    let is_confirmed = |hit: &ObservedCharge| {
         let mut confirmed = others.iter().flat_map(|(_, part)| &part.hits);
         confirmed.any(|other| other.provider_ref == hit.provider_ref)
     };
@@ -60,11 +63,11 @@ pub(super) fn charges_only_in_searches(responses: &[LookUpWithResponse<'_>]) -> 
         .collect()
 }
 
-/// Returns the result of a search by the id that all of the order's charges carry. A payment without
-/// an order is searched for by its own id or key.
-pub(super) fn order_search_result(
+/// Returns the result of the provider search by order id, which all of the order's charges carry. For a payment without
+/// an order, the search by its payment id or idempotency key is used.
+pub(super) fn result_of_search_by_order(
     adapter: &Adapter,
-    query: &Query,
+    query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
     now: Instant,
 ) -> Option<OrderSearchResult> {
@@ -72,8 +75,8 @@ pub(super) fn order_search_result(
         Some(_) => &[LookUpIdKind::Order],
         None => &[LookUpIdKind::Payment, LookUpIdKind::ProviderKey],
     };
-    let is_ours = |hit: &&Observed| {
-        hit.matches_queried_ids(query) || (query.order.is_some() && hit.order == query.order)
+    let is_ours = |hit: &&ObservedCharge| {
+        hit.has_any_id_from_query(query) || (query.order.is_some() && hit.order == query.order)
     };
     responses.iter().find_map(|(look_up, search)| {
         let is_whole = look_up.matched.is_some_and(|id| ids.contains(&id))
@@ -83,7 +86,7 @@ pub(super) fn order_search_result(
             LookUpConsistency::Strong => Seconds(0),
             LookUpConsistency::Search => adapter.terms.settle,
         };
-        let is_missed = |known: &Observed| {
+        let is_missed = |known: &ObservedCharge| {
             known.class.has_ever_moved_money()
                 && known.created_at.is_none_or(|at| lag.after(at) < now)
                 && !search.hits.iter().any(|hit| hit.is_same_charge(known))

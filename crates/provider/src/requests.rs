@@ -6,7 +6,8 @@ use super::fixed::SignedStatusQuery;
 use super::template::RequestPathTemplate;
 
 impl Adapter {
-    /// Returns the method and the path of each request once. A list may also get its paging parameter.
+    /// Returns the HTTP method and path of every request that this adapter can send, without duplicates. A request for
+    /// a list may also carry a paging parameter.
     pub fn possible_requests(&self) -> Vec<String> {
         let mut requests = Vec::new();
         match self.auth_scheme() {
@@ -50,7 +51,8 @@ impl Adapter {
     }
 }
 
-/// Names a status query without its body, which holds a signature.
+/// Describes a signed status query to a provider by its method, path and reference. The body is left out, because it
+/// holds a signature.
 pub fn describe_status_query(
     query: SignedStatusQuery,
     reference: impl std::fmt::Display,

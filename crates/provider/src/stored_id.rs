@@ -1,10 +1,10 @@
 //! Explains why a provider does not know a stored id, where the key and the account are not the reason.
 
-use payments::evidence::{LookupOutcome, LookupStep, UnknownIdReason};
+use payments::evidence::{LookupOutcome, LookupTraceEntry, UnknownIdReason};
 use payments::ids::ProviderRef;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 
-use super::adapter::{Adapter, LookUp};
+use super::adapter::{Adapter, LookUpDefinition};
 use super::template::LookUpIdKind;
 
 impl Adapter {
@@ -15,11 +15,11 @@ impl Adapter {
         self.object_kind_for_id(id).name.is_empty().then_some(kind)
     }
 
-    /// Whether an id has the form of those that a look-up takes.
-    fn look_up_accepts_id(&self, look_up: &LookUp, id: &ProviderRef) -> bool {
+    /// Whether `look_up` fetches by provider id and accepts ids of this format.
+    fn look_up_accepts_id(&self, look_up: &LookUpDefinition, id: &ProviderRef) -> bool {
         let object = self.object_kind_by_name(&look_up.object);
         look_up.matched == Some(LookUpIdKind::ProviderRef)
-            && (object.prefixes.is_empty() || object.matches_id_prefix(id))
+            && (object.prefixes.is_empty() || object.is_identified_by_id_prefix(id))
             && look_up.values.accepts_value(id.as_str())
     }
 
@@ -45,9 +45,9 @@ impl Adapter {
 /// If a provider look-up did not find the stored charge id, adds the reason to its request trace.
 pub fn explain_unknown_stored_id(
     adapter: &Adapter,
-    query: &Query,
+    query: &ProviderLookUpQuery,
     outcome: &mut LookupOutcome,
-    steps: &mut Vec<LookupStep>,
+    steps: &mut Vec<LookupTraceEntry>,
 ) {
     let Some(id) = &query.provider_ref else {
         return;
@@ -57,7 +57,7 @@ pub fn explain_unknown_stored_id(
             if adapter.unsupported_object_kind(id).is_some() {
                 // Our own id on a charge shows that the stored id stands for that charge.
                 for hit in observed.iter_mut() {
-                    if hit.matches_queried_ids(query) && !hit.is_known_by_id(id) {
+                    if hit.has_any_id_from_query(query) && !hit.is_known_by_id(id) {
                         hit.aliases.push(id.clone());
                     }
                 }
@@ -79,5 +79,5 @@ pub fn explain_unknown_stored_id(
         .explain_unsupported_id(id)
         .map(UnknownIdReason::OtherKind);
     let reason = reason.or_else(|| adapter.caveats.unknown_id.as_ref().map(hidden));
-    steps.extend(reason.map(LookupStep::from));
+    steps.extend(reason.map(LookupTraceEntry::from));
 }

@@ -6,12 +6,12 @@ use chrono::SecondsFormat;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 
 use payments::links::LinkedIdKind;
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 
 use super::adapter::KeyEncoding;
 use super::fixed::InjectionSafeId;
 
-/// An id of the record that a look-up can ask by.
+/// The kind of id by which a payment can be looked up at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum LookUpIdKind {
@@ -45,7 +45,11 @@ impl LookUpIdKind {
     }
 
     /// Returns the payment's value for this kind of id, as it was sent to the provider.
-    pub fn id_value_of_payment(self, query: &Query, encoding: KeyEncoding) -> Option<String> {
+    pub fn id_value_of_payment(
+        self,
+        query: &ProviderLookUpQuery,
+        encoding: KeyEncoding,
+    ) -> Option<String> {
         match self {
             Self::ProviderRef => query.provider_ref.as_ref().map(|id| id.as_str().to_owned()),
             Self::ProviderKey => query
@@ -61,17 +65,17 @@ impl LookUpIdKind {
 /// The characters that an id may contain to be sent in a provider look-up.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum AllowedIdCharacters {
-    /// Any value. Percent-encoding is enough.
+    /// An id may contain any character, because percent-encoding is enough to make it safe.
     #[default]
     Any,
-    /// Only letters, digits and a few punctuation marks. The value goes into the provider's query
+    /// The id may contain only letters, digits and a few punctuation marks. It is inserted into the provider's query
     /// language, where a quotation mark would change the query.
     Plain,
     /// Only digits. The provider's ids of this kind are numbers.
     Digits,
     /// Only hexadecimal digits and hyphens, as in a UUID.
     Hex,
-    /// Only what a signed status query accepts.
+    /// The id may contain only the characters that are safe in a signed status query.
     Signed,
 }
 
@@ -94,11 +98,11 @@ enum TemplatePiece {
     Literal(String),
     Id(LookUpIdKind),
     Time(PeriodBoundary, ProviderTimeFormat),
-    /// The name of the metadata entry that holds the id.
+    /// The placeholder for the name of the provider's metadata entry that holds the id being searched for.
     MetadataName,
 }
 
-/// One end of the requested period.
+/// The start or the end of the period for which a provider's charges are requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PeriodBoundary {
     From,
@@ -149,21 +153,22 @@ pub struct RequestPathTemplate(Vec<TemplatePiece>);
 /// The reason why a look-up is not sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LookUpSkipReason {
-    /// The payment has no id of this kind.
+    /// The payment has no id of the kind that the look-up needs.
     Absent(LookUpIdKind),
-    /// The id cannot be put into this request without changing its meaning.
+    /// The payment's id of this kind cannot be inserted into the provider request without changing what the request
+    /// means.
     Unfit(LookUpIdKind),
-    /// The time of the charge request is not known.
+    /// The look-up needs the time at which the charge was requested, and that time is not known.
     NoTime,
-    /// The id is not stored in any provider field that can be searched.
+    /// The id that the look-up would search by is not stored in any searchable field at the provider.
     NoLink,
 }
 
 impl RequestPathTemplate {
-    /// Parses a template. The placeholders are the four ids, the two ends of a period and
-    /// `{metadata}`.
+    /// Parses a request path template. Its placeholders can be the four ids (provider charge id, provider idempotency
+    /// key, payment id and order id), the start and end of a period, and `{metadata}`.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let template = Self::parse_without_requiring_filter(text)?;
+        let template = Self::parse_with_optional_placeholders(text)?;
         if template
             .0
             .iter()
@@ -178,8 +183,8 @@ impl RequestPathTemplate {
         }
     }
 
-    /// Parses a template that need not contain an id or a period.
-    pub fn parse_without_requiring_filter(text: &str) -> Result<Self, String> {
+    /// Parses a request path template that does not have to contain a placeholder for an id or a period.
+    pub fn parse_with_optional_placeholders(text: &str) -> Result<Self, String> {
         if !text.starts_with('/') {
             return Err(
                 "a path must start with /, such as \"/v1/charges/{provider_ref}\"".to_owned(),
@@ -230,13 +235,13 @@ impl RequestPathTemplate {
         }
     }
 
-    /// Creates a template that consists of a single id, for a status query.
+    /// Creates a path template that consists of nothing but one id, as a signed status query needs.
     pub fn from_single_id(id: LookUpIdKind) -> Self {
         Self(vec![TemplatePiece::Id(id)])
     }
 
-    /// Returns the template with the `other` id in place of our payment's id. Returns `None` for a search of metadata,
-    /// which names the field for each id itself.
+    /// Returns the path template with the placeholder for our payment id replaced by the one for `other`. Returns
+    /// `None` for a search of metadata, because such a search already names the metadata field for each kind of id.
     pub fn replace_payment_placeholder(&self, other: LookUpIdKind) -> Option<Self> {
         let replace = |piece: &TemplatePiece| match piece {
             TemplatePiece::MetadataName => None,
@@ -272,7 +277,8 @@ impl RequestPathTemplate {
         })
     }
 
-    /// Fills in `{metadata}`. Without a name that is safe in a search query, the placeholder stays and nothing is sent.
+    /// Replaces the placeholder `{metadata}` with the name of a metadata key. If `name` is missing or is not safe in a
+    /// search query, the placeholder stays and the request is not sent.
     pub fn fill_metadata_key(&self, name: Option<&str>) -> Self {
         let is_plain = |c: char| c.is_alphanumeric() || "-_.: ".contains(c);
         let name = name.filter(|name| name.chars().all(is_plain));
@@ -285,8 +291,8 @@ impl RequestPathTemplate {
         Self(self.0.iter().map(fill).collect())
     }
 
-    /// The path and query of a list by time.
-    pub fn fill_for_period(&self, window: Window) -> Result<String, LookUpSkipReason> {
+    /// Returns the path and query string of the request that lists the charges of a time period.
+    pub fn fill_for_period(&self, window: TimeWindow) -> Result<String, LookUpSkipReason> {
         self.fill_placeholders(|_| None, Some(window), AllowedIdCharacters::Any)
     }
 
@@ -295,7 +301,7 @@ impl RequestPathTemplate {
     pub fn fill_placeholders(
         &self,
         ids: impl Fn(LookUpIdKind) -> Option<String>,
-        window: Option<Window>,
+        window: Option<TimeWindow>,
         values: AllowedIdCharacters,
     ) -> Result<String, LookUpSkipReason> {
         let mut target = String::new();
@@ -375,8 +381,8 @@ mod tests {
     use super::*;
     use payments::ids::{Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
 
-    fn query(text: &str) -> Query {
-        Query {
+    fn query_with_all_ids_set_to(text: &str) -> ProviderLookUpQuery {
+        ProviderLookUpQuery {
             id: RecordId::new("s", "k"),
             provider_ref: Some(ProviderRef::new(text)),
             provider_key: Some(ProviderKey::new(text)),
@@ -390,23 +396,23 @@ mod tests {
         }
     }
 
-    fn fill(
+    fn fill_path_template(
         path: &str,
         text: &str,
         encoding: KeyEncoding,
         values: AllowedIdCharacters,
     ) -> Result<String, LookUpSkipReason> {
         RequestPathTemplate::parse(path).unwrap().fill_placeholders(
-            |id| id.id_value_of_payment(&query(text), encoding),
+            |id| id.id_value_of_payment(&query_with_all_ids_set_to(text), encoding),
             None,
             values,
         )
     }
 
     #[test]
-    fn an_id_can_only_be_an_id() {
+    fn id_cannot_change_request_path_or_query() {
         let at = |text| {
-            fill(
+            fill_path_template(
                 "/v1/charges/{provider_ref}?x=1",
                 text,
                 KeyEncoding::Raw,
@@ -431,9 +437,9 @@ mod tests {
     }
 
     #[test]
-    fn a_quoted_key_is_another_key() {
+    fn quoted_key_encoding_adds_quotes_to_request() {
         let at = |encoding| {
-            fill(
+            fill_path_template(
                 "/c?k={provider_key}",
                 "k 1",
                 encoding,
@@ -446,9 +452,9 @@ mod tests {
     }
 
     #[test]
-    fn a_query_language_gets_plain_values_only() {
+    fn search_query_rejects_ids_with_special_characters() {
         let at = |text| {
-            fill(
+            fill_path_template(
                 "/s?q='{payment}'",
                 text,
                 KeyEncoding::Raw,
@@ -463,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn templates_are_checked() {
+    fn invalid_path_templates_are_rejected() {
         for bad in [
             "v1",
             "/v1/{customer}",
@@ -483,9 +489,9 @@ mod tests {
     }
 
     #[test]
-    fn a_time_is_written_as_the_provider_reads_it() {
+    fn time_placeholders_become_epoch_seconds_or_rfc_3339() {
         let at = |seconds| chrono::DateTime::from_timestamp(seconds, 0).unwrap();
-        let window = Some(Window {
+        let window = Some(TimeWindow {
             from: at(1_764_511_200),
             to: at(1_764_511_260),
         });

@@ -1,7 +1,7 @@
 //! The periods that are listed for a set of records. Overlapping periods are merged, so that a list
 //! by time is read once for all of them.
 
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
 /// The assumed maximum difference between the provider's clock and ours.
@@ -10,7 +10,7 @@ const MAX_CLOCK_SKEW: Seconds = Seconds(300);
 /// A period whose charges are listed, and the number of payments that it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChargeListPeriod {
-    pub window: Window,
+    pub window: TimeWindow,
     pub records: usize,
 }
 
@@ -19,9 +19,10 @@ pub struct ChargeListPeriod {
 pub struct MergedListPeriods(Vec<ChargeListPeriod>);
 
 impl MergedListPeriods {
-    /// Returns the periods that cover these payments. A charge may still appear up to `settle` after its request.
-    pub fn covering_payments(queries: &[Query], settle: Seconds) -> Self {
-        let mut windows: Vec<Window> = queries
+    /// Returns the periods for which charges must be listed to cover these payments. `settle` is how long after its
+    /// request a charge may still appear at the provider.
+    pub fn from_payment_queries(queries: &[ProviderLookUpQuery], settle: Seconds) -> Self {
+        let mut windows: Vec<TimeWindow> = queries
             .iter()
             .filter_map(|query| padded_query_window(query, settle))
             .collect();
@@ -43,7 +44,7 @@ impl MergedListPeriods {
     }
 
     /// Returns the period that covers a payment, or `None` if the payment's time is not known.
-    pub fn period_covering_payment(&self, query: &Query) -> Option<ChargeListPeriod> {
+    pub fn period_covering_payment(&self, query: &ProviderLookUpQuery) -> Option<ChargeListPeriod> {
         let from = query.window?.from;
         self.0
             .iter()
@@ -52,9 +53,9 @@ impl MergedListPeriods {
     }
 }
 
-fn padded_query_window(query: &Query, settle: Seconds) -> Option<Window> {
-    let Window { from, to } = query.window?;
-    Some(Window {
+fn padded_query_window(query: &ProviderLookUpQuery, settle: Seconds) -> Option<TimeWindow> {
+    let TimeWindow { from, to } = query.window?;
+    Some(TimeWindow {
         from: MAX_CLOCK_SKEW.before(from),
         to: MAX_CLOCK_SKEW.after(settle.after(to.max(from))),
     })

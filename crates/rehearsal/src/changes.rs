@@ -9,26 +9,27 @@ use payments::time::Instant;
 use serde_json::Value;
 
 use crate::history::{
-    MappedTable, OperationRowKind, Outcome, PaymentHistorySample, Row, SampledPaymentOperation,
-    TableColumn,
+    MappedTable, PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome,
+    SampledPaymentOperation, SampledRow, TableColumn,
 };
 use crate::value::{
-    StoredTime, decode_json_document, decoded_or_original, is_empty, timestamp_tolerance_seconds,
+    StoredTime, decode_if_json_document, decode_json_document, is_empty,
+    timestamp_tolerance_seconds,
 };
 
 /// The roles of the columns that hold an operation's outcome.
 const OUTCOME_COLUMN_ROLES: &[&str] =
     &["status", "recovery_point", "response_code", "response_body"];
 
-/// The roles of the columns that show a payment operation's progress. A column with any other role is set from the
-/// start or not at all.
+/// The column roles for an idempotency record's lease and expiry, which may change as the payment operation progresses.
+/// A column with any role other than these or `OUTCOME_COLUMN_ROLES` is set from the start or not at all.
 const LEASE_AND_EXPIRY_COLUMN_ROLES: &[&str] =
     &["lease_until", "locked_at", "lease_holder", "expires_at"];
 
 /// Substrings that mark a column as holding a time that is in the future when it is written.
 const DEADLINE_COLUMN_NAME_HINTS: &[&str] = &["expir", "until", "ttl", "valid", "deadline", "due"];
 
-/// The deepest JSON document whose keys are compared.
+/// The maximum nesting depth to which the keys of JSON documents are compared.
 const MAX_COMPARED_JSON_DEPTH: usize = 8;
 
 /// How one column, or one key of a JSON document, changes when the service completes a payment.
@@ -38,33 +39,38 @@ pub enum ColumnChangeOnCompletion {
     Set {
         before: Value,
     },
-    /// A time that is moved by this many seconds, such as a lease that becomes an expiry.
+    /// The service shifts this timestamp by a number of seconds, as when the end of a lease becomes the record's expiry
+    /// time.
     Moved {
         by: i64,
     },
     /// The column holds a JSON document in which these keys change and the others stay.
     Keys(BTreeMap<String, ColumnChangeOnCompletion>),
-    /// The value is filled in at some point, but the sampled rows do not show when.
+    /// The service sets the value at some point, but the sampled rows do not show whether it does so on completing the
+    /// payment.
     Unclear,
 }
 
 /// The column changes that the service makes in each table when it completes a payment with one outcome.
 #[derive(Debug, Clone, Default)]
 pub struct InferredColumnChanges(
-    BTreeMap<OperationRowKind, BTreeMap<String, ColumnChangeOnCompletion>>,
+    BTreeMap<PaymentOperationRowKind, BTreeMap<String, ColumnChangeOnCompletion>>,
 );
 
-/// A column value, and the time at which its payment operation was created.
-type TimedCellValue = (Value, Instant);
+/// The value of a column in one sampled row, paired with the creation time of that row's payment operation.
+type ValueWithCreationTime = (Value, Instant);
 
 impl InferredColumnChanges {
-    pub fn infer_from_past_payments(history: &PaymentHistorySample, outcome: Outcome) -> Self {
-        let of_table = |(part, table): (&OperationRowKind, &MappedTable)| {
-            let finished: Vec<(&Row, Instant)> = history
+    pub fn infer_from_past_payments(
+        history: &PaymentHistorySample,
+        outcome: SampledOperationOutcome,
+    ) -> Self {
+        let of_table = |(part, table): (&PaymentOperationRowKind, &MappedTable)| {
+            let finished: Vec<(&SampledRow, Instant)> = history
                 .operations_with_outcome(outcome)
                 .filter_map(|one| {
                     Some((
-                        one.row_showing_outcome(*part)?,
+                        one.row_as_written_for_outcome(*part)?,
                         one.detail.record.created_at,
                     ))
                 })
@@ -74,7 +80,11 @@ impl InferredColumnChanges {
         Self(history.tables.iter().map(of_table).collect())
     }
 
-    pub fn for_column(&self, part: OperationRowKind, column: &str) -> &ColumnChangeOnCompletion {
+    pub fn for_column(
+        &self,
+        part: PaymentOperationRowKind,
+        column: &str,
+    ) -> &ColumnChangeOnCompletion {
         let change = self.0.get(&part).and_then(|columns| columns.get(column));
         change.unwrap_or(&ColumnChangeOnCompletion::Kept)
     }
@@ -82,21 +92,22 @@ impl InferredColumnChanges {
     /// Returns a row as it was before the service completed the payment.
     pub fn row_before_payment_completed(
         &self,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         operation: &SampledPaymentOperation,
-    ) -> Option<Row> {
+    ) -> Option<SampledRow> {
         let created_at = operation.detail.record.created_at;
         let before = |(column, value): (&String, &Value)| {
             let value = self
                 .for_column(part, column)
-                .value_before_change(value, created_at);
+                .value_before_completion(value, created_at);
             (column.clone(), value)
         };
         Some(operation.rows.get(&part)?.iter().map(before).collect())
     }
 
-    /// Estimates when the service completed a payment operation: the earliest timestamp that it wrote on completion, or
-    /// else the time when the operation began. The estimate does not depend on the `[finish]` configuration.
+    /// Estimates when the service completed a sampled payment, independently of the `[finish]` configuration. The
+    /// estimate is the earliest timestamp that the service wrote on completion, or else the time at which the payment
+    /// operation began.
     pub fn estimate_payment_completion_time(
         &self,
         history: &PaymentHistorySample,
@@ -104,10 +115,11 @@ impl InferredColumnChanges {
     ) -> Instant {
         let created_at = operation.detail.record.created_at;
         let is_written_last =
-            |part: OperationRowKind, column: &TableColumn| match column.role.as_deref() {
+            |part: PaymentOperationRowKind, column: &TableColumn| match column.role.as_deref() {
                 Some("updated_at") => true,
                 Some("created_at") => {
-                    part == OperationRowKind::Payment && history.inserts_payment_row_on_completion()
+                    part == PaymentOperationRowKind::Payment
+                        && history.inserts_payment_row_on_completion()
                 }
                 Some(_) => false,
                 None => matches!(
@@ -121,11 +133,13 @@ impl InferredColumnChanges {
             .flat_map(|(part, table)| table.columns.iter().map(move |column| (*part, column)));
         let times = columns
             .filter(|(part, column)| {
-                is_written_last(*part, column) && !is_deadline_column_name(&column.name)
+                is_written_last(*part, column) && !is_expiry_or_deadline_column_name(&column.name)
             })
             .filter_map(|(part, column)| {
-                let time = StoredTime::from_stored_value(
-                    operation.row_showing_outcome(part)?.get(&column.name)?,
+                let time = StoredTime::parse_from_json_value(
+                    operation
+                        .row_as_written_for_outcome(part)?
+                        .get(&column.name)?,
                     created_at,
                 )?;
                 let at = time.utc_instant(operation.utc_offset);
@@ -143,30 +157,34 @@ impl InferredColumnChanges {
 
 impl ColumnChangeOnCompletion {
     /// Whether the sampled rows show that the service writes this column or JSON key when it completes a payment.
-    pub fn is_confirmed_by_sampled_rows(&self) -> bool {
+    pub fn is_known_to_be_written(&self) -> bool {
         match self {
             Self::Set { .. } | Self::Moved { .. } => true,
-            Self::Keys(keys) => keys.values().any(Self::is_confirmed_by_sampled_rows),
+            Self::Keys(keys) => keys.values().any(Self::is_known_to_be_written),
             Self::Kept | Self::Unclear => false,
         }
     }
 
-    pub(crate) fn value_before_change(&self, value: &Value, created_at: Instant) -> Value {
+    pub(crate) fn value_before_completion(&self, value: &Value, created_at: Instant) -> Value {
         match self {
             Self::Kept | Self::Unclear => value.clone(),
             Self::Set { before } => before.clone(),
-            Self::Moved { by } => StoredTime::from_stored_value(value, created_at)
-                .map_or_else(|| value.clone(), |time| time.earlier_by(*by).to_value()),
+            Self::Moved { by } => StoredTime::parse_from_json_value(value, created_at).map_or_else(
+                || value.clone(),
+                |time| time.earlier_by(*by).to_json_value(),
+            ),
             Self::Keys(keys) => {
-                let Value::Object(mut fields) = decoded_or_original(value) else {
+                let Value::Object(mut fields) = decode_if_json_document(value) else {
                     return value.clone();
                 };
                 for (key, change) in keys
                     .iter()
-                    .filter(|(_, change)| change.is_confirmed_by_sampled_rows())
+                    .filter(|(_, change)| change.is_known_to_be_written())
                 {
-                    let before = change
-                        .value_before_change(fields.get(key).unwrap_or(&Value::Null), created_at);
+                    let before = change.value_before_completion(
+                        fields.get(key).unwrap_or(&Value::Null),
+                        created_at,
+                    );
                     if before.is_null() {
                         fields.remove(key);
                     } else {
@@ -184,7 +202,7 @@ impl ColumnChangeOnCompletion {
 }
 
 /// Whether a name is that of a time in the future, such as an expiry.
-pub fn is_deadline_column_name(name: &str) -> bool {
+pub fn is_expiry_or_deadline_column_name(name: &str) -> bool {
     let name = name.to_lowercase();
     DEADLINE_COLUMN_NAME_HINTS
         .iter()
@@ -207,19 +225,20 @@ pub(crate) fn is_status_column_name(name: &str) -> bool {
 
 fn infer_table_column_changes(
     table: &MappedTable,
-    finished: &[(&Row, Instant)],
+    finished: &[(&SampledRow, Instant)],
 ) -> BTreeMap<String, ColumnChangeOnCompletion> {
     let of_column = |column: &TableColumn| {
-        let cell = |row: &Row, at| (row.get(&column.name).cloned().unwrap_or_default(), at);
-        let after: Vec<TimedCellValue> = finished.iter().map(|(row, at)| cell(row, *at)).collect();
+        let cell = |row: &SampledRow, at| (row.get(&column.name).cloned().unwrap_or_default(), at);
+        let after: Vec<ValueWithCreationTime> =
+            finished.iter().map(|(row, at)| cell(row, *at)).collect();
         let unfinished = table.unfinished.iter();
-        let before: Vec<TimedCellValue> = unfinished
+        let before: Vec<ValueWithCreationTime> = unfinished
             .map(|row| cell(&row.values, row.created_at))
             .collect();
         let change = if after.is_empty() {
             ColumnChangeOnCompletion::Kept
         } else if before.is_empty() {
-            infer_change_from_default(column, &after)
+            infer_change_from_column_default(column, &after)
         } else {
             infer_change_from_rows(&column.name, column.role.as_deref(), &before, &after, 0)
         };
@@ -228,16 +247,16 @@ fn infer_table_column_changes(
     table.columns.iter().map(of_column).collect()
 }
 
-/// Whether at least this many tenths of the cells pass a test.
-fn has_min_share_of_matching_values(
-    cells: &[TimedCellValue],
+/// Whether at least `tenths` out of every ten sampled column values satisfy `test`.
+fn enough_values_pass_test(
+    cells: &[ValueWithCreationTime],
     tenths: usize,
     test: impl Fn(&Value) -> bool,
 ) -> bool {
     cells.iter().filter(|(value, _)| test(value)).count() * 10 >= cells.len() * tenths
 }
 
-fn count_distinct_values(cells: &[TimedCellValue]) -> usize {
+fn count_distinct_values(cells: &[ValueWithCreationTime]) -> usize {
     let texts = cells.iter().map(|(value, _)| value.to_string());
     texts.collect::<BTreeSet<_>>().len()
 }
@@ -245,22 +264,22 @@ fn count_distinct_values(cells: &[TimedCellValue]) -> usize {
 fn infer_change_from_rows(
     name: &str,
     role: Option<&str>,
-    before: &[TimedCellValue],
-    after: &[TimedCellValue],
+    before: &[ValueWithCreationTime],
+    after: &[ValueWithCreationTime],
     depth: usize,
 ) -> ColumnChangeOnCompletion {
     let holds_outcome =
         role.is_some_and(|role| OUTCOME_COLUMN_ROLES.contains(&role) || role == "provider_ref");
     let is_filled = |value: &Value| !is_empty(value);
-    if has_min_share_of_matching_values(before, if holds_outcome { 5 } else { 8 }, is_empty) {
+    if enough_values_pass_test(before, if holds_outcome { 5 } else { 8 }, is_empty) {
         let empty = before.iter().find(|(value, _)| is_empty(value));
         return match empty {
-            Some((before, _)) if has_min_share_of_matching_values(after, 9, is_filled) => {
+            Some((before, _)) if enough_values_pass_test(after, 9, is_filled) => {
                 ColumnChangeOnCompletion::Set {
                     before: before.clone(),
                 }
             }
-            Some(_) if has_min_share_of_matching_values(after, 3, is_filled) => {
+            Some(_) if enough_values_pass_test(after, 3, is_filled) => {
                 ColumnChangeOnCompletion::Unclear
             }
             Some(_) | None => ColumnChangeOnCompletion::Kept,
@@ -278,7 +297,7 @@ fn infer_change_from_rows(
         // A worker that is alive renews its lease, so only a time that moves ahead is the service's last write.
         let by = late - early;
         return if by > 2 * timestamp_tolerance_seconds(early)
-            && (is_deadline_column_name(name) || role.is_some())
+            && (is_expiry_or_deadline_column_name(name) || role.is_some())
         {
             ColumnChangeOnCompletion::Moved { by }
         } else {
@@ -290,14 +309,14 @@ fn infer_change_from_rows(
     }
     let is_new = |value: &Value| before.iter().all(|(old, _)| old != value);
     let is_one_of_few =
-        |cells: &[TimedCellValue]| count_distinct_values(cells) <= (cells.len() / 4).max(1);
-    let is_cleared = has_min_share_of_matching_values(after, 10, is_empty);
+        |cells: &[ValueWithCreationTime]| count_distinct_values(cells) <= (cells.len() / 4).max(1);
+    let is_cleared = enough_values_pass_test(after, 10, is_empty);
     let is_state = role.is_some() || is_status_column_name(name) || is_version_counter_name(name);
     let is_enumeration = before.len() >= 2
         && after.len() >= 2
         && is_one_of_few(after)
         && (is_cleared || is_one_of_few(before));
-    if !has_min_share_of_matching_values(after, 9, is_new) || !(is_state || is_enumeration) {
+    if !enough_values_pass_test(after, 9, is_new) || !(is_state || is_enumeration) {
         return ColumnChangeOnCompletion::Kept;
     }
     // A counter stood at its highest unfinished value.
@@ -312,9 +331,9 @@ fn infer_change_from_rows(
 
 /// Returns the median number of seconds from an operation's creation to the timestamp in its cell, if the cells hold
 /// timestamps.
-fn median_seconds_after_creation(cells: &[TimedCellValue]) -> Option<i64> {
-    let offset = |(value, at): &TimedCellValue| {
-        Some((StoredTime::from_stored_value(value, *at)?.at - *at).num_seconds())
+fn median_seconds_after_creation(cells: &[ValueWithCreationTime]) -> Option<i64> {
+    let offset = |(value, at): &ValueWithCreationTime| {
+        Some((StoredTime::parse_from_json_value(value, *at)?.at - *at).num_seconds())
     };
     let mut offsets: Vec<i64> = cells.iter().filter_map(offset).collect();
     offsets.sort_unstable();
@@ -322,15 +341,16 @@ fn median_seconds_after_creation(cells: &[TimedCellValue]) -> Option<i64> {
     middle.filter(|_| offsets.len() * 2 > cells.len())
 }
 
-/// Compares documents key by key. Returns `None` unless all cells are documents.
+/// Compares a column's sampled JSON objects from before and after a payment's completion, key by key. Returns `None`
+/// unless all sampled values are JSON objects.
 fn infer_changed_json_keys(
-    before: &[TimedCellValue],
-    after: &[TimedCellValue],
+    before: &[ValueWithCreationTime],
+    after: &[ValueWithCreationTime],
     depth: usize,
 ) -> Option<ColumnChangeOnCompletion> {
-    let documents = |cells: &[TimedCellValue]| -> Option<Vec<(Row, Instant)>> {
-        let document = |(value, at): &TimedCellValue| {
-            Some((decoded_or_original(value).as_object()?.clone(), *at))
+    let documents = |cells: &[ValueWithCreationTime]| -> Option<Vec<(SampledRow, Instant)>> {
+        let document = |(value, at): &ValueWithCreationTime| {
+            Some((decode_if_json_document(value).as_object()?.clone(), *at))
         };
         cells.iter().map(document).collect()
     };
@@ -341,14 +361,14 @@ fn infer_changed_json_keys(
     let names: BTreeSet<&String> = all.flat_map(|(document, _)| document.keys()).collect();
     let mut keys = BTreeMap::new();
     for name in names {
-        let cells = |documents: &[(Row, Instant)]| -> Vec<TimedCellValue> {
-            let cell = |(fields, at): &(Row, Instant)| {
+        let cells = |documents: &[(SampledRow, Instant)]| -> Vec<ValueWithCreationTime> {
+            let cell = |(fields, at): &(SampledRow, Instant)| {
                 (fields.get(name).cloned().unwrap_or_default(), *at)
             };
             documents.iter().map(cell).collect()
         };
         let change = infer_change_from_rows(name, None, &cells(&before), &cells(&after), depth + 1);
-        if change.is_confirmed_by_sampled_rows() {
+        if change.is_known_to_be_written() {
             keys.insert(name.clone(), change);
         }
     }
@@ -359,15 +379,14 @@ fn infer_changed_json_keys(
     })
 }
 
-fn infer_change_from_default(
+fn infer_change_from_column_default(
     column: &TableColumn,
-    after: &[TimedCellValue],
+    after: &[ValueWithCreationTime],
 ) -> ColumnChangeOnCompletion {
     let role = column.role.as_deref();
     let default = column.constant_default();
-    let is_filled = has_min_share_of_matching_values(after, 9, |value| !is_empty(value));
-    let differs =
-        |default: &Value| has_min_share_of_matching_values(after, 9, |value| value != default);
+    let is_filled = enough_values_pass_test(after, 9, |value| !is_empty(value));
+    let differs = |default: &Value| enough_values_pass_test(after, 9, |value| value != default);
     match (role, default) {
         (Some(role), default) if OUTCOME_COLUMN_ROLES.contains(&role) && is_filled => {
             ColumnChangeOnCompletion::Set {
@@ -426,18 +445,24 @@ mod tests {
 
     use super::*;
 
-    fn cells(values: &Value) -> Vec<TimedCellValue> {
+    fn timed_cell_values_from_json(values: &Value) -> Vec<ValueWithCreationTime> {
         let created_at = "2026-03-01T12:00:00Z".parse().unwrap();
         let values = values.as_array().unwrap().iter();
         values.map(|value| (value.clone(), created_at)).collect()
     }
 
-    fn change(name: &str, before: &Value, after: &Value) -> ColumnChangeOnCompletion {
-        infer_change_from_rows(name, None, &cells(before), &cells(after), 0)
+    fn infer_column_change(name: &str, before: &Value, after: &Value) -> ColumnChangeOnCompletion {
+        infer_change_from_rows(
+            name,
+            None,
+            &timed_cell_values_from_json(before),
+            &timed_cell_values_from_json(after),
+            0,
+        )
     }
 
     #[test]
-    fn a_column_is_changed_only_if_finished_rows_differ_from_unfinished_ones_as_a_group() {
+    fn column_change_is_inferred_from_finished_and_unfinished_rows() {
         let set = |before: Value| ColumnChangeOnCompletion::Set { before };
         for (name, before, after, expected) in [
             (
@@ -485,18 +510,22 @@ mod tests {
                 ColumnChangeOnCompletion::Kept,
             ),
         ] {
-            assert_eq!(change(name, &before, &after), expected, "{name}");
+            assert_eq!(
+                infer_column_change(name, &before, &after),
+                expected,
+                "{name}"
+            );
         }
     }
 
     #[test]
-    fn a_document_is_rewound_key_by_key() {
+    fn json_changes_are_undone_key_by_key() {
         let finished = json!(r#"{"hash":"h1","status":"completed","result":{"code":201}}"#);
         let unfinished = json!(r#"{"hash":"h2","status":"pending"}"#);
-        let change = change("value", &json!([unfinished]), &json!([finished]));
-        let before = change.value_before_change(&finished, Instant::UNIX_EPOCH);
+        let change = infer_column_change("value", &json!([unfinished]), &json!([finished]));
+        let before = change.value_before_completion(&finished, Instant::UNIX_EPOCH);
         assert_eq!(
-            decoded_or_original(&before),
+            decode_if_json_document(&before),
             json!({"hash": "h1", "status": "pending"})
         );
     }

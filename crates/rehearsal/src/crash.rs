@@ -5,27 +5,29 @@ use payments::record::{RecordDetail, RecordStatus, RecoveryPoint};
 use payments::terms::{OperatorHoldKind, OrderStatusCategory};
 use payments::time::Instant;
 
-/// Describes which data of this service's operations survives a crash after the call to the provider.
+/// Describes which data of a payment operation would survive if the service crashed after calling the provider.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CrashModel {
-    pub provider_id: CrashSurvival,
-    pub payment_row: CrashSurvival,
-    /// The order and the amount are lost with the payment row, unless the idempotency record has them too.
-    pub order: CrashSurvival,
-    pub amount: CrashSurvival,
+    pub provider_id: KeptOrLostInCrash,
+    pub payment_row: KeptOrLostInCrash,
+    /// Whether the order and the amount survive the crash. They are lost together with the payment row, unless the
+    /// idempotency record also stores them.
+    pub order: KeptOrLostInCrash,
+    pub amount: KeptOrLostInCrash,
     /// Whether a worker holds a lease while it calls the provider.
     pub has_lease: bool,
 }
 
-/// Whether a value survives a crash, which it does if the service stores it before the money moves.
+/// Whether a stored value would survive a crash of the payment service. It does if the service writes it before the
+/// money moves.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum CrashSurvival {
+pub enum KeptOrLostInCrash {
     Kept,
     #[default]
     Lost,
 }
 
-impl CrashSurvival {
+impl KeptOrLostInCrash {
     pub fn kept_if(is_stored_early: bool) -> Self {
         if is_stored_early {
             Self::Kept
@@ -34,7 +36,7 @@ impl CrashSurvival {
         }
     }
 
-    fn clear_if_lost<T>(self, value: &mut Option<T>) {
+    fn clear_value_if_lost_in_crash<T>(self, value: &mut Option<T>) {
         if self == Self::Lost {
             *value = None;
         }
@@ -42,24 +44,26 @@ impl CrashSurvival {
 }
 
 impl CrashModel {
-    /// The same crash, except that the provider's id was stored in time.
+    /// Returns a copy of this simulated crash in which the provider's charge id was stored before the crash.
     #[must_use]
-    pub fn with_charge_id_surviving(self) -> Self {
+    pub fn with_charge_id_stored_before_crash(self) -> Self {
         Self {
-            provider_id: CrashSurvival::Kept,
+            provider_id: KeptOrLostInCrash::Kept,
             ..self
         }
     }
 
     /// Rewinds a completed payment operation to a crash by hiding its outcome. Its lease has expired by `now`, and its
     /// worker is gone.
-    pub fn rewind_to_crash(self, detail: &mut RecordDetail, now: Instant) {
+    pub fn simulate_crash_of_completed_payment(self, detail: &mut RecordDetail, now: Instant) {
         let record = &mut detail.record;
         record.status = RecordStatus::Processing;
-        self.provider_id.clear_if_lost(&mut record.provider_ref);
-        self.payment_row.clear_if_lost(&mut record.payment);
-        self.order.clear_if_lost(&mut record.order);
-        self.amount.clear_if_lost(&mut record.money);
+        self.provider_id
+            .clear_value_if_lost_in_crash(&mut record.provider_ref);
+        self.payment_row
+            .clear_value_if_lost_in_crash(&mut record.payment);
+        self.order.clear_value_if_lost_in_crash(&mut record.order);
+        self.amount.clear_value_if_lost_in_crash(&mut record.money);
         record.payment_status = record.payment.as_ref().map(|_| PaymentStatus::Pending);
         if let Some(point) = &mut record.recovery_point {
             *point = RecoveryPoint::ProviderCalled;

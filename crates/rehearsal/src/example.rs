@@ -7,13 +7,14 @@ use crate::value::{
     DocumentEncoding, StoredTime, decode_json_document, timestamp_tolerance_seconds,
 };
 
-/// The most keys of a document that are named.
+/// The maximum number of keys that are named when a JSON document is described.
 const MAX_KEYS_SHOWN: usize = 8;
 
-/// Whether the value may belong to one customer.
+/// Says whether a stored value is shared by several payment operations, or may be one customer's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SharedOrCustomerValue {
-    /// Several operations have the same value, so it comes from code or from the configuration.
+pub(crate) enum StoredValueOrigin {
+    /// Several payment operations have the same value, so it comes from the service's code or configuration and not
+    /// from a customer.
     Shared,
     Own,
 }
@@ -22,7 +23,7 @@ pub(crate) enum SharedOrCustomerValue {
 /// their distance from `finished_at`.
 pub(crate) fn describe_masked_value(
     value: &Value,
-    origin: SharedOrCustomerValue,
+    origin: StoredValueOrigin,
     finished_at: Instant,
     utc_offset: i64,
 ) -> String {
@@ -38,7 +39,7 @@ pub(crate) fn describe_masked_value(
             describe_masked_value(&document, origin, finished_at, utc_offset)
         );
     }
-    if let Some(time) = StoredTime::from_stored_value(value, finished_at) {
+    if let Some(time) = StoredTime::parse_from_json_value(value, finished_at) {
         let offset = (time.utc_instant(utc_offset) - finished_at).num_seconds();
         let length = format_duration(Seconds((offset.unsigned_abs() + 30) / 60 * 60));
         let form = if value.is_number() {
@@ -57,9 +58,7 @@ pub(crate) fn describe_masked_value(
     match value {
         Value::Null => "NULL".to_owned(),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
-        Value::String(text)
-            if origin == SharedOrCustomerValue::Shared || is_code_identifier(text) =>
-        {
+        Value::String(text) if origin == StoredValueOrigin::Shared || is_code_identifier(text) => {
             format!("\"{}\"", text.chars().take(60).collect::<String>())
         }
         Value::String(text) => format!("\"{}\"", truncate_for_privacy(text)),
@@ -85,7 +84,7 @@ fn is_code_identifier(text: &str) -> bool {
     text.contains('_') && text.chars().all(|c| c == '_' || c.is_ascii_alphabetic())
 }
 
-/// Keeps the first quarter of a text, and at most four characters.
+/// Shortens a text to its first quarter, and at most four characters, so that customer data is not shown.
 fn truncate_for_privacy(text: &str) -> String {
     let kept = (text.chars().count() / 4).clamp(1, 4);
     let rest = text.chars().skip(kept).take(1).map(|_| '…');

@@ -8,31 +8,32 @@ use payments::time::Instant;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::crash::{CrashModel, CrashSurvival};
+use crate::crash::{CrashModel, KeptOrLostInCrash};
 
 /// The values of a row by column name.
-pub type Row = Map<String, Value>;
+pub type SampledRow = Map<String, Value>;
 
-/// One of the rows of an operation.
+/// Selects one of the database rows of a payment operation: its idempotency record, its payment or its order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OperationRowKind {
+pub enum PaymentOperationRowKind {
     Record,
     Payment,
     Order,
 }
 
-/// How the service ended an operation.
+/// The outcome with which the payment service completed a payment operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Outcome {
+pub enum SampledOperationOutcome {
     Paid,
     Declined,
-    /// It was paid first. Its rows have changed since, so only its look-up is rehearsed.
+    /// The payment was paid and later refunded. Its rows have changed since it was paid, so the rehearsal tests only
+    /// its provider look-up.
     Refunded,
 }
 
-/// The step of `[finish]` that leads to an outcome.
+/// The recovery step of the `[finish]` section that is rehearsed, which marks a payment either as paid or as failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RehearsedRecoveryStep {
@@ -42,22 +43,24 @@ pub enum RehearsedRecoveryStep {
 
 #[derive(Debug, Clone)]
 pub struct SampledPaymentOperation {
-    pub outcome: Outcome,
+    pub outcome: SampledOperationOutcome,
     pub detail: RecordDetail,
-    /// The payment operation's database rows that exist and can be read in full.
-    pub rows: BTreeMap<OperationRowKind, Row>,
-    /// The seconds by which this operation's timestamps without a zone are ahead of UTC.
+    /// The idempotency record, payment row and order row of this payment, as far as they exist and can be read in full.
+    pub rows: BTreeMap<PaymentOperationRowKind, SampledRow>,
+    /// The UTC offset, in seconds ahead of UTC, of this payment operation's timestamps that are stored without a time
+    /// zone.
     pub utc_offset: i64,
 }
 
 /// A database row of a payment that the service has not completed.
 #[derive(Debug, Clone)]
 pub struct UnfinishedRow {
-    pub values: Row,
+    pub values: SampledRow,
     pub created_at: Instant,
 }
 
-/// A table or query that the configuration maps. If it is mapped as a SELECT, no columns are listed here.
+/// A table of the table mapping, with its columns and its sampled unfinished rows. No columns are listed if the mapping
+/// gives a SELECT instead of a table.
 #[derive(Debug, Clone, Default)]
 pub struct MappedTable {
     pub name: String,
@@ -68,7 +71,7 @@ pub struct MappedTable {
     pub has_triggers: bool,
     /// The column in which a payment without an idempotency record carries its idempotency key.
     pub own_key: Option<String>,
-    /// The statuses that the table mapping lists as those of paid orders.
+    /// The order statuses that count as paid, according to the table mapping.
     pub paid_statuses: Vec<String>,
     pub unfinished: Vec<UnfinishedRow>,
 }
@@ -76,10 +79,10 @@ pub struct MappedTable {
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct TableColumn {
     pub name: String,
-    /// The role that is this column alone.
+    /// The role in the table mapping, such as `updated_at`, that is mapped to exactly this column, if any.
     #[serde(skip)]
     pub role: Option<String>,
-    /// The SQL of its default.
+    /// The SQL expression of the column's default value.
     pub default: Option<String>,
     pub is_nullable: bool,
 }
@@ -89,7 +92,7 @@ pub struct PaymentHistorySample {
     /// The configuration file, as messages name it.
     pub file: String,
     pub operations: Vec<SampledPaymentOperation>,
-    pub tables: BTreeMap<OperationRowKind, MappedTable>,
+    pub tables: BTreeMap<PaymentOperationRowKind, MappedTable>,
     pub crash: CrashModel,
     /// The problem and its fix, if no paid payment can be joined to its idempotency record.
     pub broken_link: Option<(String, String)>,
@@ -97,11 +100,11 @@ pub struct PaymentHistorySample {
     pub gaps: Vec<String>,
 }
 
-impl OperationRowKind {
+impl PaymentOperationRowKind {
     pub const ALL: [Self; 3] = [Self::Record, Self::Payment, Self::Order];
 
     /// Returns the name that the configuration uses for the relation with this kind of row.
-    pub fn relation_name(self) -> &'static str {
+    pub fn mapped_table_config_name(self) -> &'static str {
         match self {
             Self::Record => "idempotency_keys",
             Self::Payment => "payments",
@@ -110,7 +113,7 @@ impl OperationRowKind {
     }
 }
 
-impl Outcome {
+impl SampledOperationOutcome {
     pub fn expected_recovery_step(self) -> RehearsedRecoveryStep {
         match self {
             Self::Paid | Self::Refunded => RehearsedRecoveryStep::Adopt,
@@ -131,25 +134,25 @@ impl RehearsedRecoveryStep {
 
     /// Returns the outcome, paid or declined, of the past payments whose rows show what this recovery step has to
     /// write.
-    pub fn resulting_payment_outcome(self) -> Outcome {
+    pub fn resulting_payment_outcome(self) -> SampledOperationOutcome {
         match self {
-            Self::Adopt => Outcome::Paid,
-            Self::Fail => Outcome::Declined,
+            Self::Adopt => SampledOperationOutcome::Paid,
+            Self::Fail => SampledOperationOutcome::Declined,
         }
     }
 }
 
 impl SampledPaymentOperation {
-    /// Returns a row that shows what the service writes with this outcome. An order shows that only
-    /// if no other payment has paid it or still may.
-    pub fn row_showing_outcome(&self, part: OperationRowKind) -> Option<&Row> {
+    /// Returns the sampled row of the given kind, as an example of what the service writes for this payment's outcome.
+    /// The order row is returned only if no other payment has paid the order or still may.
+    pub fn row_as_written_for_outcome(&self, part: PaymentOperationRowKind) -> Option<&SampledRow> {
         let mut others = self.detail.siblings.iter();
-        let is_own = part != OperationRowKind::Order
+        let is_own = part != PaymentOperationRowKind::Order
             || others.all(|one| one.status == PaymentStatus::Failed);
         self.rows.get(&part).filter(|_| is_own)
     }
 
-    /// Returns the name under which `unstuck show` finds this operation.
+    /// Returns a label such as `payment 42`, with the id by which `unstuck show` finds this payment operation.
     pub fn label(&self) -> String {
         let record = &self.detail.record;
         record.payment.as_ref().map_or_else(
@@ -169,7 +172,7 @@ impl MappedTable {
 impl PaymentHistorySample {
     pub fn operations_with_outcome(
         &self,
-        outcome: Outcome,
+        outcome: SampledOperationOutcome,
     ) -> impl Iterator<Item = &SampledPaymentOperation> {
         let all = self.operations.iter();
         all.filter(move |operation| operation.outcome == outcome)
@@ -177,13 +180,13 @@ impl PaymentHistorySample {
 
     /// Whether the service inserts its payment row only when it completes the payment.
     pub fn inserts_payment_row_on_completion(&self) -> bool {
-        self.crash.payment_row == CrashSurvival::Lost
+        self.crash.payment_row == KeptOrLostInCrash::Lost
     }
 
     /// Returns the table of payments, or the table of idempotency records if no payments are mapped.
     pub fn payments_or_idempotency_table(&self) -> Option<&MappedTable> {
-        let payments = self.tables.get(&OperationRowKind::Payment);
-        payments.or(self.tables.get(&OperationRowKind::Record))
+        let payments = self.tables.get(&PaymentOperationRowKind::Payment);
+        payments.or(self.tables.get(&PaymentOperationRowKind::Record))
     }
 
     /// Returns the file and line at which the configuration maps a column role, or those of the main table if the role

@@ -1,60 +1,61 @@
 //! Judges whether the look-up of a rewound operation finds its charge, and the recovery table chooses the service's step.
 
-use payments::evidence::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
+use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{OrderId, ProviderKey};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
-use payments::recovery::{Decision, Step, StepRefusal, next_step};
+use payments::recovery::{Decision, RecoveryStep, StepRefusal, next_step};
 use payments::terms::{OperatorHoldKind, ResumeExecutor};
 use payments::time::age;
 
-use crate::history::{Outcome, SampledPaymentOperation};
+use crate::history::{SampledOperationOutcome, SampledPaymentOperation};
 
 /// The number of the row in the recovery decision table that refuses a charge for its live or test mode, its amount or
 /// the payment that it belongs to.
 const MISMATCHED_CHARGE_RULE_NUMBER: u8 = 7;
 
 /// The numbers of the rows in the recovery decision table that refuse to resume because the order has another charge.
-const OTHER_ORDER_CHARGE_RULE_NUMBERS: [u8; 3] = [4, 8, 9];
+const RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE: [u8; 3] = [4, 8, 9];
 
 #[derive(Debug, Clone)]
 pub struct RehearsedLookUpResult {
     pub verdict: RehearsalVerdict,
-    /// The operation's own charge, if it was found.
-    pub charge: Option<Observed>,
+    /// The charge that belongs to the rehearsed payment, if the provider look-up found it.
+    pub charge: Option<ObservedCharge>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RehearsalVerdict {
     Agreed,
-    /// The right recovery step is chosen once an operator has named the order, which neither the idempotency record nor
-    /// the charge names.
+    /// The correct recovery step is chosen, but only after an operator supplies the order id, because neither the
+    /// idempotency record nor the charge has it.
     AgreedWithOrder,
-    /// The recovery step is right, but would be refused because the writes configured in `[finish]` leave the customer
-    /// unserved.
+    /// The chosen recovery step is correct, but it would be refused because the writes configured in `[finish]` would
+    /// not serve the customer.
     Unserved(StepRefusal),
-    Differs(LookUpProblem),
-    NotJudged(InconclusiveReason, String),
+    Differs(RehearsalLookUpProblem),
+    NotJudged(RehearsalInconclusiveReason, String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LookUpProblem {
+pub enum RehearsalLookUpProblem {
     NotFound,
-    /// The charge exists, and only the id that a crash would have lost leads to it.
+    /// The charge exists, but the provider look-up finds it only by the stored charge id, which a crash would have
+    /// lost.
     FoundOnlyByStoredId,
     OtherKey {
         ours: ProviderKey,
         theirs: ProviderKey,
     },
-    /// The recovery decision table refuses to resume the payment, with this reason.
+    /// The recovery logic would refuse to resume the payment, for the given reason.
     Refused(String),
-    /// The provider shows this charge state, which is the opposite of the payment row's.
-    Contradicted(Class),
+    /// The provider reports the charge in this state, which contradicts the status of the payment row.
+    Contradicted(ChargeStatusClass),
 }
 
 /// The reason why the rehearsal of an operation proves nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum InconclusiveReason {
+pub enum RehearsalInconclusiveReason {
     NotAsked,
     NeverCharged,
     TooYoung,
@@ -62,12 +63,13 @@ pub enum InconclusiveReason {
     NotFinal,
     DeclineNotFinal,
     SharedOrder,
-    /// A few rows disagree with the provider, which is a fault of those rows and not of the set-up.
+    /// The payment is one of a few whose rows disagree with the provider. That points to a fault in those rows, not in
+    /// the configuration.
     Contradicted,
 }
 
-impl InconclusiveReason {
-    /// Returns the reason as the end of a sentence whose subject is a number of payments.
+impl RehearsalInconclusiveReason {
+    /// Returns the reason as a phrase that follows a number of payments, as in "3 payments could not be looked up".
     pub fn label(self) -> &'static str {
         match self {
             Self::NotAsked => "could not be looked up",
@@ -87,15 +89,15 @@ impl InconclusiveReason {
 impl RehearsedLookUpResult {
     pub fn look_up_failed(why: String) -> Self {
         Self {
-            verdict: RehearsalVerdict::NotJudged(InconclusiveReason::NotAsked, why),
+            verdict: RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotAsked, why),
             charge: None,
         }
     }
 
-    pub fn is_unanswered(&self) -> bool {
+    pub fn has_no_provider_response(&self) -> bool {
         matches!(
             self.verdict,
-            RehearsalVerdict::NotJudged(InconclusiveReason::NotAsked, _)
+            RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotAsked, _)
         )
     }
 
@@ -110,26 +112,27 @@ impl RehearsedLookUpResult {
             | RehearsalVerdict::AgreedWithOrder
             | RehearsalVerdict::Unserved(_)
             | RehearsalVerdict::NotJudged(..) => {
-                RehearsalVerdict::Differs(LookUpProblem::FoundOnlyByStoredId)
+                RehearsalVerdict::Differs(RehearsalLookUpProblem::FoundOnlyByStoredId)
             }
         };
         self.charge = Some(charge);
     }
 }
 
-/// Judges the provider look-up that was made for `crashed`, which is `operation` rewound to a simulated crash.
+/// Judges whether a rehearsed provider look-up found the payment's charge and leads to the right recovery step.
+/// `crashed` is the finished payment `operation` as a simulated crash would have left it.
 pub fn judge_rehearsed_look_up(
     operation: &SampledPaymentOperation,
     crashed: &RecordDetail,
     evidence: &Evidence,
-    context: &Context,
+    context: &OperatorContext,
 ) -> RehearsedLookUpResult {
     if let LookupOutcome::Unreachable { why, .. } = &evidence.outcome {
         return RehearsedLookUpResult::look_up_failed(why.clone());
     }
     let charge = find_operation_charge(operation, evidence);
     let verdict = match charge {
-        Some(charge) => judge_found_charge(operation, crashed, evidence, charge, context),
+        Some(charge) => rehearsal_verdict_for_charge(operation, crashed, evidence, charge, context),
         None => judge_charge_not_found(operation, evidence, context),
     };
     RehearsedLookUpResult {
@@ -143,11 +146,11 @@ pub fn judge_rehearsed_look_up(
 fn find_operation_charge<'e>(
     operation: &SampledPaymentOperation,
     evidence: &'e Evidence,
-) -> Option<&'e Observed> {
+) -> Option<&'e ObservedCharge> {
     let detail = &operation.detail;
-    let is_own = |charge: &&Observed| match &detail.record.provider_ref {
+    let is_own = |charge: &&ObservedCharge| match &detail.record.provider_ref {
         Some(stored) => charge.is_known_by_id(stored),
-        None => match charge.owning_payment_or_order(detail) {
+        None => match charge.determine_charge_owner(detail) {
             ChargeOwner::ThisPayment => true,
             ChargeOwner::ThisOrder => detail.siblings.is_empty(),
             ChargeOwner::Another { .. } | ChargeOwner::Contested { .. } => {
@@ -161,40 +164,40 @@ fn find_operation_charge<'e>(
     own.min_by_key(|charge| !charge.class.has_ever_moved_money())
 }
 
-fn has_matching_provider_key(charge: &Observed, detail: &RecordDetail) -> bool {
+fn has_matching_provider_key(charge: &ObservedCharge, detail: &RecordDetail) -> bool {
     detail.provider_key.is_some() && charge.provider_key == detail.provider_key
 }
 
 fn judge_charge_not_found(
     operation: &SampledPaymentOperation,
     evidence: &Evidence,
-    context: &Context,
+    context: &OperatorContext,
 ) -> RehearsalVerdict {
     let record = &operation.detail.record;
     let not_judged = |obstacle| RehearsalVerdict::NotJudged(obstacle, String::new());
-    if operation.outcome == Outcome::Declined && record.provider_ref.is_none() {
-        not_judged(InconclusiveReason::NeverCharged)
+    if operation.outcome == SampledOperationOutcome::Declined && record.provider_ref.is_none() {
+        not_judged(RehearsalInconclusiveReason::NeverCharged)
     } else if let LookupOutcome::Found {
         unanswered: Some(why),
         ..
     } = &evidence.outcome
     {
-        RehearsalVerdict::NotJudged(InconclusiveReason::NotAsked, why.clone())
+        RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotAsked, why.clone())
     } else if age(record.created_at, evidence.started_at)
         < context.provider_guarantees_for_record(record).settle
     {
-        not_judged(InconclusiveReason::TooYoung)
+        not_judged(RehearsalInconclusiveReason::TooYoung)
     } else {
-        RehearsalVerdict::Differs(LookUpProblem::NotFound)
+        RehearsalVerdict::Differs(RehearsalLookUpProblem::NotFound)
     }
 }
 
-fn judge_found_charge(
+fn rehearsal_verdict_for_charge(
     operation: &SampledPaymentOperation,
     crashed: &RecordDetail,
     evidence: &Evidence,
-    charge: &Observed,
-    context: &Context,
+    charge: &ObservedCharge,
+    context: &OperatorContext,
 ) -> RehearsalVerdict {
     if let Some((ours, theirs)) = crashed
         .provider_key
@@ -202,77 +205,95 @@ fn judge_found_charge(
         .zip(charge.provider_key.clone())
         && ours != theirs
     {
-        return RehearsalVerdict::Differs(LookUpProblem::OtherKey { ours, theirs });
+        return RehearsalVerdict::Differs(RehearsalLookUpProblem::OtherKey { ours, theirs });
     }
     let shares_order = !operation.detail.siblings.is_empty();
-    let is_declined = operation.outcome == Outcome::Declined;
+    let is_declined = operation.outcome == SampledOperationOutcome::Declined;
     let is_contradicted = if is_declined {
         charge.class.has_ever_moved_money()
     } else {
-        charge.class == Class::Failed
+        charge.class == ChargeStatusClass::Failed
     };
     if is_contradicted && shares_order {
-        return RehearsalVerdict::NotJudged(InconclusiveReason::SharedOrder, String::new());
+        return RehearsalVerdict::NotJudged(
+            RehearsalInconclusiveReason::SharedOrder,
+            String::new(),
+        );
     } else if is_contradicted {
-        return RehearsalVerdict::Differs(LookUpProblem::Contradicted(charge.class));
+        return RehearsalVerdict::Differs(RehearsalLookUpProblem::Contradicted(charge.class));
     }
-    let evidence = evidence_at_crash_time(evidence, charge, operation, crashed);
+    let evidence = look_up_result_as_of_crash(evidence, charge, operation, crashed);
     let mut detail = isolate_payment_and_expire_lease(crashed);
     let lacks_order = detail.record.order.is_none() && detail.record.payment.is_none();
     let mut decision = decide_recovery_step(&detail, &evidence, context);
     let mut agreed = RehearsalVerdict::Agreed;
-    if lacks_order && matches!(decision.step, Step::Refuse(_)) {
+    if lacks_order && matches!(decision.step, RecoveryStep::Refuse(_)) {
         let named = operation.detail.record.order.clone();
         detail.record.order = named.or(Some(OrderId::new("named by an operator")));
         decision = decide_recovery_step(&detail, &evidence, context);
         agreed = RehearsalVerdict::AgreedWithOrder;
     }
-    if let Step::Refuse(refused) = &decision.step {
+    if let RecoveryStep::Refuse(refused) = &decision.step {
         (detail.terms.adopt, detail.terms.fail) =
             (ResumeExecutor::Service, ResumeExecutor::Service);
         let left_to_service = decide_recovery_step(&detail, &evidence, context).step;
         if matches!(
             left_to_service,
-            Step::Adopt { .. } | Step::FinishAsFailed { .. }
+            RecoveryStep::Adopt { .. } | RecoveryStep::FinishAsFailed { .. }
         ) {
             return RehearsalVerdict::Unserved(refused.clone());
         }
     }
     match decision.step {
-        Step::Adopt { charge: chosen } if !is_declined && chosen.is_same_charge(charge) => agreed,
-        Step::FinishAsFailed { .. } if is_declined => agreed,
-        Step::Refuse(refused)
-            if shares_order && OTHER_ORDER_CHARGE_RULE_NUMBERS.contains(&decision.row) =>
+        RecoveryStep::Adopt { charge: chosen } if !is_declined && chosen.is_same_charge(charge) => {
+            agreed
+        }
+        RecoveryStep::FinishAsFailed { .. } if is_declined => agreed,
+        RecoveryStep::Refuse(refused)
+            if shares_order && RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE.contains(&decision.row) =>
         {
-            RehearsalVerdict::NotJudged(InconclusiveReason::SharedOrder, refused.why)
+            RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::SharedOrder, refused.why)
         }
-        Step::Refuse(refused) if is_declined && decision.row != MISMATCHED_CHARGE_RULE_NUMBER => {
-            RehearsalVerdict::NotJudged(InconclusiveReason::DeclineNotFinal, refused.to_string())
+        RecoveryStep::Refuse(refused)
+            if is_declined && decision.row != MISMATCHED_CHARGE_RULE_NUMBER =>
+        {
+            RehearsalVerdict::NotJudged(
+                RehearsalInconclusiveReason::DeclineNotFinal,
+                refused.to_string(),
+            )
         }
-        Step::Refuse(refused)
+        RecoveryStep::Refuse(refused)
             if !is_declined
                 && !charge.class.has_ever_moved_money()
                 && decision.row != MISMATCHED_CHARGE_RULE_NUMBER =>
         {
-            RehearsalVerdict::NotJudged(InconclusiveReason::NotFinal, refused.why)
+            RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotFinal, refused.why)
         }
-        Step::Refuse(refused) => RehearsalVerdict::Differs(LookUpProblem::Refused(refused.why)),
-        Step::Wait { why, .. } | Step::LookUpFirst { why } => {
-            RehearsalVerdict::NotJudged(InconclusiveReason::NotFinal, why)
+        RecoveryStep::Refuse(refused) => {
+            RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused(refused.why))
         }
-        Step::Adopt { .. }
-        | Step::FinishAsFailed { .. }
-        | Step::FinishAsReversed { .. }
-        | Step::FinishAsNotCharged
-        | Step::LetRetry
-        | Step::NothingToDo => RehearsalVerdict::Differs(LookUpProblem::Refused(format!(
-            "Row {} of the recovery table chooses another step than your service did.",
-            decision.row
-        ))),
+        RecoveryStep::Wait { why, .. } | RecoveryStep::LookUpFirst { why } => {
+            RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotFinal, why)
+        }
+        RecoveryStep::Adopt { .. }
+        | RecoveryStep::FinishAsFailed { .. }
+        | RecoveryStep::FinishAsReversed { .. }
+        | RecoveryStep::FinishAsNotCharged
+        | RecoveryStep::LetRetry
+        | RecoveryStep::NothingToDo => {
+            RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused(format!(
+                "Row {} of the recovery table chooses another step than your service did.",
+                decision.row
+            )))
+        }
     }
 }
 
-fn decide_recovery_step(detail: &RecordDetail, evidence: &Evidence, context: &Context) -> Decision {
+fn decide_recovery_step(
+    detail: &RecordDetail,
+    evidence: &Evidence,
+    context: &OperatorContext,
+) -> Decision {
     next_step(
         detail,
         std::slice::from_ref(evidence),
@@ -284,9 +305,9 @@ fn decide_recovery_step(detail: &RecordDetail, evidence: &Evidence, context: &Co
     )
 }
 
-/// Returns the crashed operation without the order's other payments and with its lease expired. History does not show
-/// the state of those payments at the time, so each operation is rehearsed alone. Its worker has finished, so even a
-/// long lease is over.
+/// Returns a copy of the simulated crashed operation, without the order's other payments and with its lease expired.
+/// Each operation is rehearsed alone because the state of those payments at that time is not known, and even a long
+/// lease counts as over because the worker has finished.
 fn isolate_payment_and_expire_lease(crashed: &RecordDetail) -> RecordDetail {
     let mut detail = crashed.clone();
     detail.siblings.clear();
@@ -300,9 +321,9 @@ fn isolate_payment_and_expire_lease(crashed: &RecordDetail) -> RecordDetail {
 }
 
 /// Returns the provider look-up's result without the charges of other payments, and without later refunds and disputes.
-fn evidence_at_crash_time(
+fn look_up_result_as_of_crash(
     evidence: &Evidence,
-    own: &Observed,
+    own: &ObservedCharge,
     operation: &SampledPaymentOperation,
     crashed: &RecordDetail,
 ) -> Evidence {
@@ -326,7 +347,7 @@ fn evidence_at_crash_time(
     });
     for charge in observed.iter_mut().filter(|charge| *charge == own) {
         if charge.class.has_ever_moved_money() {
-            charge.class = Class::Succeeded;
+            charge.class = ChargeStatusClass::Succeeded;
             charge.money.refunded = None;
         }
     }

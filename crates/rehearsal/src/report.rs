@@ -3,32 +3,36 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use payments::mask::SensitiveDataMasker;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::recovery::StepRefusal;
 use payments::time::{Instant, age};
 use serde::Serialize;
 
 use crate::history::{
-    Outcome, PaymentHistorySample, RehearsedRecoveryStep, SampledPaymentOperation,
+    PaymentHistorySample, RehearsedRecoveryStep, SampledOperationOutcome, SampledPaymentOperation,
 };
-use crate::look_up::{InconclusiveReason, LookUpProblem, RehearsalVerdict, RehearsedLookUpResult};
+use crate::look_up::{
+    RehearsalInconclusiveReason, RehearsalLookUpProblem, RehearsalVerdict, RehearsedLookUpResult,
+};
 
-/// The `column` value that a rehearsal reports when the join from payments to idempotency records matches no row.
-pub const BROKEN_JOIN_COLUMN_LABEL: &str = "record";
+/// The label that a rehearsal reports in place of a column name when the join from payments to idempotency records
+/// matches no row.
+pub const COLUMN_LABEL_FOR_UNMATCHED_JOIN: &str = "record";
 
-/// One way in which a resume would differ from the service.
+/// One difference that a rehearsal found between what a resume would do and what the payment service really did.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct RehearsalDifference {
     pub table: String,
-    /// `None` for a look-up, and `*` for a whole row.
+    /// The name of the column that would differ. It is `*` if the difference concerns a whole row, and `None` if it
+    /// concerns a provider look-up.
     pub column: Option<String>,
-    /// One example.
+    /// A description of one example of this difference.
     pub detail: String,
-    /// The line to change, and how.
+    /// Advice on which line of the configuration to change, and how.
     pub fix: String,
-    /// `None` for a look-up.
+    /// The recovery step in which the difference occurs, or `None` if it occurs in the provider look-up.
     pub step: Option<RehearsedRecoveryStep>,
-    /// The number of payments that it affects.
+    /// The number of payments that have this difference.
     pub payments: usize,
 }
 
@@ -36,31 +40,33 @@ pub struct RehearsalDifference {
 pub struct RecoveryStepRehearsalCounts {
     pub tried: usize,
     pub agreed: usize,
-    /// The number of agreeing payments whose rows were compared with `[finish]` too.
+    /// The number of payments that showed no difference, and whose rows were also compared with what the `[finish]`
+    /// section would write.
     pub rows_compared: usize,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct Report {
+pub struct RehearsalReport {
     pub tried: usize,
     pub agreed: usize,
     pub differences: Vec<RehearsalDifference>,
     pub steps: BTreeMap<RehearsedRecoveryStep, RecoveryStepRehearsalCounts>,
     /// A sentence for each thing that the rehearsal does not prove.
     pub not_judged: Vec<String>,
-    /// A sentence for each setting of a provider that the look-ups had to correct from paid payments.
+    /// One sentence for each provider setting that the look-ups had to correct, based on known paid payments.
     pub corrected: Vec<String>,
 }
 
-impl Report {
+impl RehearsalReport {
     /// Whether a recovery step was rehearsed including its row writes, and nothing differed from what the service did.
     pub fn validates_recovery_step(&self, step: RehearsedRecoveryStep) -> bool {
         let count = self.steps.get(&step);
         count.is_some_and(|count| count.rows_compared > 0 && count.agreed == count.tried)
     }
 
-    /// Like [`Self::validates_recovery_step`], if a person has accepted that these columns keep their old values.
-    pub fn validates_step_ignoring_columns(
+    /// Like [`Self::validates_recovery_step`], but ignores the differences in `columns`, which the user has agreed to
+    /// leave at their old values.
+    pub fn is_step_valid_except_for_columns(
         &self,
         step: RehearsedRecoveryStep,
         columns: &[String],
@@ -79,7 +85,8 @@ impl Report {
         self.validates_recovery_step(step) || (own().any(is_accepted) && own().all(is_accepted))
     }
 
-    /// Whether any charge was not found or would be refused.
+    /// Whether the provider look-up of any rehearsed payment missed its charge, or found a charge that a resume would
+    /// refuse.
     pub fn has_look_up_differences(&self) -> bool {
         self.differences.iter().any(|one| one.column.is_none())
     }
@@ -93,7 +100,7 @@ pub struct RehearsalReportBuilder<'h> {
     compared: BTreeSet<usize>,
     differing: BTreeSet<usize>,
     unserved: BTreeMap<usize, StepRefusal>,
-    report: Report,
+    report: RehearsalReport,
     masks: SensitiveDataMasker,
 }
 
@@ -105,7 +112,7 @@ impl<'h> RehearsalReportBuilder<'h> {
             compared: BTreeSet::new(),
             differing: BTreeSet::new(),
             unserved: BTreeMap::new(),
-            report: Report::default(),
+            report: RehearsalReport::default(),
             masks: SensitiveDataMasker::default(),
         };
         for gap in &history.gaps {
@@ -114,8 +121,8 @@ impl<'h> RehearsalReportBuilder<'h> {
         if let Some((what, fix)) = &history.broken_link {
             let what = what.trim_start_matches("link: ");
             let difference = RehearsalDifference {
-                column: Some(BROKEN_JOIN_COLUMN_LABEL.to_owned()),
-                ..tally.look_up_difference(format!("{what}."), format!("{fix}."))
+                column: Some(COLUMN_LABEL_FOR_UNMATCHED_JOIN.to_owned()),
+                ..tally.build_provider_look_up_difference(format!("{what}."), format!("{fix}."))
             };
             tally.add_difference(0..history.operations.len(), difference);
         }
@@ -146,26 +153,34 @@ impl<'h> RehearsalReportBuilder<'h> {
         self.compared.insert(operation);
     }
 
-    /// Records that a provider's empty answers prove nothing, which affects all of these operations.
-    pub fn add_failed_calibration(&mut self, operations: &[usize], why: &str) {
-        let difference = self.look_up_difference(
+    /// Records that a provider's calibration failed, so that its empty responses prove nothing for any of these payment
+    /// operations.
+    pub fn add_failed_provider_settings_check(&mut self, operations: &[usize], why: &str) {
+        let difference = self.build_provider_look_up_difference(
             "The provider's settings fail their check, so no look-up could prove that a charge is absent.".to_owned(),
             why.to_owned(),
         );
         self.add_difference(operations.iter().copied(), difference);
     }
 
-    /// Adds the look-up results to the report. `results` has one result for each operation of the history.
+    /// Adds the results of the provider look-ups to the rehearsal report. `results` has one result for each sampled
+    /// payment operation.
     pub fn add_look_ups(
         &mut self,
         results: &[RehearsedLookUpResult],
-        context: &Context,
+        context: &OperatorContext,
         now: Instant,
     ) {
         let history = self.history;
-        let mut problems: Vec<(&LookUpProblem, &SampledPaymentOperation, Vec<usize>)> = Vec::new();
-        let mut obstacles: BTreeMap<InconclusiveReason, (usize, &SampledPaymentOperation, &str)> =
-            BTreeMap::new();
+        let mut problems: Vec<(
+            &RehearsalLookUpProblem,
+            &SampledPaymentOperation,
+            Vec<usize>,
+        )> = Vec::new();
+        let mut obstacles: BTreeMap<
+            RehearsalInconclusiveReason,
+            (usize, &SampledPaymentOperation, &str),
+        > = BTreeMap::new();
         let mut lack_order = 0;
         for (nth, (operation, result)) in history.operations.iter().zip(results).enumerate() {
             let (obstacle, why) = match &result.verdict {
@@ -200,7 +215,7 @@ impl<'h> RehearsalReportBuilder<'h> {
         }
         for (problem, operation, operations) in problems {
             let (detail, fix) = describe_problem_and_fix(history, operation, problem);
-            let difference = self.look_up_difference(detail, fix);
+            let difference = self.build_provider_look_up_difference(detail, fix);
             self.add_difference(operations.into_iter(), difference);
         }
         for (obstacle, (count, example, why)) in obstacles {
@@ -224,7 +239,11 @@ impl<'h> RehearsalReportBuilder<'h> {
         }
     }
 
-    fn look_up_difference(&self, detail: String, fix: String) -> RehearsalDifference {
+    fn build_provider_look_up_difference(
+        &self,
+        detail: String,
+        fix: String,
+    ) -> RehearsalDifference {
         let table = self.history.payments_or_idempotency_table();
         RehearsalDifference {
             table: table.map(|table| table.name.clone()).unwrap_or_default(),
@@ -234,8 +253,8 @@ impl<'h> RehearsalReportBuilder<'h> {
         }
     }
 
-    /// Reports the resumes that would be refused because of the `[finish]` configuration, unless a column difference
-    /// already explains them.
+    /// Adds a difference to the rehearsal report for the payments whose resume would be refused because of the
+    /// `[finish]` configuration. Payments for which a differing column is already reported are left out.
     fn add_unexplained_refusals(&mut self) {
         let mut unserved = std::mem::take(&mut self.unserved);
         unserved.retain(|nth, _| !self.differing.contains(nth));
@@ -249,14 +268,14 @@ impl<'h> RehearsalReportBuilder<'h> {
                 .operations
                 .get(*nth)
                 .map(|one| one.outcome.expected_recovery_step()),
-            ..self.look_up_difference(refused.why.clone(), refused.way_out.clone())
+            ..self.build_provider_look_up_difference(refused.why.clone(), refused.way_out.clone())
         };
         self.add_difference(unserved.keys().copied(), difference);
     }
 
-    /// Counts the operations and returns the report. An operation counts as tried if its look-up was judged or anything
-    /// about it differs.
-    pub fn finish(mut self) -> Report {
+    /// Counts the rehearsed payment operations and returns the report. An operation counts as tried if its provider
+    /// look-up was evaluated, or if any difference was found for it.
+    pub fn finish(mut self) -> RehearsalReport {
         self.add_unexplained_refusals();
         for (nth, operation) in self.history.operations.iter().enumerate() {
             let differs = self.differing.contains(&nth);
@@ -283,35 +302,36 @@ pub fn format_payment_count(count: usize) -> String {
     format!("{count} payment{}", if count == 1 { "" } else { "s" })
 }
 
-/// Whether two problems are of the same kind. A charge that was not found is assumed to have the cause that was found
-/// for an earlier one.
-fn is_same_problem_kind(known: &LookUpProblem, other: &LookUpProblem) -> bool {
+/// Whether two look-up problems are of the same kind. If the problem `known` explains why a charge was not found, a
+/// later missing charge is assumed to have the same cause.
+fn is_same_problem_kind(known: &RehearsalLookUpProblem, other: &RehearsalLookUpProblem) -> bool {
     let explains = matches!(
         known,
-        LookUpProblem::FoundOnlyByStoredId | LookUpProblem::OtherKey { .. }
+        RehearsalLookUpProblem::FoundOnlyByStoredId | RehearsalLookUpProblem::OtherKey { .. }
     );
     std::mem::discriminant(known) == std::mem::discriminant(other)
-        || (explains && *other == LookUpProblem::NotFound)
+        || (explains && *other == RehearsalLookUpProblem::NotFound)
 }
 
-/// Returns the reason why a look-up problem says nothing about the configuration, if the results of the other sampled
-/// payments show one.
+/// Checks whether the results of the other sampled payments show that this payment's look-up problem is no evidence of
+/// a wrong configuration, and returns the reason if they do.
 fn reason_mismatch_is_inconclusive(
     history: &PaymentHistorySample,
     results: &[RehearsedLookUpResult],
     operation: &SampledPaymentOperation,
-    problem: &LookUpProblem,
-    context: &Context,
+    problem: &RehearsalLookUpProblem,
+    context: &OperatorContext,
     now: Instant,
-) -> Option<InconclusiveReason> {
+) -> Option<RehearsalInconclusiveReason> {
     let record = &operation.detail.record;
     let peers = || {
         let all = history.operations.iter().zip(results);
         all.filter(|(other, _)| other.detail.record.provider == record.provider)
     };
     match problem {
-        LookUpProblem::Contradicted(_) => {
-            let is_declined = |one: &SampledPaymentOperation| one.outcome == Outcome::Declined;
+        RehearsalLookUpProblem::Contradicted(_) => {
+            let is_declined =
+                |one: &SampledPaymentOperation| one.outcome == SampledOperationOutcome::Declined;
             let same: Vec<&RehearsedLookUpResult> = peers()
                 .filter(|(other, _)| is_declined(other) == is_declined(operation))
                 .map(|(_, result)| result)
@@ -319,13 +339,13 @@ fn reason_mismatch_is_inconclusive(
             let is_contradicted = |result: &&&RehearsedLookUpResult| {
                 matches!(
                     result.verdict,
-                    RehearsalVerdict::Differs(LookUpProblem::Contradicted(_))
+                    RehearsalVerdict::Differs(RehearsalLookUpProblem::Contradicted(_))
                 )
             };
             (same.iter().filter(is_contradicted).count() * 2 <= same.len())
-                .then_some(InconclusiveReason::Contradicted)
+                .then_some(RehearsalInconclusiveReason::Contradicted)
         }
-        LookUpProblem::NotFound | LookUpProblem::FoundOnlyByStoredId => {
+        RehearsalLookUpProblem::NotFound | RehearsalLookUpProblem::FoundOnlyByStoredId => {
             let retention = context
                 .provider_guarantees_for_record(record)
                 .key_retention?;
@@ -334,9 +354,9 @@ fn reason_mismatch_is_inconclusive(
             let is_forgotten = age(record.created_at, now) > retention
                 && operation.detail.provider_key.is_some()
                 && newer.any(|(_, result)| result.verdict == RehearsalVerdict::Agreed);
-            is_forgotten.then_some(InconclusiveReason::TooOld)
+            is_forgotten.then_some(RehearsalInconclusiveReason::TooOld)
         }
-        LookUpProblem::OtherKey { .. } | LookUpProblem::Refused(_) => None,
+        RehearsalLookUpProblem::OtherKey { .. } | RehearsalLookUpProblem::Refused(_) => None,
     }
 }
 
@@ -344,7 +364,7 @@ fn reason_mismatch_is_inconclusive(
 fn describe_problem_and_fix(
     history: &PaymentHistorySample,
     operation: &SampledPaymentOperation,
-    problem: &LookUpProblem,
+    problem: &RehearsalLookUpProblem,
 ) -> (String, String) {
     let label = operation.label();
     let provider = operation.detail.record.provider.as_ref();
@@ -357,17 +377,17 @@ fn describe_problem_and_fix(
         history.config_location_of_column_role("provider_key")
     );
     match problem {
-        LookUpProblem::NotFound => (
+        RehearsalLookUpProblem::NotFound => (
             format!("After a crash, the look-up of {label} would not have found its charge."),
             ids,
         ),
-        LookUpProblem::FoundOnlyByStoredId => (
+        RehearsalLookUpProblem::FoundOnlyByStoredId => (
             format!(
                 "The provider knows the charge of {label} only by the stored id, which a crash would have lost."
             ),
             ids,
         ),
-        LookUpProblem::OtherKey { ours, theirs } => (
+        RehearsalLookUpProblem::OtherKey { ours, theirs } => (
             format!(
                 "The charge of {label} was made with the key {theirs}, and the mapping gives {ours}."
             ),
@@ -376,7 +396,7 @@ fn describe_problem_and_fix(
                 history.config_location_of_column_role("provider_key")
             ),
         ),
-        LookUpProblem::Refused(why) => {
+        RehearsalLookUpProblem::Refused(why) => {
             let fix = if why.contains("our payment is for") || why.contains("amount") {
                 format!(
                     "{}: check `amount`, `amount_unit` and `currency`.",
@@ -392,7 +412,7 @@ fn describe_problem_and_fix(
                 fix,
             )
         }
-        LookUpProblem::Contradicted(class) => (
+        RehearsalLookUpProblem::Contradicted(class) => (
             format!("The charge of {label} is {class}, which contradicts its status."),
             format!(
                 "{}: check the statuses under `succeeded` and `failed`.",

@@ -3,7 +3,7 @@
 use payments::time::{Instant, age, format_duration_for_prose};
 use serde::{Deserialize, Serialize};
 
-use crate::report::Report;
+use crate::report::RehearsalReport;
 
 /// The format version of a saved rehearsal summary.
 const SUMMARY_FORMAT_VERSION: u32 = 1;
@@ -11,16 +11,17 @@ const SUMMARY_FORMAT_VERSION: u32 = 1;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedRehearsalSummary {
     version: u32,
-    /// A hash of the mapping, `[finish]` and the providers' settings.
+    /// A hash of the configuration that was rehearsed: the table mapping, `[finish]` and the providers' settings.
     setup: String,
     pub at: Instant,
     pub tried: usize,
     pub agreed: usize,
-    /// Whether `[finish]` was compared too, and not only the look-ups.
+    /// Whether the rehearsal also compared the writes of the `[finish]` section, and did not only make provider
+    /// look-ups.
     pub has_writes: bool,
 }
 
-/// What the last rehearsal says about the present configuration.
+/// The result of the last rehearsal, as far as it applies to the current configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LastRehearsalStatus {
@@ -32,7 +33,7 @@ pub enum LastRehearsalStatus {
 }
 
 impl SavedRehearsalSummary {
-    pub fn new(report: &Report, setup: String, at: Instant) -> Self {
+    pub fn new(report: &RehearsalReport, setup: String, at: Instant) -> Self {
         Self {
             version: SUMMARY_FORMAT_VERSION,
             setup,
@@ -72,7 +73,8 @@ impl SavedRehearsalSummary {
     }
 }
 
-/// Returns the status of the last rehearsal for a set-up, and a phrase with the last result and its age.
+/// Returns the status of the last rehearsal for the configuration whose hash is `setup`, and a phrase that gives that
+/// rehearsal's result and age.
 pub fn describe_last_rehearsal(
     last: Option<&SavedRehearsalSummary>,
     setup: &str,

@@ -6,12 +6,12 @@ use chrono::{DateTime, NaiveDateTime, SecondsFormat, TimeDelta};
 use payments::time::Instant;
 use serde_json::Value;
 
-/// The way in which a text holds a JSON document.
+/// The encoding in which a column value stores a JSON document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DocumentEncoding {
     Json,
     Base64,
-    /// UTF-8 in a `bytea` column.
+    /// The document is stored as UTF-8 bytes in a `bytea` column.
     Bytes,
 }
 
@@ -30,7 +30,7 @@ pub fn decode_json_document(value: &Value) -> Option<(DocumentEncoding, Value)> 
 }
 
 /// Returns the document that a text holds, or else the value itself.
-pub fn decoded_or_original(value: &Value) -> Value {
+pub fn decode_if_json_document(value: &Value) -> Value {
     decode_json_document(value).map_or_else(|| value.clone(), |(_, document)| document)
 }
 
@@ -70,9 +70,9 @@ pub fn is_uuid(value: &Value) -> bool {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TimeForm {
+pub enum StoredTimestampFormat {
     Zoned,
-    /// A timestamp without a zone. It is read as if it were UTC.
+    /// The time is stored as a timestamp without a time zone, and is read as if it were UTC.
     Local,
     EpochSeconds,
     EpochMillis,
@@ -81,35 +81,39 @@ pub enum TimeForm {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredTime {
     pub at: Instant,
-    pub form: TimeForm,
+    pub form: StoredTimestampFormat,
 }
 
-/// A number counts as a timestamp only if it is within this time of the operation's creation.
+/// A number in a row is treated as a timestamp only if the time that it stands for is this close to the creation of the
+/// payment operation.
 const MAX_TIMESTAMP_DISTANCE: TimeDelta = TimeDelta::days(400);
 
 impl StoredTime {
     pub fn from_zoned_timestamp(at: Instant) -> Self {
-        let form = TimeForm::Zoned;
+        let form = StoredTimestampFormat::Zoned;
         Self { at, form }
     }
 
     /// Parses a stored value as a time. `near` is the time at which the value's operation was created.
-    pub fn from_stored_value(value: &Value, near: Instant) -> Option<Self> {
+    pub fn parse_from_json_value(value: &Value, near: Instant) -> Option<Self> {
         let time = |at, form| Self { at, form };
         if let Some(text) = value.as_str() {
             let zoned = DateTime::parse_from_rfc3339(text).ok();
             let local = || text.parse::<NaiveDateTime>().ok();
             return zoned
-                .map(|at| time(at.to_utc(), TimeForm::Zoned))
-                .or_else(|| Some(time(local()?.and_utc(), TimeForm::Local)));
+                .map(|at| time(at.to_utc(), StoredTimestampFormat::Zoned))
+                .or_else(|| Some(time(local()?.and_utc(), StoredTimestampFormat::Local)));
         }
         let written = value.as_number()?.to_string();
         let number: i64 = written.split('.').next()?.parse().ok()?;
         [
-            (DateTime::from_timestamp(number, 0), TimeForm::EpochSeconds),
+            (
+                DateTime::from_timestamp(number, 0),
+                StoredTimestampFormat::EpochSeconds,
+            ),
             (
                 DateTime::from_timestamp_millis(number),
-                TimeForm::EpochMillis,
+                StoredTimestampFormat::EpochMillis,
             ),
         ]
         .into_iter()
@@ -117,9 +121,10 @@ impl StoredTime {
         .find(|time| (time.at - near).abs() < MAX_TIMESTAMP_DISTANCE)
     }
 
-    /// The instant, given the seconds by which timestamps without a zone are ahead of UTC.
+    /// Returns this time in UTC. `utc_offset` is the number of seconds by which timestamps without a time zone are
+    /// ahead of UTC.
     pub fn utc_instant(self, utc_offset: i64) -> Instant {
-        if self.form == TimeForm::Local {
+        if self.form == StoredTimestampFormat::Local {
             self.earlier_by(utc_offset).at
         } else {
             self.at
@@ -136,20 +141,25 @@ impl StoredTime {
         }
     }
 
-    /// Whether one time was copied from the other. Separate writes do not agree to the millisecond,
-    /// while whole seconds often do.
+    /// Whether one of two timestamps was copied from the other, judged by their agreeing to the millisecond. Separately
+    /// written timestamps do not agree that closely, but those in whole seconds often do, so they never count as
+    /// copies.
     pub fn is_copy_of(self, other: Self) -> bool {
         self.form == other.form
             && self.at.timestamp_subsec_millis() != 0
             && (self.at - other.at).abs() < TimeDelta::milliseconds(1)
     }
 
-    pub fn to_value(self) -> Value {
+    pub fn to_json_value(self) -> Value {
         match self.form {
-            TimeForm::Zoned => self.at.to_rfc3339_opts(SecondsFormat::AutoSi, false).into(),
-            TimeForm::Local => self.at.format("%Y-%m-%dT%H:%M:%S%.f").to_string().into(),
-            TimeForm::EpochSeconds => self.at.timestamp().into(),
-            TimeForm::EpochMillis => self.at.timestamp_millis().into(),
+            StoredTimestampFormat::Zoned => {
+                self.at.to_rfc3339_opts(SecondsFormat::AutoSi, false).into()
+            }
+            StoredTimestampFormat::Local => {
+                self.at.format("%Y-%m-%dT%H:%M:%S%.f").to_string().into()
+            }
+            StoredTimestampFormat::EpochSeconds => self.at.timestamp().into(),
+            StoredTimestampFormat::EpochMillis => self.at.timestamp_millis().into(),
         }
     }
 }
@@ -160,7 +170,7 @@ pub fn timestamp_tolerance_seconds(offset: i64) -> i64 {
     300 + offset.abs() / 100
 }
 
-/// The first place at which two values differ.
+/// The first difference between the value that a resume would write and the value that the payment service wrote.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ValueMismatch {
     /// The keys that lead to the differing value inside a document.
@@ -171,19 +181,20 @@ pub struct ValueMismatch {
 
 /// Compares the values that a resume would write for one payment operation with those that the service wrote.
 #[derive(Debug, Clone, Copy)]
-pub struct ValueComparer {
-    /// The time at which the service finished the operation.
+pub struct WrittenValueComparer {
+    /// The time at which the payment service finished the payment whose values are compared.
     pub finished_at: Instant,
     /// Whether the value that a resume would write has a newly generated UUID, which counts as equal to any other UUID.
     pub has_generated_id: bool,
-    /// When the idempotency record and the payment were created. A copy of such a time has to be exact.
+    /// The creation times of the idempotency record and of the payment. Where the service copied one of these times,
+    /// the resume has to write exactly the same time.
     pub creation_times: [Option<StoredTime>; 2],
 }
 
-impl ValueComparer {
+impl WrittenValueComparer {
     /// Returns the first place at which two values differ. Documents are compared as values if both have the same
     /// encoding, and times within [`timestamp_tolerance_seconds`].
-    pub fn first_mismatch(self, ours: &Value, theirs: &Value) -> Option<ValueMismatch> {
+    pub fn find_first_mismatch(self, ours: &Value, theirs: &Value) -> Option<ValueMismatch> {
         if self.are_equivalent(ours, theirs) {
             return None;
         }
@@ -191,10 +202,10 @@ impl ValueComparer {
             decode_json_document(ours).zip(decode_json_document(theirs))
             && one == other
         {
-            return self.first_mismatch(&ours, &theirs);
+            return self.find_first_mismatch(&ours, &theirs);
         }
         let below = |key: String, ours, theirs| {
-            let mut mismatch = self.first_mismatch(ours, theirs)?;
+            let mut mismatch = self.find_first_mismatch(ours, theirs)?;
             mismatch.path.insert(0, key);
             Some(mismatch)
         };
@@ -219,7 +230,7 @@ impl ValueComparer {
     }
 
     fn are_equivalent(self, ours: &Value, theirs: &Value) -> bool {
-        let time = |value| StoredTime::from_stored_value(value, self.finished_at);
+        let time = |value| StoredTime::parse_from_json_value(value, self.finished_at);
         if let Some((ours, theirs)) = time(ours).zip(time(theirs)) {
             let mut creation_times = self.creation_times.into_iter().flatten();
             if creation_times.any(|created| theirs.is_copy_of(created)) {
@@ -245,22 +256,22 @@ mod tests {
 
     use super::*;
 
-    const CREATED: &str = "2026-03-01T11:59:59.321179+00:00";
+    const CREATION_TIME: &str = "2026-03-01T11:59:59.321179+00:00";
 
     fn path_of_mismatch(ours: &Value, theirs: &Value) -> Option<String> {
-        let comparison = ValueComparer {
+        let comparison = WrittenValueComparer {
             finished_at: "2026-03-01T12:00:00Z".parse().unwrap(),
             has_generated_id: false,
             creation_times: [
-                StoredTime::from_stored_value(&json!(CREATED), Instant::UNIX_EPOCH),
+                StoredTime::parse_from_json_value(&json!(CREATION_TIME), Instant::UNIX_EPOCH),
                 None,
             ],
         };
-        Some(comparison.first_mismatch(ours, theirs)?.path.join("."))
+        Some(comparison.find_first_mismatch(ours, theirs)?.path.join("."))
     }
 
     #[test]
-    fn documents_are_equal_as_values_but_only_in_the_same_encoding() {
+    fn json_comparison_ignores_formatting_but_not_encoding() {
         let document = json!({"id": 7, "result": {"body": "{\"a\":1,\"b\":2}"}});
         let spaced = json!(r#"{"result": {"body": "{\"b\": 2, \"a\": 1}"}, "id": 7}"#);
         assert_eq!(
@@ -283,14 +294,14 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_of_the_creation_time_is_not_the_time_of_the_finish() {
+    fn copied_creation_time_does_not_match_completion_time() {
         let copied = json!("2026-03-01T11:59:59.321Z");
         assert!(path_of_mismatch(&json!("2026-03-01T12:00:00+00:00"), &copied).is_some());
-        assert_eq!(path_of_mismatch(&json!(CREATED), &copied), None);
+        assert_eq!(path_of_mismatch(&json!(CREATION_TIME), &copied), None);
     }
 
     #[test]
-    fn times_may_differ_by_moments_but_not_by_an_hour_or_in_their_form() {
+    fn timestamps_match_if_seconds_apart_and_in_the_same_format() {
         let tomorrow = json!("2026-03-02T12:00:00+00:00");
         for (ours, is_same) in [
             (json!("2026-03-02T12:00:41.5Z"), true),

@@ -3,24 +3,26 @@
 mod left_alone;
 mod planned;
 
-use payments::evidence::Observed;
+use payments::evidence::ObservedCharge;
 use payments::time::Instant;
 use serde_json::{Value, json};
 
 use crate::changes::{
     ColumnChangeOnCompletion, InferredColumnChanges, is_status_column_name, is_version_counter_name,
 };
-use crate::example::{SharedOrCustomerValue, describe_masked_value};
+use crate::example::{StoredValueOrigin, describe_masked_value};
 use crate::history::{
-    OperationRowKind, PaymentHistorySample, RehearsedRecoveryStep, Row, SampledPaymentOperation,
+    PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledPaymentOperation,
+    SampledRow,
 };
 use crate::report::{RehearsalDifference, RehearsalReportBuilder};
-use crate::value::{StoredTime, ValueComparer, ValueMismatch, decoded_or_original};
+use crate::value::{StoredTime, ValueMismatch, WrittenValueComparer, decode_if_json_document};
 pub use planned::{
-    PlannedColumn, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
+    ColumnValuesToWrite, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
 };
 
-/// The sampled payment operations for one recovery step, rewound to the moment before the service completed them.
+/// The dry run of one recovery step on sampled payment operations. Each operation is set back to the moment before the
+/// service completed it.
 pub struct RecoveryStepRehearsal<'h> {
     history: &'h PaymentHistorySample,
     step: RehearsedRecoveryStep,
@@ -29,10 +31,10 @@ pub struct RecoveryStepRehearsal<'h> {
 }
 
 struct RehearsedOperation<'h> {
-    /// The operation's position in the history.
+    /// The index of this payment operation in the sampled payment history.
     nth: usize,
     operation: &'h SampledPaymentOperation,
-    charge: Option<&'h Observed>,
+    charge: Option<&'h ObservedCharge>,
     finished_at: Instant,
     /// When the idempotency record and the payment row were created, if they existed before the service completed the
     /// payment.
@@ -43,12 +45,12 @@ struct RehearsedOperation<'h> {
 type ColumnMismatches<'s, 'h> = Vec<(&'s RehearsedOperation<'h>, ValueMismatch)>;
 
 impl<'h> RecoveryStepRehearsal<'h> {
-    /// Prepares the rehearsal of one recovery step. `charges` has the charge that was found for each sampled payment
-    /// operation.
+    /// Prepares the dry run of one recovery step, mark as paid or mark as failed, on the sampled payments. `charges`
+    /// holds the provider's charge, if one was found, for each payment in `history`.
     pub fn new(
         history: &'h PaymentHistorySample,
         step: RehearsedRecoveryStep,
-        charges: &[Option<&'h Observed>],
+        charges: &[Option<&'h ObservedCharge>],
     ) -> Self {
         let changes = InferredColumnChanges::infer_from_past_payments(
             history,
@@ -69,8 +71,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 operation,
                 charge: *charge,
                 finished_at: changes.estimate_payment_completion_time(history, operation),
-                creation_times: [OperationRowKind::Record, OperationRowKind::Payment]
-                    .map(|part| creation_time(history, operation, part)),
+                creation_times: [
+                    PaymentOperationRowKind::Record,
+                    PaymentOperationRowKind::Payment,
+                ]
+                .map(|part| creation_time(history, operation, part)),
             })
             .collect();
         Self {
@@ -81,18 +86,25 @@ impl<'h> RecoveryStepRehearsal<'h> {
         }
     }
 
-    /// Returns what the installed SQL function would be given for each payment operation: the columns of its
-    /// `p_target`, and `p_values` with the rows as they were before completion.
+    /// Returns the arguments that the installed SQL function would get for each payment operation. They are the columns
+    /// of its `p_target` argument, and its `p_values` argument with the rows as they were before the payment was
+    /// completed.
     pub fn resume_sql_function_inputs(&self) -> Vec<Value> {
         let input = |(n, case): (usize, &RehearsedOperation<'_>)| {
             let record = &case.operation.detail.record;
-            let money = record.money.clone().or(case.charge.map(Observed::money));
+            let money = record
+                .money
+                .clone()
+                .or(case.charge.map(ObservedCharge::money));
             let charge_id = case.charge.map(|charge| &charge.provider_ref);
             let payment_row = if self.history.inserts_payment_row_on_completion() {
-                case.operation.rows.get(&OperationRowKind::Payment).cloned()
+                case.operation
+                    .rows
+                    .get(&PaymentOperationRowKind::Payment)
+                    .cloned()
             } else {
                 self.changes
-                    .row_before_payment_completed(OperationRowKind::Payment, case.operation)
+                    .row_before_payment_completed(PaymentOperationRowKind::Payment, case.operation)
             };
             json!({
                 "n": n,
@@ -105,12 +117,12 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 "payment_id": record.payment,
                 "attempt": record.attempt,
                 "p_values": {
-                    "now": StoredTime::from_zoned_timestamp(case.finished_at).to_value(),
+                    "now": StoredTime::from_zoned_timestamp(case.finished_at).to_json_value(),
                     "ref": charge_id.or(record.provider_ref.as_ref()),
                     "reason": case.charge.filter(|_| self.step == RehearsedRecoveryStep::Fail).map(|charge| &charge.raw),
-                    "record": self.changes.row_before_payment_completed(OperationRowKind::Record, case.operation),
+                    "record": self.changes.row_before_payment_completed(PaymentOperationRowKind::Record, case.operation),
                     "payment_row": payment_row,
-                    "order_row": self.changes.row_before_payment_completed(OperationRowKind::Order, case.operation),
+                    "order_row": self.changes.row_before_payment_completed(PaymentOperationRowKind::Order, case.operation),
                 },
             })
         };
@@ -135,7 +147,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
             match &row.target {
                 PlannedWriteTarget::Update(part) => self.compare_written_columns(row, *part, tally),
                 PlannedWriteTarget::InsertPayment => {
-                    self.compare_written_columns(row, OperationRowKind::Payment, tally);
+                    self.compare_written_columns(row, PaymentOperationRowKind::Payment, tally);
                 }
                 PlannedWriteTarget::Insert(Ok(theirs)) => {
                     self.compare_inserted_row(row, theirs, tally);
@@ -180,7 +192,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
     fn compare_written_columns(
         &self,
         row: &PlannedRow,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
         let table = self.history.tables.get(&part);
@@ -192,24 +204,25 @@ impl<'h> RecoveryStepRehearsal<'h> {
             let mismatches = self.cases.iter().zip(values).filter_map(|(case, ours)| {
                 let theirs = case
                     .operation
-                    .row_showing_outcome(part)?
+                    .row_as_written_for_outcome(part)?
                     .get(&column.name)?;
-                let mismatch = case.column_mismatch(column, ours, theirs)?;
+                let mismatch = case.compare_column_values(column, ours, theirs)?;
                 let is_explained =
                     self.is_mismatch_from_later_update(part, &column.name, role, case, &mismatch)
-                        || self.is_counter_increment(part, &column.name, ours, theirs);
+                        || self.both_increment_version_counter(part, &column.name, ours, theirs);
                 (!is_explained).then_some((case, mismatch))
             });
             let mismatches: ColumnMismatches<'_, '_> = mismatches.collect();
-            self.report_written_mismatches(row, &column.name, &mismatches, tally);
+            self.report_written_value_mismatches(row, &column.name, &mismatches, tally);
         }
     }
 
-    /// Returns the values of a column, unless they cannot be compared.
+    /// Returns the values that a resume would write to a column, or `None` if they cannot be compared with those that
+    /// the service wrote.
     fn comparable_column_values<'c>(
         &self,
         row: &PlannedRow,
-        column: &'c PlannedColumn,
+        column: &'c ColumnValuesToWrite,
         tally: &mut RehearsalReportBuilder<'_>,
     ) -> Option<&'c [Value]> {
         let why = match &column.values {
@@ -227,7 +240,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 self.history.config_location(row.line),
                 column.name
             ),
-            ..self.new_difference(&row.table, Some(&column.name))
+            ..self.new_difference_for_table(&row.table, Some(&column.name))
         };
         tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
         None
@@ -236,13 +249,13 @@ impl<'h> RecoveryStepRehearsal<'h> {
     /// Whether a mismatch is explained by a later change of the row: it was updated again, or its order was shipped.
     fn is_mismatch_from_later_update(
         &self,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         column: &str,
         role: Option<&str>,
         case: &RehearsedOperation<'_>,
         mismatch: &ValueMismatch,
     ) -> bool {
-        let time = |value| StoredTime::from_stored_value(value, case.finished_at);
+        let time = |value| StoredTime::parse_from_json_value(value, case.finished_at);
         if let Some((ours, theirs)) = time(&mismatch.ours).zip(time(&mismatch.theirs)) {
             let name = column.to_lowercase();
             let is_last_change =
@@ -261,7 +274,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
             is_mapped
                 || cases.any(|case| {
                     case.operation
-                        .row_showing_outcome(part)
+                        .row_as_written_for_outcome(part)
                         .and_then(|row| row.get(column))
                         == Some(value)
                 })
@@ -272,18 +285,18 @@ impl<'h> RecoveryStepRehearsal<'h> {
             .any(|row| row.values.get(column) == Some(&mismatch.ours));
         // An order's status goes on changing, and several statuses of a payment may mean the same.
         let names_status = role == Some("status")
-            || (part == OperationRowKind::Order && is_status_column_name(column));
+            || (part == PaymentOperationRowKind::Order && is_status_column_name(column));
         names_status
-            && part != OperationRowKind::Record
+            && part != PaymentOperationRowKind::Record
             && !is_unfinished
             && is_paid_status(&mismatch.ours)
     }
 
-    /// Whether both the resume and the service increment a version counter in this column. The counter's value before
-    /// the service's write is not known for each row.
-    fn is_counter_increment(
+    /// Whether this column is a version counter that both the resume and the service increment. Their values cannot
+    /// simply be compared, because the counter's value before the service's write is not known for each row.
+    fn both_increment_version_counter(
         &self,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         column: &str,
         ours: &Value,
         theirs: &Value,
@@ -302,7 +315,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
     fn compare_inserted_row(
         &self,
         row: &PlannedRow,
-        theirs: &[Vec<Row>],
+        theirs: &[Vec<SampledRow>],
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
         if theirs.iter().all(Vec::is_empty) {
@@ -312,18 +325,19 @@ impl<'h> RecoveryStepRehearsal<'h> {
             );
             return self.add_inconclusive_note(&why, tally);
         }
-        let columns: Vec<(&PlannedColumn, &[Value])> = row
+        let columns: Vec<(&ColumnValuesToWrite, &[Value])> = row
             .columns
             .iter()
             .filter_map(|column| Some((column, self.comparable_column_values(row, column, tally)?)))
             .collect();
         let mut by_column: Vec<ColumnMismatches<'_, '_>> = vec![Vec::new(); columns.len()];
         for (position, (case, candidates)) in self.cases.iter().zip(theirs).enumerate() {
-            let compare = |candidate: &Row| -> Vec<Option<ValueMismatch>> {
-                let of_column = |(column, values): &(&PlannedColumn, &[Value])| {
+            let compare = |candidate: &SampledRow| -> Vec<Option<ValueMismatch>> {
+                let of_column = |(column, values): &(&ColumnValuesToWrite, &[Value])| {
                     let theirs = candidate.get(&column.name)?;
-                    let mismatch = case.column_mismatch(column, values.get(position)?, theirs);
-                    mismatch.filter(|_| !is_delivery_tracking_column(&column.name))
+                    let mismatch =
+                        case.compare_column_values(column, values.get(position)?, theirs);
+                    mismatch.filter(|_| !is_outbox_delivery_column(&column.name))
                 };
                 columns.iter().map(of_column).collect()
             };
@@ -336,11 +350,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
             }
         }
         for ((column, _), mismatches) in columns.iter().zip(&by_column) {
-            self.report_written_mismatches(row, &column.name, mismatches, tally);
+            self.report_written_value_mismatches(row, &column.name, mismatches, tally);
         }
     }
 
-    fn report_written_mismatches(
+    fn report_written_value_mismatches(
         &self,
         row: &PlannedRow,
         column: &str,
@@ -360,12 +374,12 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 "{}: change the value of {column}.",
                 self.history.config_location(row.line)
             ),
-            ..self.new_difference(&row.table, Some(column))
+            ..self.new_difference_for_table(&row.table, Some(column))
         };
         tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
 
-    fn new_difference(&self, table: &str, column: Option<&str>) -> RehearsalDifference {
+    fn new_difference_for_table(&self, table: &str, column: Option<&str>) -> RehearsalDifference {
         RehearsalDifference {
             table: table.to_owned(),
             column: column.map(str::to_owned),
@@ -376,51 +390,53 @@ impl<'h> RecoveryStepRehearsal<'h> {
 }
 
 impl RehearsedOperation<'_> {
-    fn value_comparer(&self) -> ValueComparer {
-        ValueComparer {
+    fn value_comparer(&self) -> WrittenValueComparer {
+        WrittenValueComparer {
             finished_at: self.finished_at,
             has_generated_id: false,
             creation_times: [None; 2],
         }
     }
 
-    fn column_mismatch(
+    fn compare_column_values(
         &self,
-        column: &PlannedColumn,
+        column: &ColumnValuesToWrite,
         ours: &Value,
         theirs: &Value,
     ) -> Option<ValueMismatch> {
         if column.nature == PlannedValueKind::NeedsCharge && self.charge.is_none() {
             return None;
         }
-        let mut comparison = ValueComparer {
+        let mut comparison = WrittenValueComparer {
             has_generated_id: column.nature != PlannedValueKind::Exact,
             ..self.value_comparer()
         };
         // A column such as `updated_at` may just never have been touched, but a response repeats a time on purpose.
-        if decoded_or_original(theirs).is_object() {
+        if decode_if_json_document(theirs).is_object() {
             comparison.creation_times = self.creation_times;
         }
-        comparison.first_mismatch(ours, theirs)
+        comparison.find_first_mismatch(ours, theirs)
     }
 }
 
 fn creation_time(
     history: &PaymentHistorySample,
     operation: &SampledPaymentOperation,
-    part: OperationRowKind,
+    part: PaymentOperationRowKind,
 ) -> Option<StoredTime> {
-    if part == OperationRowKind::Payment && history.inserts_payment_row_on_completion() {
+    if part == PaymentOperationRowKind::Payment && history.inserts_payment_row_on_completion() {
         return None;
     }
     let mut columns = history.tables.get(&part)?.columns.iter();
     let column = columns.find(|column| column.role.as_deref() == Some("created_at"))?;
-    let value = operation.row_showing_outcome(part)?.get(&column.name)?;
-    StoredTime::from_stored_value(value, operation.detail.record.created_at)
+    let value = operation
+        .row_as_written_for_outcome(part)?
+        .get(&column.name)?;
+    StoredTime::parse_from_json_value(value, operation.detail.record.created_at)
 }
 
 /// Whether a column of an outbox row changes when the row is sent.
-fn is_delivery_tracking_column(column: &str) -> bool {
+fn is_outbox_delivery_column(column: &str) -> bool {
     const DELIVERY_COLUMN_NAMES: &[&str] =
         &["status", "state", "attempts", "retries", "retry_count"];
     const DELIVERY_COLUMN_PREFIXES: &[&str] = &[
@@ -438,8 +454,8 @@ fn is_delivery_tracking_column(column: &str) -> bool {
             .any(|prefix| name.starts_with(prefix))
 }
 
-/// Returns the first mismatching operation, with descriptions of where the mismatch is, of our value and of the
-/// service's value.
+/// Returns the first payment operation for which a resume would write another value than the service did. It comes with
+/// three descriptions: the column or JSON key that differs, the resume's value, and the service's value.
 fn describe_first_mismatch<'s, 'h>(
     column: &str,
     mismatches: &ColumnMismatches<'s, 'h>,
@@ -450,9 +466,9 @@ fn describe_first_mismatch<'s, 'h>(
             .iter()
             .filter(|(_, other)| side(other) == side(first));
         let origin = if same.count() >= 2 || is_status_column_name(column) {
-            SharedOrCustomerValue::Shared
+            StoredValueOrigin::Shared
         } else {
-            SharedOrCustomerValue::Own
+            StoredValueOrigin::Own
         };
         describe_masked_value(
             side(first),

@@ -1,6 +1,6 @@
 //! Selects the requests that count, by method and path.
 
-use crate::line::{LogLineError, Response};
+use crate::line::{LogLineError, LoggedHttpResponse};
 
 /// The methods and paths of the requests to count. An empty list accepts everything.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -11,9 +11,9 @@ pub struct LoggedRequestFilter {
 }
 
 impl LoggedRequestFilter {
-    /// Whether the response's method and path pass the filter. Fails when the line lacks the method or the path that
-    /// the filter needs.
-    pub fn accepts(&self, response: &Response) -> Result<bool, LogLineError> {
+    /// Whether the HTTP method and path of a logged response pass this filter. Fails if the log line lacks a method or
+    /// path that the filter needs.
+    pub fn accepts(&self, response: &LoggedHttpResponse) -> Result<bool, LogLineError> {
         if !self.methods.is_empty() {
             let method = response.method.as_deref().ok_or(LogLineError::NoMethod)?;
             let is_listed = |listed: &String| listed.eq_ignore_ascii_case(method);

@@ -17,7 +17,8 @@ use rotated::Compression;
 
 pub use seek::MAX_HISTORY_BYTES;
 
-/// How long the path may be missing between the rename of a log and the creation of the next.
+/// The maximum time for which the log file may be missing during a rotation, between the rename of the old file and the
+/// creation of the new one.
 const MAX_ROTATION_GAP: Seconds = Seconds(5);
 
 /// How long a renamed file is kept open after its last line. Its writer may not have reopened yet.
@@ -62,7 +63,7 @@ impl From<io::Error> for LogFollowError {
     }
 }
 
-/// Whether everything that has been written so far was read.
+/// Whether the log file has been read up to its current end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogReadProgress {
     CaughtUp,
@@ -75,7 +76,7 @@ pub struct LogFollower {
     tally: LogResponseCounter,
     /// The read position in the current log file. It is `None` until the file has been opened for the first time.
     current: Option<LogFileCursor>,
-    /// Earlier files of the same log, the oldest first.
+    /// The earlier files of this log that have been rotated away, oldest first.
     rotated: Vec<LogFileCursor>,
     missing_since: Option<Instant>,
     /// Log lines up to this time are lost, because they are in a rotated file that cannot be read.

@@ -3,7 +3,8 @@
 /// The HTTP status under which responses that mean "idempotency key in use" are counted and shown.
 const CONFLICT_STATUS: u16 = 409;
 
-/// A 409 that does not mean "key in use" is counted like any other client error.
+/// The status under which a 409 is counted if it does not mean that the idempotency key is in use. It then counts like
+/// any other client error.
 const GENERIC_CLIENT_ERROR_STATUS: u16 = 400;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +25,7 @@ impl KeyInUseStatuses {
     }
 
     /// Returns the HTTP status code under which a response is counted.
-    pub(crate) fn normalized_status(&self, status: u16) -> u16 {
+    pub(crate) fn status_code_for_counting(&self, status: u16) -> u16 {
         match status {
             _ if self.0.contains(&status) => CONFLICT_STATUS,
             CONFLICT_STATUS => GENERIC_CLIENT_ERROR_STATUS,

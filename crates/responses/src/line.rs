@@ -23,7 +23,7 @@ const MAX_FIELD_CHARS: usize = 255;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum AccessLogFormat {
-    /// Detected for each line.
+    /// The format is detected separately for each line of the access log.
     #[default]
     Auto,
     Combined,
@@ -33,7 +33,7 @@ pub enum AccessLogFormat {
 
 /// One HTTP response that the service sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Response {
+pub struct LoggedHttpResponse {
     pub at: Instant,
     pub status: u16,
     pub method: Option<String>,
@@ -45,18 +45,18 @@ pub struct Response {
     pub is_replay: bool,
 }
 
-/// The content of a well-formed line.
+/// The meaning of an access log line that was parsed successfully.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ParsedLogLine {
-    Response(Response),
-    /// A line that names an HTTP method and no status, as when a request begins.
+    Response(LoggedHttpResponse),
+    /// The log line has an HTTP method but no status code, as when the start of a request is logged.
     Request,
     /// The log line is an application message that is neither a request nor a response.
     Message,
 }
 
-/// The reason why a line could not be parsed. The message is written to follow the words "most often", and says what to
-/// set.
+/// The reason why an access log line could not be parsed. Each message is phrased so that it can be printed after the
+/// words "most often", and says which setting to change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum LogLineError {
     #[error("the line is not in the combined, logfmt or JSON format")]

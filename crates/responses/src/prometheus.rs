@@ -13,29 +13,29 @@ use serde::Deserialize;
 
 use crate::{HttpResponseCounts, RESPONSE_COUNT_WINDOW};
 
-pub use address::{Address, AddressError, PlainHttpPolicy};
+pub use address::{AddressError, PlainHttpPolicy, PrometheusServerUrl};
 
-/// The largest response that is read. It holds an hour of about 5,000 series.
+/// The maximum size of a Prometheus response that is read, in bytes. It is enough for an hour of about 5,000 series.
 pub const MAX_BODY_BYTES: usize = 8 * 1024 * 1024;
 
-/// The meaning of a query's values.
+/// Says whether the values of a Prometheus query are counters, or responses per second or per minute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum MetricValueKind {
-    /// Counters, which only grow until their process restarts.
+    /// The values are Prometheus counters, which only grow until their process restarts.
     Counter,
-    /// Responses per second, as `rate` returns them.
+    /// The values are responses per second, as returned by the PromQL function `rate`.
     PerSecond,
-    /// Responses per minute, as `increase(...[1m])` returns them.
+    /// Each value is the number of HTTP responses in one minute, as PromQL's `increase(...[1m])` returns it.
     PerMinute,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Query {
-    pub address: Address,
+pub struct PrometheusQuery {
+    pub address: PrometheusServerUrl,
     pub expression: String,
     pub values: MetricValueKind,
-    /// The label that holds the HTTP status. Without it, the common names are tried.
+    /// The Prometheus label that holds the HTTP status. If none is configured, the common label names are tried.
     pub status_label: Option<String>,
     pub key_in_use: crate::KeyInUseStatuses,
 }
@@ -102,7 +102,8 @@ struct PrometheusApiResponse {
     error: Option<String>,
     #[serde(default)]
     warnings: Vec<String>,
-    /// VictoriaMetrics sets it when some of its storage nodes did not respond.
+    /// Whether the response is incomplete. VictoriaMetrics sets this field when some of its storage nodes did not
+    /// respond.
     #[serde(default, rename = "isPartial")]
     is_partial: bool,
 }
@@ -116,13 +117,13 @@ struct RangeQueryResult {
 #[derive(Debug)]
 pub struct PrometheusClient {
     client: Client,
-    query: Query,
+    query: PrometheusQuery,
     token: Option<SecretString>,
 }
 
 impl PrometheusClient {
     pub fn new(
-        query: Query,
+        query: PrometheusQuery,
         token: Option<SecretString>,
         timeout: Duration,
     ) -> Result<Self, QueryError> {
@@ -221,7 +222,8 @@ impl PrometheusClient {
         Ok((status, body))
     }
 
-    /// Shortens a text of the server, and removes the token in case the server repeats it.
+    /// Prepares a message from the Prometheus server for display: shortens it, and redacts the access token in case the
+    /// server echoes it.
     fn sanitize_server_text(&self, text: &str) -> String {
         let text = match &self.token {
             Some(token) => text.replace(token.expose_secret(), "<secret>"),

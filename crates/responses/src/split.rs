@@ -16,11 +16,11 @@ enum SplitState {
     #[default]
     Collecting,
     TooLong,
-    /// Reading began inside a line, whose rest is of no use.
+    /// Reading began in the middle of a line, so the rest of that line is discarded.
     Skipping,
 }
 
-/// Holds back a half-written line until its end arrives.
+/// Splits a stream of bytes into lines, and buffers an incomplete line until the rest of it arrives.
 #[derive(Debug, Default)]
 pub struct LineSplitter {
     partial: Vec<u8>,

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use monitor::snapshot::RejectedClient;
 use payments::ids::{Key, Scope};
 use payments::rates::{
-    HttpResponseDataSource, LogLineCounts, ResponseCounts, ResponseCountsPerMinute, start_of_minute,
+    HttpResponseCountOrigin, LogLineCounts, ResponseCounts, ResponseCountsPerMinute,
+    start_of_minute,
 };
 use payments::time::{self, Instant, Seconds};
 
 use crate::filter::LoggedRequestFilter;
-use crate::line::{AccessLogParser, LogLineError, ParsedLogLine, Response};
+use crate::line::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
 use crate::split::RawLine;
 use crate::{
     HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, REJECTED_CLIENTS_WINDOW, RESPONSE_COUNT_WINDOW,
@@ -29,7 +30,7 @@ pub struct LogOptions {
     pub parser: AccessLogParser,
     pub filter: LoggedRequestFilter,
     pub key_in_use: crate::KeyInUseStatuses,
-    /// A log whose newest response is older than this is taken to be no longer written.
+    /// If the log's newest HTTP response is older than this, the service is assumed to have stopped writing to the log.
     pub max_silence: Seconds,
 }
 
@@ -71,7 +72,7 @@ struct LineStatistics {
 }
 
 impl LineStatistics {
-    fn add(&mut self, more: &Self) {
+    fn add_statistics(&mut self, more: &Self) {
         self.counts.counted += more.counts.counted;
         self.counts.filtered += more.counts.filtered;
         self.counts.other += more.counts.other;
@@ -95,7 +96,8 @@ pub struct LogResponseCounter {
     seconds: BTreeMap<Instant, ResponseCounts>,
     offenders: BTreeMap<Instant, BTreeMap<RejectedClientKey, RejectedClient>>,
     lines: BTreeMap<Instant, LineStatistics>,
-    /// Lines without a time of their own. They take the time of the next response.
+    /// The counts of log lines that have no timestamp of their own. They are given the time of the next logged
+    /// response.
     undated: LineStatistics,
     lines_read: u64,
     /// The number of unparsable log lines since the last response, and the parse error of the last of them.
@@ -151,7 +153,7 @@ impl LogResponseCounter {
 
     /// Counts a response. `accepted` is `None` for a response that the filter left out, which still shows that the log
     /// is being written.
-    fn add_response(&mut self, at: Instant, accepted: Option<&Response>, now: Instant) {
+    fn add_response(&mut self, at: Instant, accepted: Option<&LoggedHttpResponse>, now: Instant) {
         let (first, newest) = self.span.unwrap_or((at, at));
         self.span = Some((first, newest.max(at)));
         self.unreadable = None;
@@ -160,7 +162,7 @@ impl LogResponseCounter {
             return;
         }
         let lines = self.lines.entry(start_of_minute(at)).or_default();
-        lines.add(&undated);
+        lines.add_statistics(&undated);
         let Some(response) = accepted else {
             lines.counts.filtered += 1;
             return;
@@ -173,8 +175,10 @@ impl LogResponseCounter {
                 ..ResponseCounts::default()
             }
         } else {
-            ResponseCounts::with_status(
-                self.options.key_in_use.normalized_status(response.status),
+            ResponseCounts::from_status_and_count(
+                self.options
+                    .key_in_use
+                    .status_code_for_counting(response.status),
                 1,
             )
         };
@@ -185,7 +189,7 @@ impl LogResponseCounter {
         }
     }
 
-    fn record_rejected_client(&mut self, response: &Response, counts: ResponseCounts) {
+    fn record_rejected_client(&mut self, response: &LoggedHttpResponse, counts: ResponseCounts) {
         let route = match (&response.method, &response.path) {
             (Some(method), Some(path)) => format!("{method} {path}"),
             (None, Some(path)) => path.clone(),
@@ -243,15 +247,17 @@ impl LogResponseCounter {
         self.lines
             .entry(start_of_minute(now))
             .or_default()
-            .add(&undated);
+            .add_statistics(&undated);
         let mut lines = LineStatistics::default();
-        self.lines.values().for_each(|more| lines.add(more));
+        self.lines
+            .values()
+            .for_each(|more| lines.add_statistics(more));
         let first = self.check_log_is_usable(&lines, now)?;
         let seconds = self.seconds.iter().map(|(at, counts)| (*at, *counts));
         let mut rates = ResponseCountsPerMinute::from_per_second_counts(seconds, now);
         let earliest = self.seconds.keys().next().copied().unwrap_or(first);
         rates.known_since = Some(first.min(earliest));
-        rates.origin = Some(HttpResponseDataSource {
+        rates.origin = Some(HttpResponseCountOrigin {
             name: name.to_owned(),
             lines: Some(lines.counts),
         });

@@ -15,9 +15,9 @@ pub enum DecimalMark {
 pub enum DecimalMarkEvidence {
     #[default]
     Unknown,
-    /// Commas separate the fields, so the file probably has a decimal point.
+    /// The file separates its fields with commas, so its decimal mark is probably a point.
     CommaSeparated,
-    /// Other amounts in the file are valid only with this decimal mark.
+    /// The file uses this decimal mark, as shown by other amounts in it that are valid only with this mark.
     Seen(DecimalMark),
     /// The file has amounts with a decimal point and amounts with a decimal comma.
     Mixed,
@@ -84,7 +84,8 @@ impl DecimalMarkEvidence {
         };
     }
 
-    /// Chooses the decimal mark for a number with one `written` mark before its last three digits.
+    /// Decides which character is the decimal mark in an ambiguous number such as `1,234`, whose only separator,
+    /// `written`, comes before its last three digits.
     fn choose_decimal_mark(self, written: DecimalMark, exponent: u32) -> Option<DecimalMark> {
         match (self, exponent) {
             // Beside `12.50` euros, `128.000` dong may follow either convention.
@@ -189,9 +190,9 @@ fn diagnose_bad_amount(text: &str, currency: &Currency) -> AmountParseError {
 /// The text of an amount, split into its negative marker, its currency sign and its digits.
 struct AmountTextParts {
     is_negative: bool,
-    /// The currency sign or code in lower case, or nothing.
+    /// The currency symbol or code in lower case. It is empty if the amount has neither.
     sign: String,
-    /// Everything from the first digit to the last.
+    /// The part of the amount's text from its first digit to its last, including any separators.
     digits: String,
 }
 

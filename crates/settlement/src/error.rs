@@ -34,7 +34,7 @@ pub enum BadReport {
         needed: String,
         wanted: &'static str,
     },
-    /// The file is another kind of report, which is known by name.
+    /// The file was recognised as another kind of report, which the message names.
     #[error("{0}")]
     Stranger(String),
     #[error("the file has no header row with column names. What is needed is {wanted}")]
@@ -61,19 +61,19 @@ pub enum BadReport {
     )]
     Totals {
         currency: String,
-        /// The sum of the report's lines, as we computed it.
+        /// The total that we computed from the settlement report's lines.
         ours: Money,
         stated: Money,
         difference: Money,
     },
-    /// The lines of a batch do not add up to its payout.
+    /// The lines of one payout batch in the settlement report do not add up to that batch's payout.
     #[error(
         "{name} adds up to {sum} with its payout, but should add up to 0. A line is missing \
          or repeated, so download the whole report again"
     )]
     Batch {
         name: String,
-        /// The sum of the batch's lines and its payout.
+        /// The sum of the batch's report lines together with its payout, which should be zero.
         sum: Money,
     },
     /// The number of lines differs from the number that the report states.

@@ -20,9 +20,10 @@ pub struct SettlementReportFormat {
     pub(super) kind: ColumnNames,
     /// The columns with decimal amounts, from which the decimal mark is learned.
     pub(super) amounts: &'static [AmountColumn],
-    /// The column from which the order of day and month in dates is detected.
+    /// The date column whose values are used to detect whether the day or the month comes first.
     pub(super) times: ColumnNames,
-    /// The columns with the provider's ids, which a spreadsheet may have damaged.
+    /// The report columns that hold the provider's ids. They are checked because a spreadsheet program may have damaged
+    /// the ids.
     pub(super) ids: ColumnNames,
     pub(super) footer: FooterRequirement,
     /// Reads a record below the header row.

@@ -11,9 +11,9 @@ const SPREADSHEET_PRECISION_DIGITS: usize = 15;
 /// The longest id that the database stores, in characters.
 pub const MAX_ID_CHARS: usize = 500;
 
-/// The number of trailing zeros, in all id columns together, that shows that a spreadsheet rounded long ids, if no
-/// other digit appears in their place. `ROUNDED_ID_MIN_ZEROS_PER_COLUMN` is the number for one column alone. An intact
-/// digit is 0 by chance once in ten times.
+/// The number of trailing zeros, counted over all id columns, from which long ids count as rounded by a spreadsheet if
+/// no other digit appears in their place; an intact digit is 0 by chance once in ten times.
+/// `ROUNDED_ID_MIN_ZEROS_PER_COLUMN` is the threshold for a single column.
 const ROUNDED_ID_MIN_ZEROS_OVERALL: usize = 2;
 const ROUNDED_ID_MIN_ZEROS_PER_COLUMN: usize = 5;
 
@@ -63,18 +63,18 @@ fn is_digits(text: &str) -> bool {
 
 /// Collects evidence, for each id column of a report, that a spreadsheet has rounded long numeric ids.
 #[derive(Debug, Default)]
-pub(super) struct IdRoundingDetector(BTreeMap<&'static str, ColumnRoundingEvidence>);
+pub(super) struct IdRoundingDetector(BTreeMap<&'static str, SpreadsheetIdRoundingEvidence>);
 
 #[derive(Debug)]
-enum ColumnRoundingEvidence {
-    /// Every long id so far ends in zeros, as if a spreadsheet had rounded it. These are the first distinct ones, with
-    /// their line numbers.
+enum SpreadsheetIdRoundingEvidence {
+    /// Every long id in the column so far ends in zeros, as if a spreadsheet had rounded it. The list holds the first
+    /// distinct ids of that kind, with their line numbers.
     Zeros(Vec<(u64, String)>),
     Intact,
 }
 
 impl IdRoundingDetector {
-    pub(super) fn record_id(&mut self, column: &'static str, line: u64, id: &str) {
+    pub(super) fn inspect_id_for_rounding(&mut self, column: &'static str, line: u64, id: &str) {
         let Some(rest) = id
             .get(SPREADSHEET_PRECISION_DIGITS..)
             .filter(|rest| !rest.is_empty())
@@ -87,10 +87,10 @@ impl IdRoundingDetector {
         let column = self
             .0
             .entry(column)
-            .or_insert(ColumnRoundingEvidence::Zeros(Vec::new()));
+            .or_insert(SpreadsheetIdRoundingEvidence::Zeros(Vec::new()));
         if rest.bytes().any(|digit| digit != b'0') {
-            *column = ColumnRoundingEvidence::Intact;
-        } else if let ColumnRoundingEvidence::Zeros(ids) = column
+            *column = SpreadsheetIdRoundingEvidence::Intact;
+        } else if let SpreadsheetIdRoundingEvidence::Zeros(ids) = column
             && ids.len() < ROUNDED_ID_MIN_ZEROS_PER_COLUMN
             && ids.iter().all(|(_, known)| known != id)
         {
@@ -108,8 +108,8 @@ impl IdRoundingDetector {
             .0
             .values()
             .filter_map(|column| match column {
-                ColumnRoundingEvidence::Zeros(ids) => Some(ids.as_slice()),
-                ColumnRoundingEvidence::Intact => None,
+                SpreadsheetIdRoundingEvidence::Zeros(ids) => Some(ids.as_slice()),
+                SpreadsheetIdRoundingEvidence::Intact => None,
             })
             .collect();
         let in_all: usize = suspects.iter().map(|ids| zeros(ids)).sum();

@@ -6,14 +6,14 @@ use payments::time::Instant;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum LineKind {
-    /// Money that a customer paid: compared with our payments.
+    /// The line is money that a customer paid. Lines of this kind are compared with our payments.
     Charge,
     Refund,
     /// Money that the customer's bank took back.
     Chargeback,
     /// Money that the provider keeps.
     Fee,
-    /// Payouts, reserves and conversions, which concern no customer.
+    /// The line is a payout, a reserve or a currency conversion, and so concerns no customer.
     Other,
 }
 
@@ -23,14 +23,16 @@ impl LineKind {
     }
 }
 
-/// Marks a line that is only a part of its charge.
+/// The kind of a settlement line that covers only part of a charge: a capture, or a reversal of money that was never
+/// received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum PartialChargeKind {
-    /// A capture of an authorisation. It may be for less, and there may be several.
+    /// The line is one capture of an authorisation. A capture may be for less than the authorised amount, and there may
+    /// be several.
     Capture,
-    /// Reverses money that was never received: an uncaptured rest, or a debit that the bank
-    /// returned.
+    /// The settlement line reverses money that was never received, such as the uncaptured remainder of a hold or a
+    /// debit that the bank returned.
     Undone,
 }
 
@@ -50,13 +52,13 @@ pub struct PayoutContribution {
     pub side: LineRoleInPayoutBatch,
 }
 
-/// What a settlement line shows about whether the report has all of its payout batch.
+/// The role of a settlement line in its payout batch, which shows whether the report contains the whole batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LineRoleInPayoutBatch {
-    /// The report contains the whole batch, with its payout.
+    /// The line shows that the report contains its whole payout batch, including the payout itself.
     Whole,
     Payout,
-    /// A line that was paid out in the batch.
+    /// The line is one of the transactions that were paid out in the batch.
     Line,
 }
 
@@ -65,7 +67,7 @@ pub struct Line {
     pub kind: LineKind,
     /// The provider's id of the charge.
     pub reference: Option<String>,
-    /// Other ids of the same charge, the provider's or ours.
+    /// Other ids that identify the same charge, assigned either by the provider or by us.
     pub aliases: Vec<String>,
     /// The order or invoice, as the provider stored it.
     pub order: Option<String>,

@@ -6,7 +6,8 @@ use encoding_rs::Encoding;
 use super::amount::DecimalMark;
 use super::time::DateOrder;
 
-/// The settings that resolve a file's ambiguities. By default none is set, and an ambiguous file is refused.
+/// The options for parsing a settlement report, which resolve ambiguities such as its decimal mark or date order. By
+/// default none is set, and an ambiguous file is refused.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Options {
     pub decimal_mark: Option<DecimalMark>,
@@ -14,7 +15,8 @@ pub struct Options {
     /// The time zone that is assumed for times that name no zone, or an unknown one.
     pub zone: Option<FixedOffset>,
     pub encoding: Option<TextEncoding>,
-    /// The transaction types that the report format does not know, and that concern no customer.
+    /// The transaction types that the report format does not know, and that the user has declared to concern no
+    /// customer.
     pub other_types: Vec<String>,
     pub long_ids: LongNumericIdPolicy,
 }

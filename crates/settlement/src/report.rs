@@ -14,7 +14,7 @@ use super::format::{
 use super::ids::{self, IdRoundingDetector};
 use super::line::{Line, ParsedReportRecord};
 use super::options::{LongNumericIdPolicy, Options};
-use super::source::{self, EncodingCertainty, Record, RecordTerminator};
+use super::source::{self, EncodingCertainty, RawReportRecord, RecordTerminator};
 use super::sums::{AmountColumnTotals, is_totals_row};
 use super::table::{self, ColumnAlignmentCheck};
 use super::time::ReportDateParser;
@@ -23,7 +23,7 @@ use payments::text::encode_hex;
 
 /// The totals of a whole report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Summary {
+pub struct SettlementReportTotals {
     pub lines: u64,
     /// The sum of all lines, by currency.
     pub all: Totals,
@@ -46,16 +46,16 @@ pub fn file_sha256(file: &Path) -> Result<String, BadReport> {
 }
 
 /// A settlement report whose columns, amount format and date format are known.
-pub struct Report {
+pub struct SettlementReportFile {
     file: PathBuf,
     format: &'static SettlementReportFormat,
     options: Options,
     notation: ReportValueFormats,
 }
 
-impl Report {
-    /// Reads the file once to learn its decimal mark and the order of its dates, because the value
-    /// that decides them may be on the last line.
+impl SettlementReportFile {
+    /// Opens a settlement report, and scans it once to detect its decimal mark and the order of day and month. The
+    /// whole file is scanned, because the deciding value may be on the last line.
     pub fn open(
         file: &Path,
         format: &'static SettlementReportFormat,
@@ -82,7 +82,7 @@ impl Report {
                 .dates
                 .narrow_date_order(columns.first_non_empty_field(&record.fields, format.times));
             for name in format.ids {
-                rounding.record_id(
+                rounding.inspect_id_for_rounding(
                     name,
                     record.line,
                     columns.first_non_empty_field(&record.fields, &[name]),
@@ -101,15 +101,15 @@ impl Report {
         })
     }
 
-    /// Passes every line to `each`, with its number in the file. The lines count only if the result
-    /// is `Ok`, because totals are checked at the end.
+    /// Calls `each` with every line of the settlement report and its line number in the file. The caller must discard
+    /// the lines unless the result is `Ok`, because the report's totals are checked only at the end.
     pub fn read_lines(
         &self,
         each: &mut dyn FnMut(u64, Line) -> Result<(), BadReport>,
-    ) -> Result<Summary, BadReport> {
+    ) -> Result<SettlementReportTotals, BadReport> {
         let mut reading = ReportLineReader {
             report: self,
-            summary: Summary::default(),
+            summary: SettlementReportTotals::default(),
             stated_lines: None,
             alignment: ColumnAlignmentCheck::default(),
             batches: PayoutBatchTotals::default(),
@@ -132,8 +132,8 @@ impl Report {
 
 /// The state of the second pass over a report, which reads its lines and adds up their totals.
 struct ReportLineReader<'r> {
-    report: &'r Report,
-    summary: Summary,
+    report: &'r SettlementReportFile,
+    summary: SettlementReportTotals,
     stated_lines: Option<u64>,
     alignment: ColumnAlignmentCheck,
     batches: PayoutBatchTotals,
@@ -155,7 +155,7 @@ impl ReportLineReader<'_> {
     fn parse_report_row(
         &mut self,
         columns: &HeaderColumns,
-        record: &Record,
+        record: &RawReportRecord,
     ) -> Result<Option<Line>, BadReport> {
         let format = self.report.format;
         let row = Row {
@@ -199,7 +199,7 @@ impl ReportLineReader<'_> {
         &mut self,
         mut line: Line,
         row: &Row<'_>,
-        record: &Record,
+        record: &RawReportRecord,
     ) -> Result<Line, BadReport> {
         if let PositionInReport::AfterRemark(error) =
             std::mem::replace(&mut self.position, PositionInReport::InBody)
@@ -219,7 +219,7 @@ impl ReportLineReader<'_> {
         Ok(line)
     }
 
-    fn verify_footer_and_totals(self) -> Result<Summary, BadReport> {
+    fn verify_footer_and_totals(self) -> Result<SettlementReportTotals, BadReport> {
         let has_footer = matches!(self.position, PositionInReport::AfterFooter);
         if self.report.format.footer == FooterRequirement::Required && !has_footer {
             return Err(BadReport::NoFooter {
@@ -234,7 +234,7 @@ impl ReportLineReader<'_> {
 
 /// Whether a report row is free text in a single cell. A line with another delimiter also has a single cell, and so may
 /// one that is cut off.
-fn is_free_text_row(record: &Record) -> bool {
+fn is_free_text_row(record: &RawReportRecord) -> bool {
     let mut filled = record.fields.iter().filter(|field| !field.is_empty());
     let (Some(text), None) = (filled.next(), filled.next()) else {
         return false;
@@ -272,7 +272,10 @@ fn reject_damaged_ids(
 }
 
 /// Checks the line count and the totals that the report states.
-fn check_stated_totals(summary: &Summary, counts: Option<u64>) -> Result<(), BadReport> {
+fn check_stated_totals(
+    summary: &SettlementReportTotals,
+    counts: Option<u64>,
+) -> Result<(), BadReport> {
     if let Some(stated) = counts.filter(|stated| *stated != summary.lines) {
         return Err(BadReport::Count {
             found: summary.lines,

@@ -16,10 +16,10 @@ use super::options::Options;
 
 pub use workbook::{MAX_SHEET_COLUMNS, MAX_WORKBOOK_BYTES};
 
-/// The largest file, in bytes, before and after unpacking.
+/// The maximum size in bytes of a settlement report file, both before and after unpacking.
 pub const MAX_FILE_BYTES: u64 = 1024 * 1024 * 1024;
 
-/// The most lines of a file.
+/// The maximum number of lines in a settlement report file.
 pub const MAX_FILE_LINES: u64 = 2_000_000;
 
 /// The longest record, in bytes. Real records are a hundred times shorter.
@@ -54,11 +54,11 @@ const UNSUPPORTED_FILE_TYPES: &[(&[u8], &str, &str)] = &[
 
 /// One record of a text file, or one row of a sheet.
 #[derive(Debug, Clone)]
-pub(super) struct Record {
+pub(super) struct RawReportRecord {
     /// The line on which the record begins, counted from 1.
     pub line: u64,
     pub fields: Vec<String>,
-    /// The character between the fields. A sheet has none.
+    /// The character that separates the record's fields, or `None` for a row of a spreadsheet.
     pub delimiter: Option<char>,
     pub end: RecordTerminator,
     pub decoding: EncodingCertainty,
@@ -67,18 +67,18 @@ pub(super) struct Record {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RecordTerminator {
     OfLine,
-    /// The file ends without a line end, so the record may be cut off.
+    /// The record ends at the end of the file without a line break, so it may be truncated.
     OfFile,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum EncodingCertainty {
     Certain,
-    /// The record is not UTF-8 and was read as Windows-1252.
+    /// The report's record is not valid UTF-8, so it was decoded as Windows-1252.
     Guessed,
 }
 
-pub(super) type RecordCallback<'a> = &'a mut dyn FnMut(Record) -> Result<(), BadReport>;
+pub(super) type RecordCallback<'a> = &'a mut dyn FnMut(RawReportRecord) -> Result<(), BadReport>;
 
 /// Opens a regular file that is within the size limit.
 pub(super) fn open_report_file(file: &Path) -> Result<File, BadReport> {
@@ -101,7 +101,7 @@ pub(super) fn read_file_records(
     options: &Options,
     each: RecordCallback<'_>,
 ) -> Result<(), BadReport> {
-    let each = &mut |record: Record| {
+    let each = &mut |record: RawReportRecord| {
         if record.line > MAX_FILE_LINES {
             return Err(BadReport::TooLarge {
                 what: "report",

@@ -9,17 +9,18 @@ const TOTAL_ROW_LABELS: &str = "total totals grand subtotal sum summe gesamt ges
 
 /// The running sum of each amount column.
 #[derive(Debug)]
-pub(super) struct AmountColumnTotals(Vec<ColumnTotal>);
+pub(super) struct AmountColumnTotals(Vec<RunningColumnSum>);
 
 #[derive(Debug, Clone)]
-enum ColumnTotal {
+enum RunningColumnSum {
     Empty,
     Running {
         all: Money,
-        /// The part of the sum that an earlier subtotal covered, in minor units.
+        /// The part of the column's running sum, in minor units, that an earlier subtotal row of the report already
+        /// accounts for.
         covered: i64,
     },
-    /// The column has several currencies, or a value that cannot be added.
+    /// The column's total is not known, because the column has several currencies or a value that cannot be added.
     Unknown,
 }
 
@@ -46,7 +47,7 @@ pub(super) fn is_totals_row(format: &SettlementReportFormat, row: &Row<'_>) -> b
 
 impl AmountColumnTotals {
     pub(super) fn new(format: &SettlementReportFormat) -> Self {
-        Self(vec![ColumnTotal::Empty; format.amounts.len()])
+        Self(vec![RunningColumnSum::Empty; format.amounts.len()])
     }
 
     pub(super) fn add_row_amounts(&mut self, format: &SettlementReportFormat, row: &Row<'_>) {
@@ -59,14 +60,14 @@ impl AmountColumnTotals {
                 &*sum,
                 row.parse_money(text, row.first_non_empty_field(amount.currency)),
             ) {
-                (ColumnTotal::Empty, Ok(all)) => ColumnTotal::Running { all, covered: 0 },
-                (ColumnTotal::Running { all, covered }, Ok(money)) => all
+                (RunningColumnSum::Empty, Ok(all)) => RunningColumnSum::Running { all, covered: 0 },
+                (RunningColumnSum::Running { all, covered }, Ok(money)) => all
                     .checked_add(&money)
-                    .map_or(ColumnTotal::Unknown, |all| ColumnTotal::Running {
+                    .map_or(RunningColumnSum::Unknown, |all| RunningColumnSum::Running {
                         all,
                         covered: *covered,
                     }),
-                (ColumnTotal::Unknown, _) | (_, Err(_)) => ColumnTotal::Unknown,
+                (RunningColumnSum::Unknown, _) | (_, Err(_)) => RunningColumnSum::Unknown,
             };
         }
     }
@@ -79,7 +80,7 @@ impl AmountColumnTotals {
     ) -> Result<(), String> {
         for (sum, amount) in self.0.iter_mut().zip(format.amounts) {
             let text = row.first_non_empty_field(amount.names);
-            if let ColumnTotal::Running { all, covered } = sum
+            if let RunningColumnSum::Running { all, covered } = sum
                 && let Ok(stated) = row.parse_money(text, all.currency.code())
             {
                 if stated.minor != all.minor && stated.minor != all.minor.saturating_sub(*covered) {

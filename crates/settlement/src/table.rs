@@ -5,7 +5,7 @@ use std::path::Path;
 use super::error::BadReport;
 use super::format::{HeaderColumns, Row, SettlementReportFormat, stranger};
 use super::options::Options;
-use super::source::{self, Record, RecordTerminator};
+use super::source::{self, RawReportRecord, RecordTerminator};
 
 /// The most records that may come before the header row.
 pub const MAX_RECORDS_BEFORE_HEADER: usize = 50;
@@ -15,9 +15,9 @@ pub(super) fn read_data_rows(
     file: &Path,
     format: &SettlementReportFormat,
     options: &Options,
-    each: &mut dyn FnMut(&HeaderColumns, &Record) -> Result<(), BadReport>,
+    each: &mut dyn FnMut(&HeaderColumns, &RawReportRecord) -> Result<(), BadReport>,
 ) -> Result<(), BadReport> {
-    let mut above: Vec<Record> = Vec::new();
+    let mut above: Vec<RawReportRecord> = Vec::new();
     let mut head: Option<HeaderColumns> = None;
     let mut is_head_too_late = false;
     source::read_file_records(file, format, options, &mut |mut record| {
@@ -61,7 +61,7 @@ pub(super) fn read_data_rows(
 }
 
 fn columns_from_header(
-    header: Record,
+    header: RawReportRecord,
     format: &SettlementReportFormat,
 ) -> Result<HeaderColumns, BadReport> {
     let columns = HeaderColumns::new(header.fields);
@@ -75,8 +75,8 @@ fn columns_from_header(
     }
 }
 
-fn missing_header_error(records: &[Record], format: &SettlementReportFormat) -> BadReport {
-    let is_in_one_cell = |record: &&Record| {
+fn missing_header_error(records: &[RawReportRecord], format: &SettlementReportFormat) -> BadReport {
+    let is_in_one_cell = |record: &&RawReportRecord| {
         let cell = record.fields.first().map_or("", String::as_str);
         let names: Vec<String> = cell.split([',', ';', '\t']).map(str::to_owned).collect();
         format.is_header_row(&names)
@@ -120,13 +120,13 @@ impl ColumnAlignmentCheck {
         &mut self,
         format: &SettlementReportFormat,
         row: &Row<'_>,
-        record: &Record,
+        record: &RawReportRecord,
     ) -> Result<(), BadReport> {
         let names = row.columns.names();
         let (line, found, wanted) = (record.line, record.fields.len(), names.len());
         let Some(delimiter) = record.delimiter else {
             // A remark beside the table is harmless, but an import may have split `12,05` in two.
-            if found > wanted && has_split_amount(format, row) {
+            if found > wanted && has_amount_split_at_decimal_comma(format, row) {
                 return Err(BadReport::at_line(
                     line,
                     "the row has more cells than there are columns, so an amount was probably \
@@ -154,7 +154,8 @@ impl ColumnAlignmentCheck {
         // Some programs end every line but the header with a delimiter.
         let is_padded = *self.first.get_or_insert(found) == found
             && record.fields.iter().skip(wanted).all(String::is_empty);
-        let is_split = delimiter == ',' && found > named && has_split_amount(format, row);
+        let is_split =
+            delimiter == ',' && found > named && has_amount_split_at_decimal_comma(format, row);
         if found < named || (found > wanted && !is_padded) || is_split {
             return Err(BadReport::at_line(
                 line,
@@ -170,7 +171,7 @@ impl ColumnAlignmentCheck {
 }
 
 /// Whether an amount looks like the first half of `12,05`, with the second in the next field.
-fn has_split_amount(format: &SettlementReportFormat, row: &Row<'_>) -> bool {
+fn has_amount_split_at_decimal_comma(format: &SettlementReportFormat, row: &Row<'_>) -> bool {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
     let mut places = format
         .amounts

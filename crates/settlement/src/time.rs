@@ -104,8 +104,8 @@ impl ReportDateParser {
     /// remaining orders changes nothing, and is refused when it is parsed.
     pub fn narrow_date_order(&mut self, text: &str) {
         if self.orders.len() > 1
-            && let Some(DateCandidates::ByOrder(days)) =
-                DateCandidates::parse(split_date_and_time(text).0)
+            && let Some(DateInterpretations::ByOrder(days)) =
+                DateInterpretations::parse(split_date_and_time(text).0)
         {
             let fits = |order: &DateOrder| days.iter().any(|(valid, _)| valid == order);
             if self.orders.iter().any(fits) {
@@ -125,9 +125,9 @@ impl ReportDateParser {
             return DateTime::from_timestamp(seconds, 0).ok_or_else(no_time);
         }
         let (day, clock) = split_date_and_time(text);
-        let day = match DateCandidates::parse(day) {
-            Some(DateCandidates::Certain(day)) => day,
-            Some(DateCandidates::ByOrder(days)) => self.resolve_ambiguous_date(text, &days)?,
+        let day = match DateInterpretations::parse(day) {
+            Some(DateInterpretations::Certain(day)) => day,
+            Some(DateInterpretations::ByOrder(days)) => self.resolve_ambiguous_date(text, &days)?,
             None if text.replace(',', ".").parse::<f64>().is_ok() => {
                 return Err(ReportTimeError::Serial(text.to_owned()));
             }
@@ -244,14 +244,15 @@ fn parse_time_of_day(text: &str) -> Option<(NaiveTime, &str)> {
     Some((clock, zone.trim()))
 }
 
-/// The days that a date may mean.
-enum DateCandidates {
+/// The calendar dates that a written date may stand for, since the order of day, month and year can be ambiguous.
+enum DateInterpretations {
     Certain(NaiveDate),
-    /// The calendar date for each order of day, month and year in which the text is valid. There is at least one.
+    /// The date for each field order (such as day first or month first) in which the text is a valid date. There is at
+    /// least one.
     ByOrder(Vec<(DateOrder, NaiveDate)>),
 }
 
-impl DateCandidates {
+impl DateInterpretations {
     fn parse(text: &str) -> Option<Self> {
         let is_filler = |word: &str| {
             DATE_FILLER_WORDS

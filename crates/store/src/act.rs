@@ -18,23 +18,24 @@ use call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guard
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedActionEvent};
-use guard::plan::{Armed, Command, PendingExternalCommand};
+use guard::plan::{Armed, GuardedCallArguments, PendingExternalCommand};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::application::FinishCommandOutcome;
-use payments::evidence::{Absence, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::LogId;
-use pgconnect::Session;
+use pgconnect::DatabaseSession;
 
 impl PgStore {
     /// Carries out one change that has passed the guard, as a batch of one.
     pub async fn execute_guarded_change(&self, armed: Armed) -> Outcome {
-        single_call_outcome(self.execute_guarded_changes(vec![armed]).await)
+        outcome_of_single_call_batch(self.execute_guarded_changes(vec![armed]).await)
     }
 
-    /// Makes, decides or withdraws a request for approval, as a batch of one.
+    /// Sends a single approval action to the database: a new approval request, a decision on one, or its withdrawal. It
+    /// is sent as a batch of one.
     pub async fn submit_approval_action(&self, consent: ApprovalAction) -> Outcome {
-        single_call_outcome(self.submit_approval_actions(vec![consent]).await)
+        outcome_of_single_call_batch(self.submit_approval_actions(vec![consent]).await)
     }
 
     /// Writes to the audit log that an operator has acknowledged a reconciliation finding.
@@ -43,11 +44,11 @@ impl PgStore {
             "do_acknowledge".to_owned(),
             acknowledgement.database_command(),
         );
-        single_call_outcome(self.run_audited_calls(vec![call]).await)
+        outcome_of_single_call_batch(self.log_intents_and_run_guarded_calls(vec![call]).await)
     }
 
     /// Tells the polls and live reconciliation that something may have changed.
-    fn notify_of_write(&self) {
+    fn notify_watchers_of_write(&self) {
         crate::lock_ignoring_poison(&self.shared_state).has_written = true;
         self.writes.send_replace(());
     }
@@ -109,13 +110,13 @@ impl PgStore {
         outcome
     }
 
-    /// Returns the audit log entry that ends an intent whose outcome was Unknown. Closes the intent as "not done" if
-    /// the change can no longer happen.
+    /// Returns the audit log entry with the outcome of an action that was logged as started (an intent) and whose
+    /// outcome was unknown. If the change can no longer happen, the action is first logged as "not done".
     pub async fn resolve_unknown_outcome(
         &self,
         intent: LogId,
     ) -> Result<Option<LogEntry>, StoreError> {
-        if let Some(entry) = read_intent_outcome(self, intent).await? {
+        if let Some(entry) = read_logged_action_outcome(self, intent).await? {
             return Ok(Some(entry));
         }
         let mut line = open_write_session(self).await?;
@@ -123,7 +124,7 @@ impl PgStore {
         let closed = call_guarded_function(self, &mut line, "do_close", order).await;
         line.close().await;
         closed?;
-        read_intent_outcome(self, intent).await
+        read_logged_action_outcome(self, intent).await
     }
 
     /// Logs that the team's `[finish]` command is about to start. The command may be started only if this succeeds,
@@ -133,21 +134,21 @@ impl PgStore {
         command: &PendingExternalCommand,
     ) -> Result<(), StoreError> {
         let line = command.command_line().to_string();
-        self.log_finish_command_event(command, "started", &line)
+        self.audit_external_command_event(command, "started", &line)
             .await
     }
 
     /// Writes to the audit log how the team's `[finish]` command ended.
-    pub async fn log_finish_command_end(
+    pub async fn log_external_command_result(
         &self,
         command: PendingExternalCommand,
         end: &FinishCommandOutcome,
     ) -> Result<(), StoreError> {
-        self.log_finish_command_event(&command, end.as_str(), &end.to_string())
+        self.audit_external_command_event(&command, end.as_str(), &end.to_string())
             .await
     }
 
-    async fn log_finish_command_event(
+    async fn audit_external_command_event(
         &self,
         command: &PendingExternalCommand,
         result: &str,
@@ -197,7 +198,7 @@ impl PgStore {
 }
 
 /// Returns the only outcome of a batch that had one guarded call.
-fn single_call_outcome(mut outcomes: Vec<Outcome>) -> Outcome {
+fn outcome_of_single_call_batch(mut outcomes: Vec<Outcome>) -> Outcome {
     outcomes.pop().unwrap_or_else(|| Outcome::Unknown {
         why: "The database sent no response.".to_owned(),
         intent: None,
@@ -214,7 +215,7 @@ fn approval_function_name(consent: &ApprovalAction) -> &'static str {
 }
 
 /// Opens a new connection, provided that changes are allowed in this database.
-pub(super) async fn open_write_session(store: &PgStore) -> Result<Session, StoreError> {
+pub(super) async fn open_write_session(store: &PgStore) -> Result<DatabaseSession, StoreError> {
     let bound = store.get_or_inspect_database().await?;
     if let Some(why) = &bound.facts.read_only {
         return Err(StoreError::CannotAnswer {
@@ -227,7 +228,7 @@ pub(super) async fn open_write_session(store: &PgStore) -> Result<Session, Store
 /// Returns the audit log id of the intent that was just written, or the action's outcome if its intent was not logged.
 fn intent_id_from_response(
     store: &PgStore,
-    order: &Command,
+    order: &GuardedCallArguments,
     answer: Result<GuardedCallResponse, GuardedCallError>,
 ) -> Result<LogId, Outcome> {
     let refused = |why: String| Outcome::Refused { why };
@@ -264,7 +265,8 @@ fn intent_id_from_response(
 enum AuditIntentState {
     /// The guarded call has written its outcome to the audit log.
     Ended,
-    /// The guarded call changed nothing and wrote no outcome to the audit log.
+    /// The intent entry has no outcome yet, because the guarded database call changed nothing and wrote none to the
+    /// audit log.
     Open,
     /// The connection was lost, so the outcome of the guarded call is not known.
     InDoubt,
@@ -334,7 +336,7 @@ fn interpret_guarded_call_response(
 /// later.
 async fn close_intent_as_not_done(
     store: &PgStore,
-    line: &mut Session,
+    line: &mut DatabaseSession,
     order: &CommandWithAuditIntent<'_>,
 ) {
     let (intent, who) = (order.intent, &order.order.operator);
@@ -350,7 +352,7 @@ async fn close_intent_as_not_done(
     }
 }
 
-async fn read_intent_outcome(
+async fn read_logged_action_outcome(
     store: &PgStore,
     intent: LogId,
 ) -> Result<Option<LogEntry>, StoreError> {
@@ -362,23 +364,25 @@ async fn read_intent_outcome(
         .next())
 }
 
-/// An order after its intent was written.
+/// The arguments of a guarded database call, together with the id of the audit log entry that recorded the intent to
+/// make it.
 #[derive(Serialize)]
 struct CommandWithAuditIntent<'a> {
     intent: LogId,
     #[serde(skip_serializing_if = "Option::is_none")]
     evidence: Option<Value>,
     #[serde(flatten)]
-    order: &'a Command,
+    order: &'a GuardedCallArguments,
 }
 
-/// The start or the end of the team's command, with the order that stored its decision.
+/// An audit log event for the start or the end of the team's external command. `order` holds the arguments of the
+/// database call that stored the resume decision.
 #[derive(Serialize)]
 struct FinishCommandLogEvent<'a> {
     result: &'a str,
     why: &'a str,
     #[serde(flatten)]
-    order: &'a Command,
+    order: &'a GuardedCallArguments,
 }
 
 /// Converts the result of a provider look-up to the JSON form that the database stores.
@@ -398,7 +402,7 @@ fn evidence_to_json(evidence: &Evidence) -> Value {
         "provider": evidence.provider,
         "started_at": evidence.started_at,
         "outcome": outcome,
-        "definitive": absence == Some(Absence::Consistent),
+        "definitive": absence == Some(AbsenceCertainty::Consistent),
         "why": why,
         "observed": observed,
         "steps": evidence.steps,
@@ -412,10 +416,10 @@ fn refusal_reason_or_default(why: Option<String>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use payments::evidence::LookupStep;
+    use payments::evidence::LookupTraceEntry;
     use payments::ids::{Operator, ProviderName};
 
-    fn evidence(outcome: LookupOutcome) -> Evidence {
+    fn sample_look_up_with_outcome(outcome: LookupOutcome) -> Evidence {
         Evidence {
             id: None,
             operator: Operator::new("kim"),
@@ -423,7 +427,7 @@ mod tests {
             started_at: chrono::DateTime::UNIX_EPOCH,
             outcome,
             disputed: None,
-            steps: vec![LookupStep {
+            steps: vec![LookupTraceEntry {
                 asked: "GET /charges".to_owned(),
                 answered: "200".to_owned(),
                 body_sha256: None,
@@ -436,19 +440,19 @@ mod tests {
     }
 
     #[test]
-    fn evidence_is_stored_in_the_words_of_the_contract() {
+    fn look_up_json_uses_the_fields_the_database_expects() {
         let absent = LookupOutcome::NotFound {
-            absence: Absence::Consistent,
+            absence: AbsenceCertainty::Consistent,
             why: "no such object".to_owned(),
         };
-        let stored_absent = evidence_to_json(&evidence(absent));
+        let stored_absent = evidence_to_json(&sample_look_up_with_outcome(absent));
         assert_eq!(stored_absent["outcome"], "not_found");
         assert_eq!(stored_absent["definitive"], true);
         let timed_out = LookupOutcome::Unreachable {
             why: "503".to_owned(),
             retry_after_s: Some(3),
         };
-        let stored_silent = evidence_to_json(&evidence(timed_out));
+        let stored_silent = evidence_to_json(&sample_look_up_with_outcome(timed_out));
         assert_eq!(
             (&stored_silent["outcome"], &stored_silent["definitive"]),
             (&json!("unreachable"), &json!(false))

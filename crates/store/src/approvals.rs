@@ -31,7 +31,7 @@ impl PgStore {
             most,
             SqlParameter::Null,
             SqlParameter::Null,
-            SqlParameter::Text(plan.append_to_reason("")),
+            SqlParameter::Text(plan.append_to_approval_reason("")),
         ];
         let (mut requests, _) = self
             .run_interactive_query(NamedQuery::Approvals, &given)

@@ -8,23 +8,23 @@ use crate::rows;
 use mapping::Relation;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::calibration::probe::{self, PaidRow};
+use payments::calibration::probe::{self, PaidPaymentSample};
 use payments::environment::Environment;
-use payments::evidence::{LinkedRowIds, Observed, OrderTimeSpan, RowStoringChargeId};
+use payments::evidence::{LinkedRowIds, ObservedCharge, OrderTimeSpan, RowStoringChargeId};
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef};
-use payments::links::{ChargeLinkColumn, Links};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::policy::Policy;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
 /// The number of paid payments that are read as possible samples for testing a provider's look-ups (calibration).
-const CALIBRATION_CANDIDATE_ROWS: i64 = 50;
+const TEST_LOOKUP_CANDIDATE_PAYMENTS: i64 = 50;
 
 /// The maximum number of database rows that may match one set of charges. With more rows than this, nothing is
 /// concluded.
-const MAX_ROWS_MATCHING_CHARGES: usize = 20_000;
+const MAX_ROWS_PER_CHARGE_MATCH_QUERY: usize = 20_000;
 
-/// A charge as `get_owners` takes it.
+/// A charge's ids, in the form that the query `get_owners` takes to find the rows that the charge belongs to.
 #[derive(Serialize)]
 struct ChargeOwnerQuery<'c> {
     n: usize,
@@ -35,9 +35,9 @@ struct ChargeOwnerQuery<'c> {
     code: Option<&'c OrderId>,
 }
 
-/// A payment as `get_sent_names` takes it.
+/// The ids of one payment, in the JSON form that the query `get_sent_names` takes as input.
 #[derive(Serialize)]
-struct SentIdsQuery<'q> {
+struct PaymentIdsToTranslate<'q> {
     n: usize,
     payment: Option<&'q PaymentId>,
     order: Option<&'q OrderId>,
@@ -59,10 +59,11 @@ struct IdsSentToProvider {
     changed_at: Option<Instant>,
 }
 
-/// A look-up query rewritten with the ids that were sent to the provider, together with the times of its order's rows.
+/// The parameters of a provider look-up, with our ids replaced by those that were sent to the provider. It also holds
+/// the time span of the order's rows.
 #[derive(Debug, Clone)]
-pub struct ProviderQueryWithSentIds {
-    pub query: Query,
+pub struct LookUpQueryWithIdsAsSent {
+    pub query: ProviderLookUpQuery,
     /// The time span of the order's rows, or `None` if neither the look-up query nor any row has a time.
     pub life: Option<OrderTimeSpan>,
 }
@@ -70,7 +71,7 @@ pub struct ProviderQueryWithSentIds {
 rows! {
     RowMatchingCharge { nth, how, payment: "payment_id", order: "order_id" }
     IdsSentToProvider { nth, reference, order_code, account: "provider_account", began_at, changed_at }
-    PaidRow {
+    PaidPaymentSample {
         id: "key", payment: "payment_id", reference, order: "order_id", order_code, provider_key, provider_ref,
         account: "provider_account", money: "amount", created_at, changed_at
     }
@@ -92,10 +93,10 @@ impl PgStore {
         &self,
         provider: &ProviderName,
         least_age: Seconds,
-    ) -> Result<Vec<PaidRow>, StoreError> {
+    ) -> Result<Vec<PaidPaymentSample>, StoreError> {
         let given = [
             SqlParameter::Text(provider.as_str().to_owned()),
-            SqlParameter::Int(CALIBRATION_CANDIDATE_ROWS),
+            SqlParameter::Int(TEST_LOOKUP_CANDIDATE_PAYMENTS),
             SqlParameter::Int(i64::try_from(least_age.0).unwrap_or(i64::MAX)),
         ];
         Ok(probe::choose_paid_rows_to_look_up(
@@ -109,9 +110,9 @@ impl PgStore {
     /// account.
     pub async fn translate_to_provider_ids(
         &self,
-        queries: &[Query],
-        links: &Links,
-    ) -> Result<Vec<Query>, StoreError> {
+        queries: &[ProviderLookUpQuery],
+        links: &ChargeFieldLinks,
+    ) -> Result<Vec<ProviderLookUpQuery>, StoreError> {
         let payments = self.options.mapping.as_ref();
         let payments = payments.and_then(|mapping| mapping.tables.get(&Relation::Payments));
         if !payments.is_some_and(|table| table.has_column_role("provider_account"))
@@ -120,32 +121,37 @@ impl PgStore {
         {
             return Ok(queries.to_vec());
         }
-        let sent = self.translate_ids_with_order_times(queries, links).await?;
+        let sent = self
+            .read_provider_ids_and_order_times(queries, links)
+            .await?;
         Ok(sent.into_iter().map(|one| one.query).collect())
     }
 
     /// Like [`Self::translate_to_provider_ids`], and reads the times of each payment's order too.
-    pub async fn translate_ids_with_order_times(
+    pub async fn read_provider_ids_and_order_times(
         &self,
-        queries: &[Query],
-        links: &Links,
-    ) -> Result<Vec<ProviderQueryWithSentIds>, StoreError> {
-        let asked = queries.iter().enumerate().map(|(n, query)| SentIdsQuery {
-            n,
-            payment: query.payment.as_ref(),
-            order: query.order.as_ref(),
-        });
+        queries: &[ProviderLookUpQuery],
+        links: &ChargeFieldLinks,
+    ) -> Result<Vec<LookUpQueryWithIdsAsSent>, StoreError> {
+        let asked = queries
+            .iter()
+            .enumerate()
+            .map(|(n, query)| PaymentIdsToTranslate {
+                n,
+                payment: query.payment.as_ref(),
+                order: query.order.as_ref(),
+            });
         let given = [SqlParameter::json(&asked.collect::<Vec<_>>())];
         let (rows, _) = self
             .run_interactive_query::<IdsSentToProvider>(NamedQuery::SentNames, &given)
             .await?;
-        let unchanged = |query: &Query| ProviderQueryWithSentIds {
+        let unchanged = |query: &ProviderLookUpQuery| LookUpQueryWithIdsAsSent {
             query: query.clone(),
             life: None,
         };
-        let mut sent: Vec<ProviderQueryWithSentIds> = queries.iter().map(unchanged).collect();
+        let mut sent: Vec<LookUpQueryWithIdsAsSent> = queries.iter().map(unchanged).collect();
         for names in rows {
-            let Some(ProviderQueryWithSentIds { query, life }) = sent.get_mut(names.nth) else {
+            let Some(LookUpQueryWithIdsAsSent { query, life }) = sent.get_mut(names.nth) else {
                 continue;
             };
             query.account = names.account;
@@ -170,8 +176,8 @@ impl PgStore {
     /// A code or reference that names no row, or several, is removed. Returns the rows that the links of each charge name.
     pub async fn attribute_charges_to_rows(
         &self,
-        charges: &mut [Observed],
-        links: &Links,
+        charges: &mut [ObservedCharge],
+        links: &ChargeFieldLinks,
     ) -> Result<Vec<LinkedRowIds>, StoreError> {
         if charges.is_empty() {
             return Ok(Vec::new());
@@ -195,15 +201,15 @@ impl PgStore {
             });
         let given = [
             SqlParameter::json(&asked.collect::<Vec<_>>()),
-            SqlParameter::int(MAX_ROWS_MATCHING_CHARGES),
+            SqlParameter::int(MAX_ROWS_PER_CHARGE_MATCH_QUERY),
         ];
         let (rows, _) = self
             .run_interactive_query::<RowMatchingCharge>(NamedQuery::Owners, &given)
             .await?;
-        if rows.len() >= MAX_ROWS_MATCHING_CHARGES {
+        if rows.len() >= MAX_ROWS_PER_CHARGE_MATCH_QUERY {
             return Err(StoreError::CannotAnswer {
                 why: format!(
-                    "more than {MAX_ROWS_MATCHING_CHARGES} rows in your database match these charges, which is \
+                    "more than {MAX_ROWS_PER_CHARGE_MATCH_QUERY} rows in your database match these charges, which is \
                  too many to compare"
                 ),
             });

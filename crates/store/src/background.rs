@@ -14,21 +14,21 @@ use super::poll::rules;
 use super::postgres::PgStore;
 use super::reading::{PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, expect_single_row};
 use super::{lock_ignoring_poison, monotonic_now};
-use monitor::snapshot::OperatorAttention;
+use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
 
 /// On Citus, checking a rule on one time range of older rows may take this many times as long. Even an empty range
 /// takes longer there than the target for one server, so the ranges would otherwise never grow.
 const CITUS_RULE_CHECK_TIME_FACTOR: f64 = 20.0;
 
-/// The duration of one batch of rule checks on older rows. The next constant limits the time of the statements in a
-/// batch.
+/// The time allotted to one batch of background rule checks on older rows. `RULE_CHECK_BATCH_TIMEOUT` limits how long the SQL
+/// statements of a batch may run.
 const RULE_BATCH_DURATION: Duration = Duration::from_millis(50);
-const RULE_BATCH_TIMEOUT: Duration = Duration::from_secs(5);
+const RULE_CHECK_BATCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// After each batch, checks of older rows pause this many times as long, which limits them to one
 /// per cent of one processor.
-const RULE_BATCH_PAUSE_FACTOR: u32 = 100;
+const RULE_CHECK_PAUSE_TO_WORK_RATIO: u32 = 100;
 
 /// After connecting, older rows are checked for this long in longer batches without a pause,
 /// because a user who opens a console wants to see recent violations.
@@ -37,14 +37,14 @@ const STARTUP_RULE_BATCH_DURATION: Duration = Duration::from_millis(250);
 
 const SHORT_BACKGROUND_PAUSE: Duration = Duration::from_millis(50);
 
-/// Counts the connected consoles. Each has one session for polls and one for background work,
-/// except that a distant console has only one and counts as half. Opening many sessions can slow
-/// other consoles down, but cannot stop them.
+/// The SQL that counts the consoles connected to the database. Each console has one session for polls and one for
+/// background work, but one that is not showing this database has only one session and counts as half. Opening many
+/// sessions can slow other consoles down, but cannot stop them.
 const COUNT_CONSOLES_SQL: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
     WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()";
 const MAX_COUNTED_CONSOLES: u32 = 20;
 
-/// The result of one step of background work.
+/// Says whether a background task was run, and when the next one may start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BackgroundWorkOutcome {
     /// One background task was done. The next may follow after this pause, which leaves the server time for other
@@ -66,7 +66,7 @@ impl PgStore {
         };
         let mut line = self.background_connection.lock().await;
         if let Some(spare) =
-            line.take_if(|_| self.user_attention_level() == OperatorAttention::Distant)
+            line.take_if(|_| self.current_operator_attention() == OperatorAttentionLevel::Distant)
         {
             spare.close().await;
         }
@@ -106,7 +106,7 @@ impl PgStore {
         what: &str,
         work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        if self.user_attention_level() != OperatorAttention::Distant {
+        if self.current_operator_attention() != OperatorAttentionLevel::Distant {
             return self
                 .run_read_transaction(
                     kept,
@@ -171,12 +171,12 @@ impl PgStore {
         let next = || {
             lock_ignoring_poison(&self.shared_state)
                 .rules
-                .next_older_rows_check(&bound.profile.rules, &self.options)
+                .next_rule_check_on_older_rows(&bound.profile.rules, &self.options)
         };
         if next().is_none() {
             return Ok(BackgroundWorkOutcome::Idle);
         }
-        let time = self.options.audit_within.min(RULE_BATCH_TIMEOUT);
+        let time = self.options.audit_within.min(RULE_CHECK_BATCH_TIMEOUT);
         let at_once = STARTUP_RULE_CHECK_DURATION
             .saturating_sub(lock_ignoring_poison(&self.shared_state).rules.spent);
         let work = async |reading: &mut ReadOnlyConnection| {
@@ -232,7 +232,7 @@ impl PgStore {
         lock_ignoring_poison(&self.shared_state).rules.spent += took;
         let shares = consoles
             .clamp(1, MAX_COUNTED_CONSOLES)
-            .saturating_mul(RULE_BATCH_PAUSE_FACTOR);
+            .saturating_mul(RULE_CHECK_PAUSE_TO_WORK_RATIO);
         Ok(BackgroundWorkOutcome::Worked {
             rest: took
                 .saturating_sub(at_once)

@@ -23,7 +23,8 @@ pub(crate) struct StatementBatch {
     text: String,
 }
 
-/// The rows of each statement that completed, and the error of the one after them.
+/// The result of a batch of SQL statements: the rows of each statement that completed, and the error of the first
+/// statement that failed.
 pub(crate) struct StatementBatchResponse {
     pub results: Vec<Vec<PgRow>>,
     pub error: Option<sqlx::Error>,
@@ -41,7 +42,7 @@ impl StatementBatch {
         &self.text
     }
 
-    /// Sends the batch of statements. `kind` and `about` name this point for fault injection.
+    /// Sends the batch of statements to the server. `kind` and `about` identify this call to tests that inject faults.
     pub async fn send(
         &self,
         connection: &mut PgConnection,
@@ -49,7 +50,7 @@ impl StatementBatch {
         about: &str,
     ) -> StatementBatchResponse {
         let receiving = async {
-            let mut received = connection.fetch_many(crate::trusted_batch_sql(self));
+            let mut received = connection.fetch_many(crate::mark_batch_sql_as_safe(self));
             let mut results = Vec::new();
             let mut rows = Vec::new();
             while let Some(item) = received.next().await {
@@ -116,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_sent_in_hexadecimal() {
+    fn text_parameter_is_encoded_as_hex_literal() {
         assert_eq!(
             SqlParameter::Text("';\\é".to_owned()).to_sql_literal(),
             "pg_catalog.convert_from(pg_catalog.decode('273b5cc3a9', 'hex'), 'UTF8')"
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn times_keep_their_microseconds_and_their_era() {
+    fn timestamp_literal_keeps_microseconds_and_bc_era() {
         let at = |micros| sql_timestamp_literal(Instant::from_timestamp_micros(micros).unwrap());
         assert_eq!(at(1_500_001), "'1970-01-01 00:00:01.500001+00'");
         assert_eq!(

@@ -16,9 +16,9 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
-use triage::case::{Case, NearbyCustomerOrder};
+use triage::case::{NearbyCustomerOrder, SupportCase};
 use triage::verdict::evidence_from_reports_or_events;
 
 /// The maximum number of rows that a support case reads from one evidence source. A source with more rows is reported
@@ -35,7 +35,10 @@ const MAX_LOOKUPS_PER_KEY: i64 = 20;
 impl PgStore {
     /// Returns the support case of a record: what the database and the stored evidence hold about
     /// its order. Returns `None` if there is nothing.
-    pub async fn load_support_case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
+    pub async fn load_support_case(
+        &self,
+        id: &RecordId,
+    ) -> Result<Option<Box<SupportCase>>, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let work = async |reading: &mut ReadOnlyConnection| {
             let asking = &mut QueryTransaction {
@@ -58,11 +61,11 @@ impl PgStore {
             NamedQuery::Case,
             &self
                 .discovered_payment_ids(id)
-                .key_and_order_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
+                .payment_query_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
         );
         let ahead = PrefetchRequests::new(
             rows.into_iter()
-                .chain([data_warning::server_status_request(&bound)]),
+                .chain([data_warning::server_status_statement(&bound)]),
             TransactionAfterPrefetch::Continue,
         );
         let mut case = self
@@ -85,7 +88,7 @@ impl PgStore {
 
     /// Returns the statuses of recent orders that come after payment, such as `shipped`, and that the table mapping
     /// does not list as paid.
-    pub async fn unmapped_post_payment_statuses(&self) -> Result<Vec<String>, StoreError> {
+    pub async fn unmapped_paid_order_statuses(&self) -> Result<Vec<String>, StoreError> {
         Ok(self
             .run_interactive_query(NamedQuery::LaterStatuses, &[])
             .await?
@@ -106,7 +109,7 @@ impl PgStore {
             .await)
         };
         let ahead = PrefetchRequests::new(
-            [data_warning::server_status_request(&bound)],
+            [data_warning::server_status_statement(&bound)],
             TransactionAfterPrefetch::Commit,
         );
         let warnings = self
@@ -130,7 +133,7 @@ impl PgStore {
     /// if they allow no conclusion.
     pub async fn look_up_in_settlement_reports(
         &self,
-        query: &Query,
+        query: &ProviderLookUpQuery,
         provider: &ProviderName,
     ) -> Result<Option<Evidence>, StoreError> {
         let Some(case) = self.load_support_case(&query.id).await? else {
@@ -147,12 +150,12 @@ async fn read_support_case_with_lookups(
     asking: &mut QueryTransaction<'_>,
     id: &RecordId,
     known: &DiscoveredPaymentIds,
-) -> Result<Case, StoreError> {
+) -> Result<SupportCase, StoreError> {
     let mut case = support_case_from_rows(
         asking
             .run_query(
                 NamedQuery::Case,
-                &known.key_and_order_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
+                &known.payment_query_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
             )
             .await?,
     );
@@ -177,7 +180,7 @@ async fn read_support_case_with_lookups(
     let stored = |key| {
         bound.named_query_request(
             NamedQuery::Evidence,
-            &SqlParameter::scope_key_and_limit(key, MAX_LOOKUPS_PER_KEY),
+            &SqlParameter::for_record_id_and_row_limit(key, MAX_LOOKUPS_PER_KEY),
         )
     };
     let requests: Vec<_> = keys
@@ -193,7 +196,7 @@ async fn read_support_case_with_lookups(
         let evidence: Vec<Evidence> = asking
             .run_optional_query(
                 NamedQuery::Evidence,
-                &SqlParameter::scope_key_and_limit(key, MAX_LOOKUPS_PER_KEY),
+                &SqlParameter::for_record_id_and_row_limit(key, MAX_LOOKUPS_PER_KEY),
             )
             .await?;
         for one in evidence.iter().rev() {
@@ -207,13 +210,13 @@ async fn read_support_case_with_lookups(
 /// is available.
 type EvidenceSourceRow = (String, Option<Value>);
 
-fn support_case_from_rows(rows: Vec<EvidenceSourceRow>) -> Case {
+fn support_case_from_rows(rows: Vec<EvidenceSourceRow>) -> SupportCase {
     let mut sources: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for (source, data) in rows {
         let all = sources.entry(source).or_default();
         all.extend(data);
     }
-    let mut case = Case::default();
+    let mut case = SupportCase::default();
     let mut cut = Vec::new();
     let mut take = |source: &str| sources.remove(source).map(|rows| (source.to_owned(), rows));
     case.requests = parse_evidence_source_rows(take("request"), &mut cut);
@@ -237,7 +240,8 @@ fn support_case_from_rows(rows: Vec<EvidenceSourceRow>) -> Case {
     case
 }
 
-/// Parses the rows of one source. A row that cannot be parsed is reported in `cut`, so that it is not dropped silently.
+/// Parses the rows that one source, such as the idempotency records, contributes to a support case. A warning is added
+/// to `cut` for each row that cannot be parsed, so that no row is dropped silently.
 fn parse_evidence_source_rows<T: DeserializeOwned>(
     source: Option<(String, Vec<Value>)>,
     cut: &mut Vec<String>,
@@ -288,7 +292,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_source_without_rows_is_there_and_one_that_is_not_reported_is_not() {
+    fn empty_evidence_source_differs_from_missing_one() {
         let case = support_case_from_rows(vec![
             ("payment".to_owned(), None),
             ("record".to_owned(), Some(json!({"key": "k"}))),
@@ -299,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_reported_and_an_impossible_time_is_not_known() {
+    fn unparsable_row_is_reported_and_infinite_timestamp_becomes_none() {
         let case = support_case_from_rows(vec![
             (
                 "record".to_owned(),

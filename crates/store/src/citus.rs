@@ -10,8 +10,8 @@ pub(super) const WORKER_LOGIN_REFUSED_MESSAGE: &str = "a Citus worker refused th
  pg_hba.conf, or to give the role a password and add that to pg_dist_authinfo (see \
  docs/databases.md)";
 
-/// The beginnings of the messages with which Citus refuses a query as an internal error. None of these messages repeats
-/// a value.
+/// The prefixes of the error messages with which Citus refuses to plan a query, which it reports as an internal error.
+/// None of these messages contains a value from the data.
 const CITUS_PLANNER_ERROR_PREFIXES: &[&str] = &[
     "Distributed queries with outer joins",
     "could not create distributed plan",
@@ -44,8 +44,9 @@ pub(super) fn is_login_refused(message: &str) -> bool {
             .any(|words| message.contains(words))
 }
 
-/// Turns off the rules and queries that Citus refuses to plan, with its reason. The queries for the health signals and
-/// for what people wrote stay NOT KNOWN instead, because nothing can be reported as OK without them.
+/// Turns off the rules and queries that Citus refuses to plan, and keeps the reason that Citus gave. The query for the
+/// health signals and those that read schema `unstuck` stay NOT KNOWN instead, because nothing can be reported as OK
+/// without them.
 pub(super) fn disable_unsupported_queries(profile: &mut QueryProfile) {
     let may_be_off = |query: NamedQuery| {
         query != NamedQuery::Pulse && query.required_install_level() == SchemaInstallLevel::No
@@ -78,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_worker_that_is_down_is_not_taken_for_a_refused_login() {
+    fn unreachable_citus_worker_is_not_reported_as_refused_login() {
         let failed = |how: &str| {
             is_login_refused(&format!(
                 "connection to the remote node w1:5432 failed with the following error: {how}"
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn an_internal_error_is_no_refusal() {
+    fn internal_error_is_not_a_citus_planner_error() {
         assert!(is_citus_planner_error("could not create distributed plan"));
         assert!(!is_citus_planner_error("cache lookup failed for type 0"));
     }

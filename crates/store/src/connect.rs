@@ -18,7 +18,7 @@ use super::rows::Field;
 use super::version::{self, SchemaVersion};
 use super::{citus, operator_role};
 use crate::rows;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
 use mapping::calls;
 use mapping::install::GeneratedInstallSql;
@@ -30,19 +30,20 @@ use mapping::readiness;
 use mapping::statement::Checked;
 use mapping::{DatabaseTopology, Schema};
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::environment::Environment;
 
 /// How complete an inspection of the database was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum InspectionStatus {
-    /// Every query can run, or is turned off.
+    /// The inspection is complete: every query can run on this database or has been turned off.
     Whole,
-    /// A column or a privilege is missing, which somebody may fix later.
+    /// A query cannot run because a column or a privilege is missing. Somebody may fix that later.
     Unfit,
-    /// A lock or a timeout interrupted the inspection.
+    /// The inspection of the database is incomplete, because a lock or a timeout interrupted it.
     CutShort,
-    /// The queries have not been checked against the tables yet, so changes are refused.
+    /// Only a quick inspection was made. The queries have not been checked against the tables yet, so changes to
+    /// payments are refused.
     Glanced,
 }
 
@@ -63,7 +64,8 @@ pub(super) struct QueryTransaction<'a> {
 }
 
 impl QueryTransaction<'_> {
-    /// Sends these queries in one round trip. The caller still fetches each result where it is needed.
+    /// Sends several queries in one round trip and keeps their results. The caller still requests each query as usual
+    /// where it needs the result.
     pub(super) async fn prefetch(
         &mut self,
         requests: impl IntoIterator<Item = reading::StatementRequest>,
@@ -84,7 +86,8 @@ impl QueryTransaction<'_> {
             .await
     }
 
-    /// Runs a query. One that is turned off returns no rows, and any other failure is an error.
+    /// Runs a named query, and returns no rows if that query is disabled for this database. Any other failure is
+    /// returned as an error.
     pub(super) async fn run_optional_query<T: Field>(
         &mut self,
         query: NamedQuery,
@@ -101,18 +104,21 @@ impl QueryTransaction<'_> {
         &mut self,
         query: NamedQuery,
         given: &[SqlParameter],
-    ) -> Answer<Vec<T>> {
+    ) -> DatabaseQueryOutcome<Vec<T>> {
         let rows = self.run_query(query, given).await;
         self.query_result_to_panel_value(rows)
     }
 
-    /// Converts a query result to an `Answer`: known on success, turned off if the schema cannot answer the query, and
-    /// otherwise not known.
-    pub(super) fn query_result_to_panel_value<T>(&self, asked: Result<T, StoreError>) -> Answer<T> {
+    /// Converts a query's `Result` into the value that a panel shows: known on success, turned off if the database's
+    /// tables cannot support the query, and not known after any other error.
+    pub(super) fn query_result_to_panel_value<T>(
+        &self,
+        asked: Result<T, StoreError>,
+    ) -> DatabaseQueryOutcome<T> {
         match asked {
-            Ok(value) => Answer::known(value, self.reading.now),
-            Err(StoreError::CannotAnswer { why }) => Answer::off(why),
-            Err(why) => Answer::not_known(why.to_string()),
+            Ok(value) => DatabaseQueryOutcome::known(value, self.reading.now),
+            Err(StoreError::CannotAnswer { why }) => DatabaseQueryOutcome::disabled_for_schema(why),
+            Err(why) => DatabaseQueryOutcome::not_known(why.to_string()),
         }
     }
 }
@@ -150,7 +156,7 @@ pub(super) fn initial_inspection_queries() -> PrefetchRequests {
     PrefetchRequests::new(
         [
             reading::StatementRequest::catalogue_query(SERVER_INFO_SQL, &[]),
-            version::installation_markers_request(),
+            version::detect_installed_schema_request(),
         ],
         TransactionAfterPrefetch::Continue,
     )
@@ -184,7 +190,7 @@ pub(super) async fn inspect_database_quickly(
         role: server.role.clone(),
         operator_role: operator_role::DEFAULT_OPERATOR_ROLE.to_owned(),
         environment: None,
-        excess_rights: Answer::not_known(not_yet),
+        excess_rights: DatabaseQueryOutcome::not_known(not_yet),
         off: Vec::new(),
         sql: Arc::default(),
         read_only: Some(not_yet.to_owned()),
@@ -243,14 +249,14 @@ pub(super) async fn inspect_database_fully(
     let why_not = |name: &str| {
         let is_denied = denied.iter().any(|denied| denied == name);
         bound
-            .guarded_function_statement(name)
+            .guarded_call_statement_if_supported(name)
             .err()
             .or(is_denied.then(|| no_right.clone()))
     };
-    let closed = Request::ALL
+    let closed = RequestedAction::ALL
         .iter()
         .filter_map(|asked| {
-            let writes_rows = matches!(asked, Request::Resume | Request::Hold);
+            let writes_rows = matches!(asked, RequestedAction::Resume | RequestedAction::Hold);
             let why = why_not(asked.database_function()?)
                 .or(unsafe_to_write.clone().filter(|_| writes_rows));
             Some((*asked, why?))
@@ -298,13 +304,13 @@ impl DatabaseInspection {
             ));
             let calls = calls::GUARDED_FUNCTIONS
                 .iter()
-                .filter_map(|name| self.guarded_function_statement(name).ok());
+                .filter_map(|name| self.guarded_call_statement_if_supported(name).ok());
             requests.extend(calls.map(|call| reading::StatementRequest::validate_only(&call)));
         }
         PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit)
     }
 
-    /// Whether a transaction is READ COMMITTED and may write, unless it asks for something else.
+    /// Whether transactions in this database are READ COMMITTED and READ WRITE by default.
     pub(super) fn has_default_transaction_mode(&self) -> bool {
         self.server.has_usual_transactions
     }
@@ -313,8 +319,12 @@ impl DatabaseInspection {
         self.server.standby
     }
 
-    /// The statement that calls a guarded function, or why it is not called on these tables.
-    pub(super) fn guarded_function_statement(&self, name: &str) -> Result<Checked, String> {
+    /// Returns the statement that calls the guarded database function `name`, or the reason why that function cannot be
+    /// used with the mapped tables.
+    pub(super) fn guarded_call_statement_if_supported(
+        &self,
+        name: &str,
+    ) -> Result<Checked, String> {
         match self.profile.query_statement(NamedQuery::Reports) {
             Err(StoreError::CannotAnswer { why }) if name == "do_settle" => Err(format!(
                 "Settlement reports cannot be used: {}.",
@@ -369,13 +379,15 @@ impl DatabaseInspection {
             Vec::new()
         };
         let queries = self.profile.queries.values().flatten();
-        let queries = queries.map(|checked| reading::StatementRequest::plan_only(checked, &[]));
+        let queries =
+            queries.map(|checked| reading::StatementRequest::for_query_plan_only(checked, &[]));
         let rules = self
             .profile
             .rules
             .iter()
             .filter(|file| file.unfit.is_none());
-        let rules = rules.map(|file| reading::StatementRequest::plan_only(&file.checked, &given));
+        let rules =
+            rules.map(|file| reading::StatementRequest::for_query_plan_only(&file.checked, &given));
         let ahead = PrefetchRequests::new(queries.chain(rules), TransactionAfterPrefetch::Continue);
         reading.prefetch(ahead).await;
         let sql = Arc::make_mut(&mut self.facts.sql);
@@ -383,7 +395,9 @@ impl DatabaseInspection {
         for (query, statement) in &mut self.profile.queries {
             if let Ok(checked) = statement {
                 match reading.explain_query(checked).await {
-                    Ok(_) => drop(sql.insert(checked.file().to_owned(), checked.shared_sql())),
+                    Ok(_) => drop(
+                        sql.insert(checked.source_file_name().to_owned(), checked.shared_sql()),
+                    ),
                     Err(StoreError::Database { .. } | StoreError::Contract { .. })
                         if is_older && query.required_install_level() > SchemaInstallLevel::No =>
                     {
@@ -490,7 +504,7 @@ impl DatabaseInspection {
             );
         }
         for name in calls::GUARDED_FUNCTIONS {
-            if let Ok(checked) = self.guarded_function_statement(name) {
+            if let Ok(checked) = self.guarded_call_statement_if_supported(name) {
                 reading
                     .validate_statement(&checked)
                     .await

@@ -11,18 +11,19 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::{Key, PlanHash, Scope};
 
-/// A change that the database reported as done, and whose rows then showed something else.
+/// A change to a payment that the database reported as done, although the rows that were read afterwards contradicted
+/// its plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContradictedChange {
     pub scope: Scope,
     pub key: Key,
     pub plan_hash: PlanHash,
     pub detail: String,
-    /// The name of the change, such as `adopt`.
+    /// The name of the recovery step that made the change, such as `adopt` (mark as paid).
     pub step: String,
-    /// The rule that the change violated, if a rule check revealed the contradiction.
+    /// The consistency rule that the change violated, if a rule check is what revealed the problem.
     pub rule: Option<String>,
-    /// The hash of the functions that were installed when the change was made.
+    /// The hash of the SQL functions that were installed in the database when the change was made.
     pub mapping: Option<String>,
 }
 
@@ -30,7 +31,9 @@ rows! { ContradictedChange { scope, key, plan_hash, detail, step, rule, mapping 
 
 impl PgStore {
     /// Returns the changes of the last 30 days whose result contradicted their plan, newest first.
-    pub async fn recent_contradicted_changes(&self) -> Result<Vec<ContradictedChange>, StoreError> {
+    pub async fn recent_changes_contradicting_plan(
+        &self,
+    ) -> Result<Vec<ContradictedChange>, StoreError> {
         Ok(self
             .run_interactive_query(NamedQuery::Contradictions, &[])
             .await?

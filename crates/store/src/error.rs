@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lost_connection_is_unreachable_and_lost() {
+    fn io_error_counts_as_lost_connection_and_unreachable_database() {
         let error = sqlx::Error::Io(std::io::Error::other("secret host name"));
         assert!(is_connection_lost(&error));
         let why = "the connection was lost (other error)".to_owned();
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_right_comes_with_its_grant() {
+    fn permission_error_suggests_the_missing_grant() {
         let received = |what: &str| {
             add_grant_advice(
                 StoreError::Denied {

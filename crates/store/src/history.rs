@@ -9,7 +9,7 @@ use monitor::backlog::MAX_BACKLOG_ROWS;
 use monitor::snapshot::ChangeEvent;
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash};
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::time::Instant;
 use serde_json::{Value, json};
@@ -72,7 +72,7 @@ impl PgStore {
     /// ticket.
     pub async fn logged_actions_in_range(
         &self,
-        range: Window,
+        range: TimeWindow,
         ticket: Option<&str>,
     ) -> Result<Vec<LogEntry>, StoreError> {
         let given = [

@@ -7,9 +7,9 @@ use sqlx::{Decode, Executor, Postgres, Type};
 
 use super::act::call::BEGIN_READ_WRITE_SQL;
 use super::error::{convert_sqlx_error, sqlstate};
+use super::install_script_as_sqlx_sql;
 use super::options::{INSTALLER_APPLICATION_NAME, StoreOptions};
 use super::reading::{QueryPlanCaching, ReadOnlyConnection, expect_single_row};
-use super::trusted_script_sql;
 use super::version;
 use mapping::install::GeneratedInstallSql;
 use mapping::library;
@@ -20,9 +20,8 @@ use payments::environment::Environment;
 
 const SET_ENVIRONMENT_SQL: &str = "SELECT unstuck.set_environment($1, $2)";
 
-/// Returns the suffix of the role names: empty, or the database's name if another database on the
-/// server already uses these roles. Otherwise an operator of one database would be an operator of
-/// both.
+/// The query for the suffix of the PostgreSQL role names, which is empty, or the database's name if another database on
+/// the server already uses these roles. Without the suffix, an operator of one database would be an operator of both.
 const ROLE_SUFFIX_SQL: &str = "SELECT coalesce( \
     (SELECT substring(r.rolname::text FROM '^unstuck_definer(.*)$') FROM pg_catalog.pg_proc f \
       JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace AND n.nspname = 'unstuck' \
@@ -182,11 +181,12 @@ pub async fn generate_install_script(
 ///
 /// # Errors
 /// No connection.
-pub async fn read_role_suffix(options: &StoreOptions) -> Result<String, StoreError> {
+pub async fn read_database_role_name_suffix(options: &StoreOptions) -> Result<String, StoreError> {
     fetch_scalar_as_installer(options, ROLE_SUFFIX_SQL).await
 }
 
-/// Returns the environment that an earlier installation has stored, if it can be read.
+/// Returns the environment's name and kind as an earlier installation of schema `unstuck` stored them, or `None` if
+/// they cannot be read.
 pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
     const STORED_ENVIRONMENT_SQL: &str =
         "SELECT ARRAY[e.name::text, e.kind::text] FROM unstuck.environment e";
@@ -199,8 +199,8 @@ pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
     })
 }
 
-/// Whether an upgrade has kept the two minutes for which approvals lasted in earlier versions, and the
-/// owner has never chosen that limit.
+/// Whether approvals still expire after two minutes only because an upgrade kept that limit from an earlier version,
+/// and the database's owner never set it.
 pub async fn has_legacy_approval_expiry(options: &StoreOptions) -> bool {
     const LEGACY_APPROVAL_EXPIRY_SQL: &str = "SELECT l.act_window_s = 120 AND NOT EXISTS (
         SELECT 1 FROM unstuck.action_log a WHERE a.action = 'set limit' AND pg_catalog.starts_with(a.detail, 'act_window_s'))
@@ -241,7 +241,7 @@ pub async fn execute_install_script(
     let work = async {
         connection.execute(BEGIN_READ_WRITE_SQL).await?;
         connection
-            .execute(sqlx::raw_sql(trusted_script_sql(script)))
+            .execute(sqlx::raw_sql(install_script_as_sqlx_sql(script)))
             .await?;
         let name = sqlx::query(SET_ENVIRONMENT_SQL)
             .bind(&environment.name)

@@ -17,7 +17,8 @@ use monitor::store_error::StoreError;
 /// writes the file from a fresh installation.
 const EXPECTED_OBJECT_HASHES: &str = include_str!("installed.txt");
 
-/// Tables that an earlier version made and this one no longer writes. An upgrade keeps them with their rows.
+/// The hashes of the tables that an earlier version created and this version no longer writes. An upgrade keeps those
+/// tables and their rows.
 const LEGACY_TABLE_HASHES: &str = include_str!("installed_before.txt");
 
 /// The query that lists the objects of schema `unstuck` with their hashes.
@@ -119,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_differs_is_named_and_how() {
+    fn schema_differences_name_each_object_and_how_it_differs() {
         let ours = parse_object_hashes("function a(text) 01\ntrigger t on x 02\ntable x 03\n");
         assert_eq!(
             describe_hash_differences(&ours, &ours),
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_that_is_built_in_is_read_whole() {
+    fn every_line_of_the_built_in_object_hashes_is_parsed() {
         assert!(
             parse_object_hashes(EXPECTED_OBJECT_HASHES).len() > 100
                 && parse_object_hashes(EXPECTED_OBJECT_HASHES).len()

@@ -38,7 +38,7 @@ impl PgStore {
 
     /// Returns the suffix that `install` appends to the names of this database's roles.
     pub async fn database_role_name_suffix(&self) -> Result<String, StoreError> {
-        crate::install::read_role_suffix(&self.options).await
+        crate::install::read_database_role_name_suffix(&self.options).await
     }
 
     /// Returns the name of the role that owns the database.
@@ -56,7 +56,9 @@ impl PgStore {
     }
 
     /// Connects, and returns the status of each replacement query file that was given with `--queries`.
-    pub async fn query_file_replacements(&self) -> Result<Vec<QueryFileOutcome>, StoreError> {
+    pub async fn replacement_query_file_statuses(
+        &self,
+    ) -> Result<Vec<QueryFileOutcome>, StoreError> {
         Ok(self
             .get_or_inspect_database()
             .await?

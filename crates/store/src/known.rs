@@ -5,23 +5,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lock_ignoring_poison;
 use super::postgres::PgStore;
-use payments::evidence::{ChargeOwner, Class, Evidence, Observed};
+use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge};
 use payments::ids::{OrderId, PaymentId, ProviderKey, RecordId};
 use payments::record::RecordDetail;
-use payments::terms::PaymentWithSameKey;
+use payments::terms::PaymentWithSameIdempotencyKey;
 
 /// The maximum number of payment operations whose discovered ids are cached. Beyond that, the cache is cleared, and the
 /// next provider look-ups fill it again.
-const MAX_DISCOVERED_ID_CACHE_SIZE: usize = 20_000;
+const MAX_OPERATIONS_WITH_CACHED_IDS: usize = 20_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct DiscoveredPaymentIds {
-    /// The order id of a payment operation whose database rows name no order.
+    /// The order id that a provider look-up or an operator supplied for a payment operation whose database rows name no
+    /// order.
     pub order: Option<OrderId>,
     /// The payment that the charge was made for, if the idempotency key has several payment rows.
     pub payment: Option<PaymentId>,
-    /// Provider keys that differ from the operation's own key, but appear on charges that seem to belong to the
-    /// operation.
+    /// The provider idempotency keys that appear on charges which seem to belong to this payment operation, but differ
+    /// from the operation's own key.
     pub strange_keys: BTreeSet<ProviderKey>,
 }
 
@@ -34,9 +35,9 @@ impl PgStore {
         self.update_discovered_payment_ids(id, |known| known.order = Some(order));
     }
 
-    /// Caches the ids that a provider look-up adds to the database rows: the order that the operation's own charge
-    /// names, and provider keys that may be another idempotency record's. Returns true if an id was new, so that the
-    /// operation is worth reading again.
+    /// Caches the ids that a provider look-up has revealed and the database rows lack: the order id on the payment's
+    /// own charge, and provider idempotency keys that may belong to another record. Returns true if any id was new, in
+    /// which case the record is worth reading again.
     pub fn cache_ids_from_provider_lookup(
         &self,
         detail: &RecordDetail,
@@ -46,7 +47,7 @@ impl PgStore {
         let owners: Vec<_> = evidence
             .charges()
             .iter()
-            .map(|charge| (charge, charge.owning_payment_or_order(detail)))
+            .map(|charge| (charge, charge.determine_charge_owner(detail)))
             .collect();
         let own = owners
             .iter()
@@ -91,26 +92,28 @@ impl PgStore {
         change: impl FnOnce(&mut DiscoveredPaymentIds),
     ) {
         let mut operations = lock_ignoring_poison(&self.operations);
-        if operations.len() >= MAX_DISCOVERED_ID_CACHE_SIZE && !operations.contains_key(id) {
+        if operations.len() >= MAX_OPERATIONS_WITH_CACHED_IDS && !operations.contains_key(id) {
             operations.clear();
         }
         change(operations.entry(id.clone()).or_default());
     }
 }
 
-/// Returns another open payment of the same idempotency key if a charge names it, and no charge names the payment that
-/// was read.
+/// Returns the id of another open payment with the same idempotency key, if a charge at the provider refers to that
+/// payment and no charge refers to the one in `detail`.
 fn sibling_payment_with_charge<'d>(
     detail: &'d RecordDetail,
     evidence: &Evidence,
 ) -> Option<&'d PaymentId> {
-    let own = PaymentWithSameKey {
+    let own = PaymentWithSameIdempotencyKey {
         payment: detail.record.payment.clone()?,
         status: detail.record.payment_status.clone()?,
         provider_ref: detail.record.provider_ref.clone(),
         provider_key: detail.provider_key.clone(),
     };
-    let names = |charge: &Observed, row: &PaymentWithSameKey, other: &PaymentWithSameKey| {
+    let names = |charge: &ObservedCharge,
+                 row: &PaymentWithSameIdempotencyKey,
+                 other: &PaymentWithSameIdempotencyKey| {
         let has_own_key = row.provider_key.is_some()
             && other.provider_key.is_some()
             && row.provider_key != other.provider_key;
@@ -125,7 +128,7 @@ fn sibling_payment_with_charge<'d>(
         evidence
             .charges()
             .iter()
-            .filter(|charge| charge.class != Class::Failed)
+            .filter(|charge| charge.class != ChargeStatusClass::Failed)
     };
     let mut others = detail.terms.rows.key_payments.iter();
     let charged = others.find(|other| {

@@ -1,8 +1,8 @@
 //! PostgreSQL access: polls, reads, guarded calls and the install script.
 //!
-//! Text from a file reaches a server only as a [`Checked`], and only through `vouched`,
-//! `batched` and `scripted` below, which are the only places that tell sqlx to trust it. Every
-//! other statement is a literal.
+//! Text from a file reaches a server only as a [`Checked`], and only through `trusted_statement_sql`,
+//! `mark_batch_sql_as_safe` and `install_script_as_sqlx_sql` below, which are the only places that
+//! tell sqlx to trust it. Every other statement is a literal.
 
 use std::sync::Arc;
 
@@ -55,13 +55,14 @@ fn trusted_statement_sql(checked: &Checked) -> SqlStr {
     mark_sql_as_safe(checked.shared_sql())
 }
 
-/// Returns a whole checked install script as SQL that sqlx will send. It is never run on a console connection.
-fn trusted_script_sql(script: &install::SchemaInstallScript) -> SqlStr {
+/// Converts a complete, validated install script into SQL that sqlx accepts. The script is never run on one of the
+/// console's connections.
+fn install_script_as_sqlx_sql(script: &install::SchemaInstallScript) -> SqlStr {
     mark_sql_as_safe(script.text().into())
 }
 
 /// Returns a batch of checked statements as SQL that sqlx will send.
-fn trusted_batch_sql(batch: &batch::StatementBatch) -> SqlStr {
+fn mark_batch_sql_as_safe(batch: &batch::StatementBatch) -> SqlStr {
     mark_sql_as_safe(batch.text().into())
 }
 

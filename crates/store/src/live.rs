@@ -14,22 +14,24 @@ use super::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
-use payments::evidence::{Class, Observed};
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
-    DatabaseRowMatches, FindingAcknowledgementKey, NoRiskPaymentCriteria, PaymentMethodGroup,
+    DatabaseRowMatches, FindingAcknowledgementKey, HarmlessOpenPaymentCriteria, PaymentMethodGroup,
     PaymentRow, PaymentRowSelection, ReconciliationState, ReconciliationStateKeyFormat,
 };
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::Instant;
 use triage::case::PaymentsAllowedPerOrder;
 
-/// The maximum number of rows that one statement reads. If there are more, nothing is concluded from its result.
+/// The maximum number of payment rows that one statement of live reconciliation reads. If there are more, nothing is
+/// concluded from the statement's result.
 const MAX_RECONCILIATION_ROWS: usize = 20_000;
 
-/// A charge as `get_booked` takes it.
+/// The ids of one charge, in the JSON form that the query `get_booked` takes as input to find the matching payment
+/// rows.
 #[derive(Serialize)]
-struct ChargeToMatch<'c> {
+struct ChargeIdsForRowMatching<'c> {
     n: usize,
     refs: Vec<&'c ProviderRef>,
     payment: Option<&'c PaymentId>,
@@ -54,23 +56,27 @@ impl PgStore {
         format!("{place} {mapping}")
     }
 
-    /// Returns the rows that the ids of these charges lead to, and the database's time.
+    /// Returns the payment rows that match the ids on the given charges, and the database's current time.
     pub async fn match_charges_to_rows(
         &self,
-        charges: &[Observed],
+        charges: &[ObservedCharge],
     ) -> Result<(DatabaseRowMatches, Instant), StoreError> {
-        let wanted = charges.iter().enumerate().map(|(n, charge)| ChargeToMatch {
-            n,
-            refs: charge
-                .aliases
-                .iter()
-                .chain([&charge.provider_ref])
-                .collect(),
-            payment: charge.reference.as_ref(),
-            order: charge.order.as_ref(),
-            is_refunded: charge.class != Class::Succeeded || charge.money.refunded > Some(0),
-        });
-        let wanted: Vec<ChargeToMatch<'_>> = wanted.collect();
+        let wanted = charges
+            .iter()
+            .enumerate()
+            .map(|(n, charge)| ChargeIdsForRowMatching {
+                n,
+                refs: charge
+                    .aliases
+                    .iter()
+                    .chain([&charge.provider_ref])
+                    .collect(),
+                payment: charge.reference.as_ref(),
+                order: charge.order.as_ref(),
+                is_refunded: charge.class != ChargeStatusClass::Succeeded
+                    || charge.money.refunded > Some(0),
+            });
+        let wanted: Vec<ChargeIdsForRowMatching<'_>> = wanted.collect();
         let given = [
             SqlParameter::json(&wanted),
             SqlParameter::int(MAX_RECONCILIATION_ROWS),
@@ -89,7 +95,7 @@ impl PgStore {
     /// Returns the newest paid payments in a time window, up to `most` rows.
     pub async fn newest_paid_payments(
         &self,
-        window: Window,
+        window: TimeWindow,
         most: usize,
     ) -> Result<Vec<PaymentRow>, StoreError> {
         let given = [
@@ -106,7 +112,7 @@ impl PgStore {
     /// Returns all paid payments in a time window.
     pub async fn paid_payments_in_window(
         &self,
-        window: Window,
+        window: TimeWindow,
     ) -> Result<Vec<PaymentRow>, StoreError> {
         let rows = self
             .newest_paid_payments(window, MAX_RECONCILIATION_ROWS)
@@ -177,12 +183,12 @@ impl PgStore {
         ensure_below_row_limit(groups, "differ in method and account")
     }
 
-    /// Tells the polls which of a provider's open payments put no money at risk. Without a reconciliation result, all
-    /// of them count as at risk.
-    pub fn set_no_risk_payment_criteria(
+    /// Sets the criteria by which database polls recognise a provider's open payments that put no money at risk. With
+    /// `None`, when there is no reconciliation result, all of them count as at risk.
+    pub fn set_criteria_for_payments_not_at_risk(
         &self,
         provider: &ProviderName,
-        open: Option<NoRiskPaymentCriteria>,
+        open: Option<HarmlessOpenPaymentCriteria>,
     ) {
         let compared = &mut lock_ignoring_poison(&self.shared_state).compared;
         match open {

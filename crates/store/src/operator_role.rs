@@ -1,7 +1,8 @@
 //! The name of the role that operators need. In the second database of a server it ends in the
 //! database's name.
 
-/// The name of the operator role in a server's first database, and wherever schema `unstuck` is not installed yet.
+/// The default name of the operator role. It applies to the first database of a server in which schema `unstuck` is
+/// installed, and wherever that schema is not installed yet.
 pub(crate) const DEFAULT_OPERATOR_ROLE: &str = "unstuck_operator";
 
 /// Selects the name of the operator role, or no row without schema `unstuck`. It avoids `pg_roles`, which a server may

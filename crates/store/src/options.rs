@@ -10,7 +10,7 @@ use mapping::own_rules::RuleSettings;
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
-use pgconnect::{ConnectionPoolingMode, PgConnectionSettings, Session};
+use pgconnect::{ConnectionPoolingMode, DatabaseSession, PgConnectionSettings};
 
 /// The application name of every console connection.
 pub const CONSOLE_APPLICATION_NAME: &str = "unstuck";
@@ -23,7 +23,7 @@ pub const INSTALLER_APPLICATION_NAME: &str = "unstuck-install";
 pub enum StoreClientKind {
     /// The interactive console, which runs for hours and keeps few idle connections.
     Console,
-    /// A short-lived command, which opens as few connections as it can.
+    /// The store is used by a short-lived CLI command, which opens as few database connections as it can.
     Command,
 }
 
@@ -47,7 +47,7 @@ pub struct StoreOptions {
     pub environment: Option<Environment>,
     /// The table mapping from the configuration. Without one, the database must have the tables of a built-in mapping.
     pub mapping: Option<Arc<Mapping>>,
-    /// The team's own rules, and those that it switched off.
+    /// The team's custom rules, and the built-in rules that the team has switched off.
     pub rules: RuleSettings,
     /// The timeout for opening one connection.
     pub connect_within: Duration,
@@ -59,16 +59,17 @@ pub struct StoreOptions {
     /// How long the console waits for a guarded call before it reports the outcome as Unknown. It never cancels the
     /// call.
     pub act_within: Duration,
-    /// The initial row limit of a polled list.
+    /// The initial maximum number of rows that a poll reads for a list of records.
     pub page: i64,
-    /// The number of rows up to which the lists of records grow, if the database is quick enough.
+    /// The maximum number of rows that a poll reads for a list of records. The lists grow to this length only if the
+    /// database answers quickly enough.
     pub longest_page: i64,
     /// How far back the first poll reads the service's table of HTTP responses, in whole minutes.
     pub rates_back: payments::time::Seconds,
-    /// The time after which a rule that had no violations is checked against all rows again.
+    /// The interval at which a consistency rule without violations is checked against all rows again.
     pub audit_every: Duration,
-    /// The delay before the database is inspected again, after an inspection was cut short or a
-    /// statement stopped matching the tables. It is six times as long while the mismatch persists.
+    /// The delay before the database schema is inspected again, after an inspection was cut short or a query no longer
+    /// matched the tables. The delay is six times as long while the mismatch persists.
     pub look_again: Duration,
 }
 
@@ -83,7 +84,10 @@ impl StoreOptions {
     }
 
     /// Opens a session with `application` as its application name.
-    pub(super) async fn open_session(&self, application: &str) -> Result<Session, StoreError> {
+    pub(super) async fn open_session(
+        &self,
+        application: &str,
+    ) -> Result<DatabaseSession, StoreError> {
         match &self.server {
             // Boxed: everything that ever connects would carry its size.
             ConnectionTarget::Address(address) => {

@@ -26,12 +26,12 @@ use super::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
 use monitor::backlog::MAX_BACKLOG_ROWS;
-use monitor::snapshot::{OperatorAttention, PollCost, Snapshot};
+use monitor::snapshot::{OperatorAttentionLevel, PollCost, Snapshot};
 
 use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
 use lists::{CachedRecordLists, RecordListQuery};
 use payments::ids::ProviderName;
-use payments::live::NoRiskPaymentCriteria;
+use payments::live::HarmlessOpenPaymentCriteria;
 use payments::time::Seconds;
 use rates::RequestRateCache;
 use rules::RuleCheckTracker;
@@ -41,13 +41,13 @@ pub use data_warning::MAX_REPLICA_LAG;
 /// The interval between reads of the less frequently updated panels.
 const SLOW_PANEL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The extra delay before the record lists and the slower panels are read again while nobody presses keys. A database
-/// that is not on the screen has a delay of its own.
+/// The extra delay before the record lists and the slow panels are refreshed while the operator is idle. A database
+/// that is not on the screen uses a separate delay.
 const IDLE_REFRESH_DELAY: Duration = Duration::from_secs(5);
 const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
 
-/// How far back the provider statistics go. The next two constants set the same for the rejected clients and the
-/// service changes.
+/// How far back the provider statistics go. `REJECTED_CLIENTS_WINDOW` and `SERVICE_CHANGES_WINDOW` set the same limit
+/// for the lists of rejected clients and of service changes.
 const PROVIDER_STATS_WINDOW: Seconds = Seconds(600);
 const REJECTED_CLIENTS_WINDOW: Seconds = Seconds(900);
 const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
@@ -55,22 +55,23 @@ const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
 /// The row limit of the short panel lists, such as provider statistics and service changes.
 const SHORT_PANEL_ROW_LIMIT: i64 = 50;
 
-/// The number of audit log rows that a poll with all rows reads.
+/// The maximum number of audit log rows that are read by a poll that lists all rows instead of only the first page.
 const FULL_POLL_AUDIT_LOG_ROWS: i64 = 2_000;
 
 /// Selects how many stuck and unknown records a poll lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PollRowLimit {
-    /// Lists the oldest records, as many as a screen needs. Recent results may be reused.
+    /// The poll lists only the oldest records, as many as a screen needs. It may reuse recently cached results.
     FirstPage,
-    /// Lists up to [`MAX_BACKLOG_ROWS`] stuck records and as many unknown ones, all read in this transaction.
+    /// The poll lists up to [`MAX_BACKLOG_ROWS`] stuck records and equally many payments with an unknown outcome, all
+    /// read in the poll's own transaction.
     All,
 }
 
 /// The cached results that one connection keeps from one poll to the next.
 #[derive(Default)]
 pub(super) struct PollState {
-    /// The less frequently updated panels, as of the last poll that read them.
+    /// The data of the console panels that are updated less often, and the time of the last poll that read it.
     slow: Option<(Instant, Snapshot)>,
     counts: Option<CachedHealthSignalCounts>,
     lists: Option<CachedRecordLists>,
@@ -82,16 +83,18 @@ pub(super) struct PollState {
 pub(super) struct SharedPollingState {
     pub(super) rates: RequestRateCache,
     pub(super) rules: RuleCheckTracker,
-    pub(super) attention: OperatorAttention,
-    /// What each provider's live reconciliation knows about open payments.
-    pub(super) compared: BTreeMap<ProviderName, NoRiskPaymentCriteria>,
-    /// Whether a change was sent since the last poll, which then reads everything again.
+    pub(super) attention: OperatorAttentionLevel,
+    /// The criteria by which open payments put no money at risk, as each provider's live reconciliation has determined
+    /// them.
+    pub(super) compared: BTreeMap<ProviderName, HarmlessOpenPaymentCriteria>,
+    /// Whether this console has sent a change to the database since the last poll. If so, the next poll reads
+    /// everything again.
     pub(super) has_written: bool,
-    server: data_warning::TrackedServerState,
+    server: data_warning::ServerReplicationAndClockState,
 }
 
 impl SharedPollingState {
-    pub(super) fn no_risk_payment_criteria(&self) -> Option<NoRiskPaymentCriteria> {
+    pub(super) fn no_risk_payment_criteria(&self) -> Option<HarmlessOpenPaymentCriteria> {
         self.compared.values().cloned().reduce(|mut all, one| {
             all.merge(one);
             all
@@ -99,7 +102,7 @@ impl SharedPollingState {
     }
 
     /// Clears the state that is specific to one server: watermarks and cached results.
-    pub(super) fn reset_server_caches(&mut self) {
+    pub(super) fn clear_server_specific_state(&mut self) {
         self.rates = RequestRateCache::default();
         self.rules.restart_all_checks();
         self.server.clocks = None;
@@ -109,7 +112,7 @@ impl SharedPollingState {
 /// The inputs of a poll that are known before its transaction starts.
 pub(super) struct PollInputs {
     listed: PollRowLimit,
-    open_payments: Option<NoRiskPaymentCriteria>,
+    open_payments: Option<HarmlessOpenPaymentCriteria>,
     counting: HealthSignalCountQuery,
 }
 
@@ -137,9 +140,9 @@ impl PollInputs {
 
     /// Returns the queries that every poll sends first.
     pub(super) fn initial_poll_queries(&self, bound: &DatabaseInspection) -> PrefetchRequests {
-        let counts = self.counting.checksum_or_count_request(bound);
+        let counts = self.counting.first_request_of_poll(bound);
         PrefetchRequests::new(
-            [data_warning::server_status_request(bound)]
+            [data_warning::server_status_statement(bound)]
                 .into_iter()
                 .chain(counts),
             TransactionAfterPrefetch::Continue,
@@ -167,7 +170,10 @@ pub(super) async fn run_poll_queries(
         state.slow = None;
         state.counts = None;
         state.breaks = None;
-        state.lists.iter_mut().for_each(CachedRecordLists::expire);
+        state
+            .lists
+            .iter_mut()
+            .for_each(CachedRecordLists::force_reload_on_next_poll);
     }
     let spent_before = asking.reading.spent;
     let db_now = asking.reading.now;
@@ -194,9 +200,11 @@ pub(super) async fn run_poll_queries(
     let all_rows = i64::try_from(MAX_BACKLOG_ROWS).unwrap_or(i64::MAX);
     let (later, pages) = match attention {
         _ if listed == PollRowLimit::All => (Duration::ZERO, all_rows..=all_rows),
-        OperatorAttention::Close => (Duration::ZERO, options.page..=options.longest_page),
-        OperatorAttention::Unattended => (IDLE_REFRESH_DELAY, options.page..=options.longest_page),
-        OperatorAttention::Distant => (
+        OperatorAttentionLevel::Close => (Duration::ZERO, options.page..=options.longest_page),
+        OperatorAttentionLevel::Unattended => {
+            (IDLE_REFRESH_DELAY, options.page..=options.longest_page)
+        }
+        OperatorAttentionLevel::Distant => (
             OFF_SCREEN_REFRESH_DELAY,
             SHORT_PANEL_ROW_LIMIT..=SHORT_PANEL_ROW_LIMIT,
         ),
@@ -247,7 +255,9 @@ pub(super) async fn run_poll_queries(
         Some(known) => known,
         None => (
             monotonic_now() + SLOW_PANEL_INTERVAL,
-            slow_queries.read_panels(asking, options, state).await,
+            slow_queries
+                .query_panels_into_snapshot(asking, options, state)
+                .await,
         ),
     };
     state.slow = Some((due, slow.clone()));
@@ -283,7 +293,7 @@ pub(super) async fn run_poll_queries(
     }
 }
 
-/// The parameters of the panels that are read less often.
+/// The SQL parameters of the queries for the screen panels that are not refreshed on every poll.
 struct SlowPanelQueries {
     page: [SqlParameter; 1],
     providers: [SqlParameter; 2],
@@ -341,7 +351,7 @@ impl SlowPanelQueries {
             .collect()
     }
 
-    async fn read_panels(
+    async fn query_panels_into_snapshot(
         &self,
         asking: &mut QueryTransaction<'_>,
         options: &StoreOptions,

@@ -16,15 +16,15 @@ use super::known::DiscoveredIdsByRecord;
 use super::options::{StoreClientKind, StoreOptions};
 use super::poll::{self, PollState, SharedPollingState};
 use super::reading::{
-    PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter, StatementRequest,
-    StatementSchemaMatch, TransactionAfterPrefetch,
+    PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlFitsCurrentTables, SqlParameter,
+    StatementRequest, TransactionAfterPrefetch,
 };
 use super::rewinding::SimulatedCrashState;
 use super::rows::Field;
 use super::{lock_ignoring_poison, monotonic_now};
 use guard::server::DatabaseServerInfo;
 use mapping::named_query::NamedQuery;
-use monitor::snapshot::{OperatorAttention, Snapshot};
+use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 
 /// The PostgreSQL store, through which all queries run. It connects on first use, and again after it loses the server.
@@ -65,7 +65,8 @@ impl std::fmt::Debug for PgStore {
 }
 
 impl PgStore {
-    /// Creates a store that has not connected yet, so that the screen can be drawn first.
+    /// Creates a store without connecting to the database, so that the console can draw its screen before the
+    /// connection is made.
     pub fn new(options: StoreOptions) -> Self {
         Self {
             options,
@@ -103,12 +104,15 @@ impl PgStore {
         (bound.standing != InspectionStatus::Glanced).then(|| bound.facts.clone())
     }
 
-    pub fn user_attention_level(&self) -> OperatorAttention {
+    pub fn current_operator_attention(&self) -> OperatorAttentionLevel {
         lock_ignoring_poison(&self.shared_state).attention
     }
 
     /// Sets how closely the user is watching this database, and returns the previous level.
-    pub fn set_user_attention_level(&self, attention: OperatorAttention) -> OperatorAttention {
+    pub fn set_user_attention_level(
+        &self,
+        attention: OperatorAttentionLevel,
+    ) -> OperatorAttentionLevel {
         std::mem::replace(
             &mut lock_ignoring_poison(&self.shared_state).attention,
             attention,
@@ -121,7 +125,7 @@ impl PgStore {
         let look = async |reading: &mut ReadOnlyConnection| {
             let bound = connect::inspect_database_fully(&self.options, reading).await;
             // This inspection itself reports any statement that does not match the tables.
-            reading.fit = StatementSchemaMatch::Fine;
+            reading.fit = SqlFitsCurrentTables::Fine;
             bound
         };
         let bound = self
@@ -182,9 +186,9 @@ impl PgStore {
         }
     }
 
-    /// Returns the inspection for a new polling connection. Tables, privileges and even the server
-    /// may have changed after a lost connection, so a cached inspection is reused only if no poll
-    /// has used it.
+    /// Returns what is known about the database's tables and privileges, for a new polling connection. These, and even
+    /// the server, may have changed after a lost connection, so a cached inspection is reused only if no poll has used
+    /// it.
     async fn inspection_for_new_connection(
         &self,
         line: &mut ReadOnlyConnection,
@@ -210,15 +214,15 @@ impl PgStore {
         ))
     }
 
-    /// Returns the connection if it can be kept. After a statement no longer matches the tables,
-    /// the next query inspects the database again and reports what is wrong. This happens at most
-    /// every few seconds.
+    /// Returns the connection if it can be reused. If a statement no longer matches the tables, the connection is
+    /// dropped so that the next query inspects the database again and reports what is wrong. That inspection is
+    /// repeated at most every few seconds.
     fn keep_connection_if_usable(&self, line: ReadOnlyConnection) -> Option<ReadOnlyConnection> {
         let mut known = lock_ignoring_poison(&self.bound);
         let is_old = |known: &CachedInspection| {
             monotonic_now().duration_since(known.looked) >= self.options.look_again
         };
-        if line.fit == StatementSchemaMatch::InDoubt && known.as_ref().is_none_or(is_old) {
+        if line.fit == SqlFitsCurrentTables::InDoubt && known.as_ref().is_none_or(is_old) {
             *known = None;
             return None;
         }
@@ -281,7 +285,7 @@ impl PgStore {
         } else {
             let mut line = ReadOnlyConnection::open(&self.options, QueryPlanCaching::Kept).await?;
             let bound = self.inspection_for_new_connection(&mut line).await?;
-            lock_ignoring_poison(&self.shared_state).reset_server_caches();
+            lock_ignoring_poison(&self.shared_state).clear_server_specific_state();
             (line, PollState::default(), bound)
         };
         if let Some(known) = lock_ignoring_poison(&self.bound).as_mut() {
@@ -315,8 +319,8 @@ impl PgStore {
         polled
     }
 
-    /// Runs a read on the connection in `kept`, or on a new one. If the server has no free connection, the polling
-    /// connection is borrowed.
+    /// Runs `work` in a read-only transaction on the connection in `kept`, or on a new connection if `kept` is empty.
+    /// If the server has no free connection, the polling connection is borrowed.
     pub(super) async fn run_read_transaction<T>(
         &self,
         kept: &mut Option<ReadOnlyConnection>,
@@ -376,8 +380,8 @@ impl PgStore {
             .await
     }
 
-    /// Runs a read that the user requested, and sends `ahead` with the start of the transaction. A connection that has
-    /// died since its last use is replaced.
+    /// Runs a read that the user requested, and sends the queries in `ahead` in the same round trip as the start of the
+    /// transaction. A connection that has died since its last use is replaced.
     pub(super) async fn read_interactive_with_prefetch<T>(
         &self,
         time: Duration,
@@ -437,11 +441,11 @@ impl PgStore {
 
     /// Returns a receiver that is notified whenever a change or an acknowledgement is sent through this store, and
     /// whenever [`Self::report_write_by_others`] is called.
-    pub fn watch_writes(&self) -> watch::Receiver<()> {
+    pub fn subscribe_to_write_notifications(&self) -> watch::Receiver<()> {
         self.writes.subscribe()
     }
 
-    /// Tells the receivers of [`Self::watch_writes`] that another console or the service has changed a payment.
+    /// Tells the receivers of [`Self::subscribe_to_write_notifications`] that another console or the service has changed a payment.
     pub fn report_write_by_others(&self) {
         self.writes.send_replace(());
     }

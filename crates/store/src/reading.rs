@@ -30,7 +30,7 @@ use mapping::{PlanCacheMode, built_in};
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use pgconnect::ConnectionPoolingMode;
-use pgconnect::Session;
+use pgconnect::DatabaseSession;
 use prefetch::PrefetchedResult;
 pub use request::SqlParameter;
 use request::StatementExecutionMode;
@@ -39,10 +39,11 @@ use script::PreparedStatements;
 
 const BEGIN_READ_ONLY_SQL: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
-/// The first statement of every read transaction. Its settings last as long as the transaction. A server that can do so
-/// (PostgreSQL 14 on Linux) stops a statement whose console has disconnected. A record's version is a hash over its row
-/// as text, so text output is configured here as it is in `unstuck.service_version`. Citus cannot plan a query to
-/// several shards without parameter values, and the data that it copies from them to one server is kept small.
+/// The first statement of every read transaction, whose settings last until the transaction ends. It makes a server
+/// that supports this (PostgreSQL 14 on Linux) stop a statement whose console has disconnected. It configures text
+/// output as `unstuck.service_version` does, because a record's version is a hash of its row as text. It also has
+/// settings for Citus, which cannot plan a query over several shards without parameter values, and it keeps the data
+/// that Citus copies from the shards to one server small.
 const TRANSACTION_SETTINGS_SQL: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, \
     pg_catalog.set_config('statement_timeout', $1, true), \
     pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), \
@@ -69,7 +70,7 @@ const CANCEL_BACKEND_SQL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 
 /// Whether the SQL statements still match the database's tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum StatementSchemaMatch {
+pub(super) enum SqlFitsCurrentTables {
     Fine,
     /// The server rejected a statement because of a table, column or other object that the statement names.
     InDoubt,
@@ -78,8 +79,8 @@ pub(super) enum StatementSchemaMatch {
 /// Whether the server keeps a statement's query plan, or plans it as needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum QueryPlanCaching {
-    /// The server plans each statement once and keeps the plan, because planning polls and rules again costs as much as
-    /// running them.
+    /// The server plans each statement once and reuses the query plan, because planning the queries of polls and rules
+    /// again costs as much as running them.
     Kept,
     AsNeeded,
 }
@@ -91,7 +92,9 @@ enum ReadTransactionState {
 }
 
 /// Opens a connection of the console.
-pub(super) async fn open_console_session(options: &StoreOptions) -> Result<Session, StoreError> {
+pub(super) async fn open_console_session(
+    options: &StoreOptions,
+) -> Result<DatabaseSession, StoreError> {
     let mut session = step(
         "connect",
         "",
@@ -112,21 +115,22 @@ const DEADLINE_GRACE_PERIOD: Duration = Duration::from_millis(500);
 const STATEMENT_TIMEOUT_SLACK: Duration = Duration::from_millis(300);
 
 /// The time after its last use for which a connection is assumed to be alive.
-const ASSUMED_ALIVE_DURATION: Duration = Duration::from_secs(2);
+const MAX_IDLE_BEFORE_LIVENESS_CHECK: Duration = Duration::from_secs(2);
 
 /// A connection that only reads, and its running transaction.
 pub struct ReadOnlyConnection {
-    session: Session,
-    /// The server process behind the transaction; a pooler changes it.
+    session: DatabaseSession,
+    /// The id of the PostgreSQL backend process that runs the transaction. With a connection pooler it can change
+    /// between transactions.
     pid: Option<i32>,
     deadline: Instant,
-    /// The time the server gives one statement.
+    /// The server-side timeout for one statement.
     limit: Duration,
     /// The database's clock when the transaction began.
     pub now: payments::time::Instant,
     /// The number of statements that were sent in this transaction.
     pub(super) asked: u32,
-    pub(super) fit: StatementSchemaMatch,
+    pub(super) fit: SqlFitsCurrentTables,
     /// The total time of the queries whose results have been returned so far. Where the server measured it, it excludes
     /// the network.
     pub(super) spent: Duration,
@@ -165,7 +169,7 @@ impl ReadOnlyConnection {
             limit,
             now,
             asked: 0,
-            fit: StatementSchemaMatch::Fine,
+            fit: SqlFitsCurrentTables::Fine,
             spent: Duration::ZERO,
             plans,
             lost: None,
@@ -178,7 +182,7 @@ impl ReadOnlyConnection {
 
     /// Whether the server still answers. A connection that was used a moment ago is not tested.
     pub(super) async fn is_alive(&mut self) -> bool {
-        if monotonic_now().duration_since(self.used_at) < ASSUMED_ALIVE_DURATION {
+        if monotonic_now().duration_since(self.used_at) < MAX_IDLE_BEFORE_LIVENESS_CHECK {
             return true;
         }
         let asking = self.session.connection.execute("SELECT 1");
@@ -222,7 +226,7 @@ impl ReadOnlyConnection {
     ) -> Result<(), StoreError> {
         self.deadline = monotonic_now() + time;
         self.asked = 0;
-        self.fit = StatementSchemaMatch::Fine;
+        self.fit = SqlFitsCurrentTables::Fine;
         self.pid = self.keeps_prepared_statements().then_some(self.session.pid);
         let patience = self.deadline + DEADLINE_GRACE_PERIOD;
         let ahead = PrefetchRequests::new(ahead.requests.iter().cloned(), ahead.then);
@@ -302,8 +306,8 @@ impl ReadOnlyConnection {
         );
     }
 
-    /// Returns the first statement of a transaction. One statement gets two thirds of the time, so that
-    /// a slow one leaves some to the others.
+    /// Returns the statement that sets the timeout and plan caching at the start of a transaction. The statement
+    /// timeout is two thirds of the time until the deadline, so that one slow statement leaves time for the others.
     fn transaction_settings_request(&mut self) -> StatementRequest {
         self.limit = time_until_deadline(self.deadline).mul_f64(2.0 / 3.0);
         let plans = if self.plans == QueryPlanCaching::Kept {
@@ -320,7 +324,10 @@ impl ReadOnlyConnection {
         )
     }
 
-    fn store_pid_and_server_time(&mut self, row: Option<&PgRow>) -> Result<(), sqlx::Error> {
+    fn remember_backend_pid_and_server_time(
+        &mut self,
+        row: Option<&PgRow>,
+    ) -> Result<(), sqlx::Error> {
         let row = row.ok_or(sqlx::Error::RowNotFound)?;
         self.asked = self.asked.saturating_add(1);
         self.pid = row.try_get("pid")?;
@@ -357,14 +364,14 @@ impl ReadOnlyConnection {
             let rows = self
                 .send_single_statement(&settings.checked, &settings)
                 .await?;
-            self.store_pid_and_server_time(rows.first())
+            self.remember_backend_pid_and_server_time(rows.first())
         };
         starting
             .await
             .map_err(|error| self.mark_connection_lost(&error, what))
     }
 
-    /// Ends a transaction that a failure has broken.
+    /// Rolls back a failed transaction.
     async fn roll_back(&mut self, what: &str) {
         self.transaction = ReadTransactionState::None;
         if let Err(error) = step("undo", what, self.session.connection.execute("ROLLBACK")).await {
@@ -402,7 +409,7 @@ impl ReadOnlyConnection {
             Some(rows) => rows?,
             None => self.send_request(request).await?,
         };
-        let what = request.checked.file();
+        let what = request.checked.source_file_name();
         rows.iter()
             .map(|row| ResultRowReader::new(what, row).get_by_position(0))
             .collect()
@@ -427,7 +434,8 @@ impl ReadOnlyConnection {
                     .map(|_| Vec::new());
             }
         };
-        self.apply_statement_deadline(checked.file()).await?;
+        self.apply_statement_deadline(checked.source_file_name())
+            .await?;
         self.asked = self.asked.saturating_add(1);
         let began = monotonic_now();
         let rows = self.send_single_statement(&checked, request).await;
@@ -461,13 +469,14 @@ impl ReadOnlyConnection {
         }
         step(
             "ask",
-            checked.file(),
+            checked.source_file_name(),
             query.fetch_all(&mut self.session.connection),
         )
         .await
     }
 
-    /// Runs a query about the server itself, whose SQL is a string literal of this program.
+    /// Runs a query about the database server itself, such as one on its system catalogue. The SQL must be a string
+    /// literal of this program.
     pub async fn query_catalogue<T: Field>(
         &mut self,
         sql: &'static str,
@@ -486,13 +495,14 @@ impl ReadOnlyConnection {
         self.explain_with_parameters(checked, &[]).await
     }
 
-    /// Lets the server plan a query with the given values for its first parameters. The other parameters are NULL.
+    /// Returns the server's query plan for a query, with `given` as the values of its first parameters. The remaining
+    /// parameters are NULL.
     pub(super) async fn explain_with_parameters(
         &mut self,
         checked: &Checked,
         given: &[SqlParameter],
     ) -> Result<Vec<String>, StoreError> {
-        self.fetch(&StatementRequest::plan_only(checked, given))
+        self.fetch(&StatementRequest::for_query_plan_only(checked, given))
             .await
     }
 
@@ -510,7 +520,7 @@ impl ReadOnlyConnection {
         &mut self,
         checked: &Checked,
     ) -> Result<ResultColumnTypes, StoreError> {
-        let what = checked.file();
+        let what = checked.source_file_name();
         let statement = loop {
             self.apply_statement_deadline(what).await?;
             match step(
@@ -576,18 +586,19 @@ impl ReadOnlyConnection {
         Ok(())
     }
 
-    /// Ends the transaction that a failure broke, and explains the failure.
+    /// Rolls back the transaction in which a statement failed, and converts the failure to an error that explains its
+    /// cause.
     async fn roll_back_and_explain_error(
         &mut self,
         error: &sqlx::Error,
         checked: &Checked,
     ) -> StoreError {
-        let what = checked.file();
+        let what = checked.source_file_name();
         if is_connection_lost(error) && !is_shard_connection_error(error) {
             return self.mark_connection_lost(error, what);
         }
         if is_schema_mismatch(error) {
-            self.fit = StatementSchemaMatch::InDoubt;
+            self.fit = SqlFitsCurrentTables::InDoubt;
         }
         self.roll_back(what).await;
         if let Err(lost) = self.ensure_not_lost() {

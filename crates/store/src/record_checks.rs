@@ -20,9 +20,9 @@ struct IdempotencyRecordSampleCounts {
 
 #[derive(Debug, Default)]
 pub struct IdempotencyMappingProblems {
-    /// The problem to report if none of the paid payments is linked to its idempotency record.
+    /// The table mapping problem to report if none of the paid payments is linked to its idempotency record.
     pub broken_link: Option<MappingProblem>,
-    /// The problem to report if idempotency records have expired without being finished.
+    /// The table mapping problem to report if some idempotency records have expired without being completed.
     pub expired: Option<MappingProblem>,
 }
 

@@ -13,21 +13,21 @@ use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_facts::RecordWithHistory;
 use mapping::Relation;
 use mapping::named_query::NamedQuery;
-use mapping::profile::{DirectWriteEffects, QueryProfile};
+use mapping::profile::{QueryProfile, ResumeFunctionWrites};
 use monitor::store_error::StoreError;
-use payments::application::FinishTemplateRowValues;
+use payments::application::ApplicationInstructionValues;
 use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::terms::{
-    ColumnWriteOnResume, IdempotencyRecordWrite, OperatorHoldKind, PaymentMappingDetails,
+    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OperatorHoldKind, PaymentMappingDetails,
     PaymentRowWriteOnResume, ResumeExecutor, RowDataForResumeChecks, RowWritesOnResume,
 };
 
-/// The maximum number of provider look-ups that are read for one idempotency record. It is enough for two that must
-/// agree, and their history.
+/// The maximum number of provider look-ups that are read for one idempotency record. It leaves room for the two empty
+/// look-ups that prove that nothing was charged, and for earlier ones.
 pub const MAX_LOOKUPS_PER_RECORD: i64 = 50;
 
 /// The maximum number of timeline events that are read for a record. The latest ones are kept.
@@ -42,12 +42,12 @@ const RECORDS_PER_TRANSACTION: usize = 100;
 /// The time that each idempotency record in a batch adds to the timeout of the transaction that reads it.
 const EXTRA_TIMEOUT_PER_RECORD: Duration = Duration::from_millis(250);
 
-/// A result row of `get_record`, before the table mapping's settings for resuming are applied to it.
+/// One result row of the query `get_record`, before the table mapping's resume settings have been added to it.
 struct IdempotencyRecordRow {
     detail: RecordDetail,
     worker_lease: Option<payments::time::Instant>,
     has_open_record: bool,
-    step_facts: FinishTemplateRowValues,
+    step_facts: ApplicationInstructionValues,
     rows: RowDataForResumeChecks,
 }
 
@@ -67,7 +67,7 @@ impl Field for IdempotencyRecordRow {
             detail,
             worker_lease: reader.get("worker_lease")?,
             has_open_record: reader.get("has_open_record")?,
-            step_facts: read_application_step_inputs(reader)?,
+            step_facts: read_application_instruction_values(reader)?,
             rows: RowDataForResumeChecks {
                 expires_at: reader.get("expires_at")?,
                 ..reader.read_json_column("row_facts")?
@@ -76,12 +76,12 @@ impl Field for IdempotencyRecordRow {
     }
 }
 
-fn read_application_step_inputs(
+fn read_application_instruction_values(
     reader: &ResultRowReader<'_>,
-) -> Result<FinishTemplateRowValues, StoreError> {
+) -> Result<ApplicationInstructionValues, StoreError> {
     let columns: Option<String> = reader.get("step_columns")?;
     let columns = columns.as_deref().unwrap_or("{}");
-    Ok(FinishTemplateRowValues {
+    Ok(ApplicationInstructionValues {
         order_code: reader.get("step_order_code")?,
         is_order_paid: reader.get("is_order_paid")?,
         columns: serde_json::from_str(columns).map_err(|_| {
@@ -91,8 +91,8 @@ fn read_application_step_inputs(
 }
 
 impl IdempotencyRecordRow {
-    /// Whether a recovery step would write the payment operation's row in this table.
-    fn has_row_to_write(&self, relation: Relation) -> bool {
+    /// Whether this payment operation has a row in the mapped table `relation` that a recovery step would write.
+    fn has_row_that_resume_would_write(&self, relation: Relation) -> bool {
         if relation == Relation::Payments {
             self.detail.record.payment.is_some()
         } else {
@@ -101,10 +101,10 @@ impl IdempotencyRecordRow {
     }
 
     /// Returns the writes that a recovery step configured in `[finish]` makes for this payment operation.
-    fn recovery_step_writes(&self, effects: DirectWriteEffects) -> RowWritesOnResume {
+    fn rows_written_by_recovery_step(&self, effects: ResumeFunctionWrites) -> RowWritesOnResume {
         let status = self.detail.record.payment_status.as_ref();
         let payment = match (
-            self.has_row_to_write(Relation::Payments),
+            self.has_row_that_resume_would_write(Relation::Payments),
             effects.inserts_payment,
         ) {
             (true, _) if status.is_some_and(PaymentStatus::is_final) => {
@@ -117,7 +117,7 @@ impl IdempotencyRecordRow {
             (false, false) => PaymentRowWriteOnResume::None,
         };
         let is_written = |relation: Relation| {
-            self.has_row_to_write(relation)
+            self.has_row_that_resume_would_write(relation)
                 && (relation != Relation::Payments || payment != PaymentRowWriteOnResume::Kept)
         };
         let [on_payment, on_record] = effects.charge_on;
@@ -129,7 +129,7 @@ impl IdempotencyRecordRow {
             record: if self.has_open_record {
                 effects.record
             } else {
-                IdempotencyRecordWrite::None
+                IdempotencyRecordWriteOnResume::None
             },
             order: effects.order,
             expiry: effects.expiry,
@@ -141,14 +141,14 @@ impl IdempotencyRecordRow {
         }
     }
 
-    /// Converts the row to an idempotency record's details, including how the table mapping lets this operation be held
-    /// and finished.
+    /// Converts the database row to the details of an idempotency record. The details include how, under the table
+    /// mapping, an operator can put this payment on hold and mark it as paid or failed.
     fn into_record_detail(self, profile: &QueryProfile) -> RecordDetail {
         let terms = &profile.terms;
-        let has_row = |relation: Relation| self.has_row_to_write(relation);
-        let finisher = |effects: Option<DirectWriteEffects>| {
+        let has_row = |relation: Relation| self.has_row_that_resume_would_write(relation);
+        let finisher = |effects: Option<ResumeFunctionWrites>| {
             effects.map_or(ResumeExecutor::Service, |effects| {
-                ResumeExecutor::Function(self.recovery_step_writes(effects))
+                ResumeExecutor::Function(self.rows_written_by_recovery_step(effects))
             })
         };
         let terms = PaymentMappingDetails {
@@ -280,7 +280,7 @@ struct IdempotencyRecordQuery<'i> {
 impl IdempotencyRecordQuery<'_> {
     fn approval_query_parameters(&self) -> [SqlParameter; 3] {
         let [scope, key, most] =
-            SqlParameter::scope_key_and_limit(self.id, MAX_APPROVALS_PER_RECORD);
+            SqlParameter::for_record_id_and_row_limit(self.id, MAX_APPROVALS_PER_RECORD);
         [most, scope, key]
     }
 
@@ -295,7 +295,7 @@ impl IdempotencyRecordQuery<'_> {
             ),
             bound.named_query_request(
                 NamedQuery::Evidence,
-                &SqlParameter::scope_key_and_limit(self.id, MAX_LOOKUPS_PER_RECORD),
+                &SqlParameter::for_record_id_and_row_limit(self.id, MAX_LOOKUPS_PER_RECORD),
             ),
             bound.named_query_request(NamedQuery::Approvals, &self.approval_query_parameters()),
             bound.named_query_request(NamedQuery::Requests, &self.approval_query_parameters()),
@@ -303,7 +303,7 @@ impl IdempotencyRecordQuery<'_> {
                 NamedQuery::Timeline,
                 &self
                     .known
-                    .key_and_order_parameters(self.id, MAX_TIMELINE_EVENTS),
+                    .payment_query_parameters(self.id, MAX_TIMELINE_EVENTS),
             ),
         ]
         .into_iter()
@@ -322,15 +322,15 @@ impl IdempotencyRecordQuery<'_> {
         let evidence: Vec<Evidence> = asking
             .run_optional_query(
                 NamedQuery::Evidence,
-                &SqlParameter::scope_key_and_limit(self.id, MAX_LOOKUPS_PER_RECORD),
+                &SqlParameter::for_record_id_and_row_limit(self.id, MAX_LOOKUPS_PER_RECORD),
             )
             .await?;
-        let approvals: Vec<ApprovalRequest> = empty_if_undecodable(
+        let approvals: Vec<ApprovalRequest> = empty_list_if_rows_undecodable(
             asking
                 .run_optional_query(NamedQuery::Approvals, &self.approval_query_parameters())
                 .await,
         )?;
-        let resumes: Vec<ResumeRequest> = empty_if_undecodable(
+        let resumes: Vec<ResumeRequest> = empty_list_if_rows_undecodable(
             asking
                 .run_optional_query(NamedQuery::Requests, &self.approval_query_parameters())
                 .await,
@@ -341,7 +341,7 @@ impl IdempotencyRecordQuery<'_> {
                 NamedQuery::Timeline,
                 &self
                     .known
-                    .key_and_order_parameters(self.id, MAX_TIMELINE_EVENTS),
+                    .payment_query_parameters(self.id, MAX_TIMELINE_EVENTS),
             )
             .await;
         Ok(Some(RecordWithHistory {
@@ -365,7 +365,7 @@ impl DiscoveredPaymentIds {
 
     /// Returns the SQL parameters of the query `get_record` for this idempotency record.
     fn record_query_parameters(&self, id: &RecordId) -> [SqlParameter; 4] {
-        let [scope, key, _, order] = self.key_and_order_parameters(id, 1);
+        let [scope, key, _, order] = self.payment_query_parameters(id, 1);
         let payment = self
             .payment
             .as_ref()
@@ -375,8 +375,8 @@ impl DiscoveredPaymentIds {
 
     /// Returns the SQL parameters of a query about one payment operation: its scope, its key, a row limit and its order
     /// id.
-    pub(super) fn key_and_order_parameters(&self, id: &RecordId, most: i64) -> [SqlParameter; 4] {
-        let [scope, key, most] = SqlParameter::scope_key_and_limit(id, most);
+    pub(super) fn payment_query_parameters(&self, id: &RecordId, most: i64) -> [SqlParameter; 4] {
+        let [scope, key, most] = SqlParameter::for_record_id_and_row_limit(id, most);
         [scope, key, most, self.order_id_parameter()]
     }
 }
@@ -414,9 +414,11 @@ async fn read_record_detail(
     Ok(Some(detail))
 }
 
-/// Returns an empty list if the rows cannot be decoded. Such rows approve nothing, so an action that needs approval is
-/// refused.
-fn empty_if_undecodable<T>(asked: Result<Vec<T>, StoreError>) -> Result<Vec<T>, StoreError> {
+/// Replaces a decoding error with an empty list of rows. Rows that cannot be decoded grant no approval, so an action
+/// that needs one is refused.
+fn empty_list_if_rows_undecodable<T>(
+    asked: Result<Vec<T>, StoreError>,
+) -> Result<Vec<T>, StoreError> {
     if matches!(asked, Err(StoreError::Contract { .. })) {
         Ok(Vec::new())
     } else {

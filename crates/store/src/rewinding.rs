@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::lock_ignoring_poison;
 use super::postgres::PgStore;
 use guard::record_facts::RecordWithHistory;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{PaymentId, RecordId};
-use rehearsal::crash::{CrashModel, CrashSurvival};
+use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::history::SampledPaymentOperation;
 
 /// The payment operations whose outcome this store hides from its reads, to simulate a crash in a rehearsal.
@@ -15,16 +15,16 @@ use rehearsal::history::SampledPaymentOperation;
 pub(super) struct SimulatedCrashState {
     crash: CrashModel,
     records: BTreeSet<RecordId>,
-    /// The payments that would not store their charge's id yet at the time of the simulated crash.
+    /// The payments whose rows would not have stored the provider's charge id yet at the time of the simulated crash.
     payments: BTreeSet<PaymentId>,
-    /// Whether the service inserts a payment last and does not link it to the idempotency record. The row that stores a
-    /// charge is then the one that the crash would have lost.
+    /// Whether the service inserts the payment row only on completion, and does not link it to the idempotency record.
+    /// The simulated crash would then have lost the payment row that stores the charge.
     has_unlinked_payments: bool,
 }
 
 impl PgStore {
-    /// Makes this store read these payment operations as the crash would have left them. Provider look-ups then run
-    /// unchanged. Such a store must not be used for anything but a rehearsal.
+    /// Makes this store return these payment operations as a simulated crash would have left them, so that the normal
+    /// provider look-up code can run on them. The store must afterwards be used only for the rehearsal.
     pub fn simulate_crash(&self, operations: &[SampledPaymentOperation], crash: CrashModel) {
         let records = operations.iter().map(|one| &one.detail.record);
         let payments = records.clone().flat_map(|record| {
@@ -34,10 +34,10 @@ impl PgStore {
         let is_unlinked = records.clone().all(|record| record.payment.is_none());
         **lock_ignoring_poison(&self.rewound) = SimulatedCrashState {
             crash,
-            has_unlinked_payments: is_unlinked && crash.payment_row == CrashSurvival::Lost,
+            has_unlinked_payments: is_unlinked && crash.payment_row == KeptOrLostInCrash::Lost,
             records: records.map(|record| record.id.clone()).collect(),
             payments: payments
-                .filter(|_| crash.provider_id == CrashSurvival::Lost)
+                .filter(|_| crash.provider_id == KeptOrLostInCrash::Lost)
                 .collect(),
         };
     }
@@ -49,11 +49,13 @@ impl PgStore {
         if !rewound.records.contains(&id) {
             return;
         }
-        rewound.crash.rewind_to_crash(&mut facts.detail, facts.at);
+        rewound
+            .crash
+            .simulate_crash_of_completed_payment(&mut facts.detail, facts.at);
         let order = &mut facts.detail.record.order;
         *order = order.take().or(self.discovered_payment_ids(&id).order);
         facts.evidence.clear();
-        facts.timeline = Answer::known(Vec::new(), facts.at);
+        facts.timeline = DatabaseQueryOutcome::known(Vec::new(), facts.at);
     }
 
     /// Whether the simulated crash of a rehearsal hides the charge id that this payment stores.

@@ -14,7 +14,7 @@ use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::chain::AuditChainRow;
 use guard::log::LogEntry;
 use monitor::snapshot::{
-    ChangeEvent, Escalation, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
+    ChangeEvent, EscalatedRecord, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
 };
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
@@ -22,8 +22,8 @@ use payments::live::{ChargeRowMatch, PaymentMethodGroup, PaymentRow};
 use payments::rates::ResponseCounts;
 use payments::record::{Lease, Record};
 use payments::rule::RuleViolation;
-use payments::settlement::{Break, LoadedSettlementReport};
-use payments::terms::ProviderKeyOwner;
+use payments::settlement::{LoadedSettlementReport, SettlementBreak};
+use payments::terms::ProviderIdempotencyKeyOwner;
 use payments::timeline::TimelineEntry;
 
 pub use column::Field;
@@ -53,7 +53,7 @@ rows! {
         id: "key", order: "order_id", payment: "payment_id", status, payment_status, recovery_point, lease, attempt, provider,
         provider_ref, money: "amount", first_key_use, created_at, changed_at, owner, version
     }
-    ProviderKeyOwner { provider_key, id: "key", order: "order_id" }
+    ProviderIdempotencyKeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
     ChargeRowMatch { charge: "nth", tie, row, recorded_refunds, placement }
@@ -65,7 +65,7 @@ rows! {
     ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
     RecoveryWorkerStatus { last_at, last_what, next_at }
     RejectedClient { scope, route, key, conflicts, mismatches, last_at }
-    Escalation { id, owner, by, at, note }
+    EscalatedRecord { id, owner, by, at, note }
     TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount" }
     RuleViolation {
         scope, key, order: "order_id", payment: "payment_id", reference: "ref", money: "amount", at, detail
@@ -90,7 +90,7 @@ rows! {
     LoadedSettlementReport {
         hash, name, provider, lines, matched, loaded_at, from: "from_at", to: "to_at", ours, theirs, stated
     }
-    Break {
+    SettlementBreak {
         number: "id", kind, provider, provider_ref: "ref", record: "key", order: "order_id", payment: "payment_id",
         ours: "ours_amount", theirs: "theirs_amount", at, first_seen, owner, report, line
     }

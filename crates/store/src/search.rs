@@ -13,8 +13,8 @@ use payments::time::Instant;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::search_term::{AmountAndDateTerm, SearchTerm, alternative_id_spellings};
-use triage::verdict::Cause;
-use triage::zone::ShopZone;
+use triage::verdict::DoubleChargeCause;
+use triage::zone::ShopTimeZone;
 
 /// How many payments of one amount are read for one day.
 const MAX_AMOUNT_MATCHES_PER_DAY: i64 = 200;
@@ -60,7 +60,7 @@ impl PgStore {
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
         let mut found = match clue {
             SearchTerm::Id(id) => self.search_by_id(id).await,
-            SearchTerm::Respelled(id) => self.search_by_other_spelling(id).await,
+            SearchTerm::Respelled(id) => self.search_by_alternative_id_spellings(id).await,
             SearchTerm::Hint(hint) => self.search_by_email_or_card_digits(hint).await,
             SearchTerm::Paid(paid) => self.search_by_amount(paid).await,
         }?;
@@ -103,7 +103,7 @@ impl PgStore {
     }
 
     /// Returns the shop's time zone as it was at the given time. `None` stands for UTC.
-    pub async fn shop_time_zone(&self, at: Instant) -> Result<Option<ShopZone>, StoreError> {
+    pub async fn shop_time_zone(&self, at: Instant) -> Result<Option<ShopTimeZone>, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let work = async |reading: &mut ReadOnlyConnection| {
             mapping::zone::fetch_application_time_zone(&bound.schema, at, reading).await
@@ -111,7 +111,7 @@ impl PgStore {
         let (name, offset) = self
             .run_interactive_read(self.options.read_within, "reading the time zone", work)
             .await?;
-        Ok(ShopZone::new(name, offset))
+        Ok(ShopTimeZone::new(name, offset))
     }
 
     async fn search_by_id(&self, id: &str) -> Result<Vec<PaymentSearchMatch>, StoreError> {
@@ -143,7 +143,7 @@ impl PgStore {
 
     /// Searches for an id in the other spellings that an index can find, and then in any letter case among recent
     /// payments.
-    async fn search_by_other_spelling(
+    async fn search_by_alternative_id_spellings(
         &self,
         id: &str,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
@@ -189,11 +189,16 @@ impl PgStore {
     /// Finds other purchases that were affected by the same cause since a given time, newest first.
     pub async fn find_orders_with_same_cause(
         &self,
-        cause: Cause,
+        cause: DoubleChargeCause,
         since: Instant,
     ) -> Result<Vec<AffectedPurchase>, StoreError> {
         let kept = self.options.policy.rules.retention_s;
-        if kept.is_none() && matches!(cause, Cause::KeyExpired | Cause::RecordDeleted) {
+        if kept.is_none()
+            && matches!(
+                cause,
+                DoubleChargeCause::KeyExpired | DoubleChargeCause::RecordDeleted
+            )
+        {
             let why =
                 "the retention period of keys is not configured. Set retention in [policy.rules]"
                     .to_owned();

@@ -18,10 +18,10 @@ use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time::Instant;
-use rehearsal::crash::{CrashModel, CrashSurvival};
+use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::history::{
-    MappedTable, OperationRowKind, Outcome, PaymentHistorySample, Row, SampledPaymentOperation,
-    TableColumn, UnfinishedRow,
+    MappedTable, PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome,
+    SampledPaymentOperation, SampledRow, TableColumn, UnfinishedRow,
 };
 
 /// The number of finished payment operations that a rehearsal samples.
@@ -36,40 +36,40 @@ struct FinishedOperationSample {
     #[serde(flatten)]
     id: RecordId,
     payment: Option<PaymentId>,
-    outcome: Outcome,
+    outcome: SampledOperationOutcome,
 }
 
 #[derive(Deserialize)]
 struct UnfinishedRowSample {
-    part: OperationRowKind,
+    part: PaymentOperationRowKind,
     created_at: Instant,
     has_charge: bool,
     #[serde(flatten)]
-    ids: Row,
+    ids: SampledRow,
 }
 
 #[derive(Deserialize)]
 struct SampledTableRow {
-    row: Option<Row>,
+    row: Option<SampledRow>,
     utc_offset: Option<i64>,
 }
 
-fn table_for_row_kind(part: OperationRowKind) -> Relation {
+fn table_for_row_kind(part: PaymentOperationRowKind) -> Relation {
     match part {
-        OperationRowKind::Record => Relation::IdempotencyKeys,
-        OperationRowKind::Payment => Relation::Payments,
-        OperationRowKind::Order => Relation::Orders,
+        PaymentOperationRowKind::Record => Relation::IdempotencyKeys,
+        PaymentOperationRowKind::Payment => Relation::Payments,
+        PaymentOperationRowKind::Order => Relation::Orders,
     }
 }
 
 impl PgStore {
-    /// Samples finished and unfinished rows for a rehearsal. Payment operations that `unstuck` finished say nothing
-    /// about the service, and are left out.
+    /// Samples the service's finished and unfinished rows for a rehearsal, which is a dry run of resuming. Payments
+    /// that `unstuck` finished are left out, because they do not show what the service writes.
     pub async fn sample_service_history(&self) -> Result<PaymentHistorySample, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let schema = &bound.schema;
         let sampled: Vec<FinishedOperationSample> = self
-            .run_sampling_query(schema, "finished", FINISHED_OPERATION_SAMPLE_SIZE)
+            .run_history_sample_query(schema, "finished", FINISHED_OPERATION_SAMPLE_SIZE)
             .await?;
         let ids: Vec<RecordId> = sampled.iter().map(|one| one.id.clone()).collect();
         let facts = self.load_records_with_history(&ids).await?;
@@ -82,7 +82,7 @@ impl PgStore {
             ..PaymentHistorySample::default()
         };
         let unfinished: Vec<UnfinishedRowSample> = match self
-            .run_sampling_query(schema, "unfinished", UNFINISHED_ROW_SAMPLE_SIZE)
+            .run_history_sample_query(schema, "unfinished", UNFINISHED_ROW_SAMPLE_SIZE)
             .await
         {
             Ok(unfinished) => unfinished,
@@ -93,12 +93,12 @@ impl PgStore {
                 Vec::new()
             }
         };
-        for part in OperationRowKind::ALL {
+        for part in PaymentOperationRowKind::ALL {
             let Some(mut table) = describe_mapped_table(schema, table_for_row_kind(part)) else {
                 continue;
             };
             if let Err(why) = self
-                .read_table_columns_and_rows(
+                .load_table_columns_and_sampled_rows(
                     schema,
                     part,
                     &mut table,
@@ -153,23 +153,28 @@ impl PgStore {
                 .map(|(_, charge)| charge.to_string())
                 .collect(),
         );
-        let found: BTreeMap<ProviderRef, Row> = self.fetch_json_document(&query, &[given]).await?;
+        let found: BTreeMap<ProviderRef, SampledRow> =
+            self.fetch_json_document(&query, &[given]).await?;
         for (operation, charge) in &mut unpaired {
             let text = |name: &str| found.get(*charge)?.get(name)?.as_str();
             let record = &mut operation.detail.record;
             record.payment = text("payment").map(PaymentId::new);
             record.order = text("order").map(OrderId::new).or(record.order.take());
         }
-        let parts = [OperationRowKind::Payment, OperationRowKind::Order].into_iter();
+        let parts = [
+            PaymentOperationRowKind::Payment,
+            PaymentOperationRowKind::Order,
+        ]
+        .into_iter();
         for part in parts.filter(|part| history.tables.contains_key(part)) {
             let paired = unpaired.iter_mut().map(|(operation, _)| &mut **operation);
-            self.attach_rows_to_operations(&bound.schema, part, paired.collect())
+            self.load_table_rows_into_operations(&bound.schema, part, paired.collect())
                 .await?;
         }
         Ok(())
     }
 
-    async fn run_sampling_query<T: DeserializeOwned>(
+    async fn run_history_sample_query<T: DeserializeOwned>(
         &self,
         schema: &Schema,
         name: &str,
@@ -205,10 +210,10 @@ impl PgStore {
         )?)
     }
 
-    async fn read_table_columns_and_rows(
+    async fn load_table_columns_and_sampled_rows(
         &self,
         schema: &Schema,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         table: &mut MappedTable,
         unfinished: &[UnfinishedRowSample],
         operations: &mut [SampledPaymentOperation],
@@ -232,21 +237,21 @@ impl PgStore {
             })
         };
         table.unfinished = own.into_iter().zip(rows).filter_map(with_time).collect();
-        self.attach_rows_to_operations(schema, part, operations.iter_mut().collect())
+        self.load_table_rows_into_operations(schema, part, operations.iter_mut().collect())
             .await
     }
 
-    async fn attach_rows_to_operations(
+    async fn load_table_rows_into_operations(
         &self,
         schema: &Schema,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         operations: Vec<&mut SampledPaymentOperation>,
     ) -> Result<(), StoreError> {
-        let targets: Vec<Row> = operations
+        let targets: Vec<SampledRow> = operations
             .iter()
             .map(|operation| {
                 let record = &operation.detail.record;
-                Row::from_iter([
+                SampledRow::from_iter([
                     ("scope".to_owned(), json!(record.id.scope)),
                     ("key".to_owned(), json!(record.id.key)),
                     ("payment_id".to_owned(), json!(record.payment)),
@@ -260,7 +265,7 @@ impl PgStore {
             .await?;
         for (operation, stored) in operations.into_iter().zip(rows) {
             operation.rows.extend(stored.row.map(|row| (part, row)));
-            if part != OperationRowKind::Order && operation.utc_offset == 0 {
+            if part != PaymentOperationRowKind::Order && operation.utc_offset == 0 {
                 operation.utc_offset = stored.utc_offset.unwrap_or_default();
             }
         }
@@ -270,14 +275,14 @@ impl PgStore {
     async fn fetch_sampled_table_rows(
         &self,
         schema: &Schema,
-        part: OperationRowKind,
-        targets: impl Iterator<Item = Row>,
+        part: PaymentOperationRowKind,
+        targets: impl Iterator<Item = SampledRow>,
     ) -> Result<Vec<SampledTableRow>, StoreError> {
         let numbered = targets.enumerate().map(|(n, mut target)| {
             target.insert("n".to_owned(), n.into());
             target
         });
-        let targets: Vec<Row> = numbered.collect();
+        let targets: Vec<SampledRow> = numbered.collect();
         match schema.operation_rows_query(table_for_row_kind(part)) {
             Some(query) if !targets.is_empty() => {
                 self.fetch_json_document(&query, &[SqlParameter::json(&targets)])
@@ -302,9 +307,9 @@ fn operation_from_sample(
     let record = &facts.detail.record;
     let is_sampled_payment = sampled.payment.is_none() || sampled.payment == record.payment;
     let outcome = match (&record.payment_status, sampled.outcome) {
-        (Some(PaymentStatus::Failed), _) => Outcome::Declined,
-        (Some(PaymentStatus::Succeeded), _) => Outcome::Paid,
-        (Some(_), _) => Outcome::Refunded,
+        (Some(PaymentStatus::Failed), _) => SampledOperationOutcome::Declined,
+        (Some(PaymentStatus::Succeeded), _) => SampledOperationOutcome::Paid,
+        (Some(_), _) => SampledOperationOutcome::Refunded,
         (None, outcome) => outcome,
     };
     let is_services = facts.resumes.is_empty() && record.status == RecordStatus::Done;
@@ -353,8 +358,8 @@ fn describe_mapped_table(schema: &Schema, relation: Relation) -> Option<MappedTa
     })
 }
 
-/// Returns the role, such as `provider_ref`, that the table mapping gives to this column alone. If a column has two
-/// roles, the later one counts, as with a lease that becomes an expiry.
+/// Returns the column role, such as `provider_ref`, that the table mapping assigns directly to this column. If the
+/// column has two roles, such as a lease that later serves as an expiry, the later role is returned.
 fn mapped_role_of_column(
     schema: &Schema,
     relation: Relation,
@@ -386,16 +391,16 @@ fn mapped_role_of_column(
     Some(if is_charge { "provider_ref" } else { role }.to_owned())
 }
 
-/// Infers what a crash of the service would lose. It loses the charge's id unless the service stores that first, as it
-/// does with a checkout session.
+/// Infers which data the payment service would lose in a crash. The charge's id is lost unless the service stores it
+/// beforehand, as it does with a checkout session.
 fn infer_data_lost_in_crash(
     schema: &Schema,
     history: &PaymentHistorySample,
     unfinished: &[UnfinishedRowSample],
 ) -> CrashModel {
-    let is_payment_first =
-        schema.is_mapped("payments.unfinished") || !schema.is_mapped("idempotency_keys");
-    let stores_id_first = |part: OperationRowKind| {
+    let is_payment_first = schema.meets_mapping_condition("payments.unfinished")
+        || !schema.meets_mapping_condition("idempotency_keys");
+    let stores_id_first = |part: PaymentOperationRowKind| {
         let own = unfinished.iter().filter(|one| one.part == part);
         let columns = history
             .tables
@@ -411,16 +416,16 @@ fn infer_data_lost_in_crash(
         }
     };
     let is_kept = |role: &str| {
-        CrashSurvival::kept_if(
-            is_payment_first || schema.is_mapped(&format!("idempotency_keys.{role}")),
+        KeptOrLostInCrash::kept_if(
+            is_payment_first || schema.meets_mapping_condition(&format!("idempotency_keys.{role}")),
         )
     };
     CrashModel {
-        provider_id: CrashSurvival::kept_if(
-            stores_id_first(OperationRowKind::Record)
-                || (is_payment_first && stores_id_first(OperationRowKind::Payment)),
+        provider_id: KeptOrLostInCrash::kept_if(
+            stores_id_first(PaymentOperationRowKind::Record)
+                || (is_payment_first && stores_id_first(PaymentOperationRowKind::Payment)),
         ),
-        payment_row: CrashSurvival::kept_if(is_payment_first),
+        payment_row: KeptOrLostInCrash::kept_if(is_payment_first),
         order: is_kept("order_id"),
         amount: is_kept("amount"),
         has_lease: schema.has_lease(),

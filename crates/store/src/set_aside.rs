@@ -8,7 +8,7 @@ use monitor::store_error::StoreError;
 use payments::record::Record;
 
 impl PgStore {
-    /// Reads the newest open payments that put no money at risk, oldest first.
+    /// Reads the most recent of the open payments that put no money at risk, and returns them sorted oldest first.
     pub async fn open_payments_not_at_risk(&self) -> Result<Vec<Record>, StoreError> {
         let open_payments = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
         let given = [

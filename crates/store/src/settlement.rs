@@ -20,7 +20,7 @@ use monitor::store_error::StoreError;
 use payments::ids::{LogId, Operator, ProviderName};
 use payments::money::Totals;
 use payments::settlement::{BreakKind, LoadedSettlementReport};
-use pgconnect::Session;
+use pgconnect::DatabaseSession;
 
 /// The timeout for storing one batch of a settlement report's lines, or for comparing the whole report. It is long
 /// because a report can have a million lines.
@@ -53,13 +53,13 @@ pub struct ReportLoadSummary {
     pub breaks: BTreeMap<String, u64>,
     /// The number of lines of each kind that is never compared, such as `fee`.
     pub skipped: BTreeMap<String, u64>,
-    /// The number of charges that have no time.
+    /// The number of charges for which the settlement report gives no time.
     pub without_time: u64,
-    /// The other providers' names under which the same file is loaded.
+    /// The names of other providers for which the same settlement report file has already been loaded.
     pub other_names: Vec<ProviderName>,
 }
 
-/// A request to take back a loaded report.
+/// A request to withdraw a settlement report that was loaded earlier.
 #[derive(Debug, Clone, Copy, serde::Serialize)]
 pub struct ReportWithdrawalRequest<'a> {
     /// The report's file name, or at least eight digits of its hash.
@@ -72,7 +72,7 @@ pub struct ReportWithdrawalRequest<'a> {
 #[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
 pub struct ReportWithdrawalResult {
     pub log: LogId,
-    /// A sentence that names the report.
+    /// A sentence that says which settlement report was withdrawn.
     pub what: String,
 }
 
@@ -110,7 +110,7 @@ pub enum ReportStorageError {
 /// A database connection on which a settlement report is loaded.
 pub struct ReportLoadSession<'s> {
     store: &'s PgStore,
-    line: Session,
+    line: DatabaseSession,
     environment: String,
     operator: Operator,
 }
@@ -149,7 +149,7 @@ impl<'s> ReportLoadSession<'s> {
         match response.get("number").and_then(Value::as_i64) {
             Some(load) => Ok(ReportLoadStartOutcome::Loading(ReportLoadId(load))),
             None => Ok(ReportLoadStartOutcome::LoadedBefore(Box::new(
-                parse_report_load_response(response)?,
+                parse_settlement_function_response(response)?,
             ))),
         }
     }
@@ -176,7 +176,7 @@ impl<'s> ReportLoadSession<'s> {
                 json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}),
             )
             .await?;
-        parse_report_load_response(response)
+        parse_settlement_function_response(response)
     }
 
     /// Withdraws a report, so that it is no longer used anywhere, and writes that to the audit log. Its rows are kept.
@@ -188,7 +188,7 @@ impl<'s> ReportLoadSession<'s> {
         if let Value::Object(order) = &mut order {
             order.insert("step".to_owned(), json!("withdraw"));
         }
-        parse_report_load_response(self.call_settlement_sql_function(order).await?)
+        parse_settlement_function_response(self.call_settlement_sql_function(order).await?)
     }
 
     pub async fn close(self) {
@@ -223,7 +223,7 @@ impl<'s> ReportLoadSession<'s> {
     }
 }
 
-fn parse_report_load_response<T: serde::de::DeserializeOwned>(
+fn parse_settlement_function_response<T: serde::de::DeserializeOwned>(
     response: Value,
 ) -> Result<T, ReportStorageError> {
     serde_json::from_value(response).map_err(|why| {

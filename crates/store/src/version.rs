@@ -9,8 +9,8 @@ use monitor::store_error::StoreError;
 /// `queries/install/migrations`.
 pub const CURRENT_SCHEMA_VERSION: i32 = 4;
 
-/// Finds the signs of an installation in the catalogue, because a login need not have any privilege in the schema.
-/// Versions 1 and 2 stored no version number.
+/// The SQL that detects an installation of schema `unstuck` from the system catalogue, because a database user may have
+/// no privilege in that schema. Versions 1 and 2 of the schema stored no version number.
 const INSTALLATION_MARKERS_SQL: &str = include_str!("version.sql");
 
 const VERSION_NUMBER_SQL: &str =
@@ -28,7 +28,7 @@ pub enum SchemaVersion {
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
-struct InstallationMarkers {
+struct UnstuckSchemaPresence {
     is_installed: bool,
     has_target: bool,
     has_reports: bool,
@@ -36,9 +36,9 @@ struct InstallationMarkers {
     may_read_number: bool,
 }
 
-rows! { InstallationMarkers { is_installed, has_target, has_reports, has_number, may_read_number } }
+rows! { UnstuckSchemaPresence { is_installed, has_target, has_reports, has_number, may_read_number } }
 
-pub(crate) fn installation_markers_request() -> StatementRequest {
+pub(crate) fn detect_installed_schema_request() -> StatementRequest {
     StatementRequest::catalogue_query(INSTALLATION_MARKERS_SQL, &[])
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn installation_markers_request() -> StatementRequest {
 pub(crate) async fn read_schema_version(
     reading: &mut ReadOnlyConnection,
 ) -> Result<(SchemaVersion, SchemaInstallLevel), StoreError> {
-    let traces: InstallationMarkers = expect_single_row(
+    let traces: UnstuckSchemaPresence = expect_single_row(
         reading
             .query_catalogue(INSTALLATION_MARKERS_SQL, &[])
             .await?,
@@ -57,36 +57,36 @@ pub(crate) async fn read_schema_version(
         CURRENT_SCHEMA_VERSION
     };
     Ok(match traces {
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             is_installed: false,
             ..
         } => (SchemaVersion::Missing, SchemaInstallLevel::No),
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             has_number: true,
             may_read_number: false,
             ..
         } => (SchemaVersion::Current, SchemaInstallLevel::Hidden),
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             has_number: true, ..
         } if number > CURRENT_SCHEMA_VERSION => {
             (SchemaVersion::Newer(number), SchemaInstallLevel::Current)
         }
         // Version 4 changed only functions, so every query can read version 3.
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             has_number: true, ..
         } if number < CURRENT_SCHEMA_VERSION => {
             (SchemaVersion::Older(number), SchemaInstallLevel::Current)
         }
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             has_number: true, ..
         } => (SchemaVersion::Current, SchemaInstallLevel::Current),
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             has_target: false, ..
         } => (SchemaVersion::Older(1), SchemaInstallLevel::LogOnly),
-        InstallationMarkers {
+        UnstuckSchemaPresence {
             has_reports: false, ..
         } => (SchemaVersion::Older(2), SchemaInstallLevel::Log),
-        InstallationMarkers { .. } => (SchemaVersion::Older(2), SchemaInstallLevel::Reports),
+        UnstuckSchemaPresence { .. } => (SchemaVersion::Older(2), SchemaInstallLevel::Reports),
     })
 }
 

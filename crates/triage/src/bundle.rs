@@ -33,7 +33,7 @@ pub enum EvidenceBundleReadError {
     /// The file is neither TOML nor JSON.
     #[error("the bundle is not valid TOML or JSON: {0}")]
     NoDocument(String),
-    /// A field has the wrong type or exceeds a size limit.
+    /// The file does not describe a valid support case, because a field has the wrong type or exceeds a size limit.
     #[error(transparent)]
     NoCase(#[from] SupportCaseParseError),
     /// The evidence bundle has more values than the limit allows.

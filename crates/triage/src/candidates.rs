@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::case::is_keyless_payment_id;
-use crate::zone::{ShopZone, shop_local_time};
+use crate::zone::{ShopTimeZone, shop_local_time};
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
@@ -13,18 +13,18 @@ use payments::time::Instant;
 /// other scopes.
 pub const MAX_SEARCH_CANDIDATES: usize = 50;
 
-/// A candidate for an id a person typed.
+/// A payment that may be the one that a person is searching for, with the reason why it matches the search term.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentSearchMatch {
     pub id: RecordId,
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
-    /// The id that matched, or a note that the amount did.
+    /// The reason why the payment matched the search: the id that matched, or a note that the amount matched.
     pub why: String,
     pub money: Option<Money>,
     /// The time of the payment, or of the record's creation.
     pub at: Option<Instant>,
-    /// The kind of match.
+    /// The way in which the payment matched the search term.
     pub matched: SearchMatchKind,
     #[serde(flatten)]
     pub names: PaymentDisplayInfo,
@@ -82,7 +82,7 @@ impl PaymentSearchMatch {
 /// Formats the payments of one customer for a table: order, amount, time and status.
 pub fn customer_payment_table_rows(
     payments: &[PaymentSearchMatch],
-    zone: Option<&ShopZone>,
+    zone: Option<&ShopTimeZone>,
 ) -> Vec<[String; 4]> {
     let row = |one: &PaymentSearchMatch| {
         let at = one.at.map(|at| {
@@ -105,14 +105,14 @@ pub fn customer_payment_table_rows(
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SearchMatchKind {
-    /// By an id that the customer named.
+    /// The payment was found by an id that the customer gave.
     Id,
-    /// By a word that an id happens to equal: the word may mean something else, or the given amount or day differs.
+    /// A word of the customer's message equals an id, but the match is uncertain: the word may mean something else, or
+    /// the amount or day in the message differs.
     Word,
-    /// By an amount and a day. The payment may be another customer's, so the operator has to
-    /// choose.
+    /// The payment matched by its amount and day. It may belong to another customer, so the operator has to choose.
     Amount,
-    /// By an e-mail address or the last four digits of a card. Neither names an order, so the
-    /// operator has to choose.
+    /// The record matched by an e-mail address or the last four digits of a card. Neither identifies an order, so the
+    /// operator has to choose among the matches.
     Hint,
 }

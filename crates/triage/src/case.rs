@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::next::Next;
-use crate::verdict::Verdict;
-use crate::zone::ShopZone;
-use payments::calibration::Calibration;
-use payments::evidence::{Class, DisputeState, Refund, RefundVisibility};
+use crate::next::SupportNextStep;
+use crate::verdict::DoubleChargeVerdict;
+use crate::zone::ShopTimeZone;
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::{ChargeStatusClass, DisputeState, Refund, RefundVisibility};
 use payments::ids::{
     Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope,
 };
@@ -29,19 +29,19 @@ mod serde_names;
 /// The default time for which idempotency keys are kept, in hours.
 const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
 
-/// Everything known about one support question.
+/// A support case, which holds all the evidence about one customer's inquiry, such as whether they were charged twice.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Case {
+pub struct SupportCase {
     pub about: Option<String>,
     pub asked: Option<String>,
-    /// The records that the search found. If this is empty, `asked` selects the purchases.
+    /// The idempotency records that the search found. If this list is empty, the `asked` field selects the purchases.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub found: Vec<RecordId>,
     pub now: Option<Instant>,
     /// The retention of keys in hours. The default is 24.
     pub retention_hours: Option<u32>,
-    /// The retention in seconds. It takes precedence over the hours.
+    /// The time for which idempotency keys are kept, in seconds. It takes precedence over `retention_hours`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retention_s: Option<u64>,
     /// Whether an order may be paid more than once, if known.
@@ -53,61 +53,61 @@ pub struct Case {
     pub records: Option<Vec<IdempotencyKeyRecord>>,
     #[serde(rename = "payment", skip_serializing_if = "Option::is_none")]
     pub payments: Option<Vec<PaymentRow>>,
-    /// Logged changes of payments.
+    /// The logged status changes of the support case's payments.
     #[serde(rename = "transition", skip_serializing_if = "Option::is_none")]
     pub transitions: Option<Vec<PaymentStatusChange>>,
     #[serde(rename = "charge", skip_serializing_if = "Option::is_none")]
     pub charges: Option<Vec<Charge>>,
-    /// Provider events that arrived.
+    /// The webhook events that were received from the provider.
     #[serde(rename = "webhook", skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<Vec<Webhook>>,
-    /// Lines of the provider's report.
+    /// The lines of the provider's settlement report that concern this support case.
     #[serde(rename = "settlement", skip_serializing_if = "Option::is_none")]
     pub settlements: Option<Vec<SettlementLine>>,
-    /// The recovery table's step for each record, if it was evaluated.
+    /// The recovery step that was decided for each idempotency record, where a decision was made.
     #[serde(rename = "step", skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<RecordRecoveryStep>,
-    /// The keys that were not looked up, or whose look-up failed. The provider may have more
-    /// charges for them.
+    pub steps: Vec<RecommendedRecoveryStep>,
+    /// The idempotency keys that were not looked up at the provider, or whose look-up failed. The provider may have
+    /// more charges for them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub not_asked: Vec<RecordId>,
-    /// Sources of which not every row could be read, each with the reason.
+    /// The evidence sources that could be read only in part, each with the reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cut: Vec<String>,
-    /// Whether an empty response can be trusted. Bundles and look-ups of earlier releases have no
-    /// calibration.
+    /// The result of the test that shows whether an empty provider response can be trusted. Evidence bundles and
+    /// look-ups from earlier releases have none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub calibration: Option<Calibration>,
+    pub calibration: Option<LookUpCalibrationResult>,
     /// Charges of about the same time that no id ties to any payment or order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unattributed: Vec<Charge>,
-    /// The customer's other orders of the same amount and the same minutes.
+    /// The customer's other orders that have the same amount and were placed within minutes of this one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nearby: Vec<NearbyCustomerOrder>,
-    /// The look-ups that were made for this answer, if any were asked for.
+    /// A summary of the provider look-ups that were made for this support case, if any were requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lookup: Option<ProviderLookupSummary>,
-    /// The zone in which the reply names a day. Without one it is UTC.
+    /// The time zone for the dates in the reply to the customer. If it is not set, UTC is used.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub zone: Option<ShopZone>,
+    pub zone: Option<ShopTimeZone>,
 }
 
-/// A payment of another order of the same customer, and the verdict on that order.
+/// A payment that the same customer made for another order, together with the triage verdict on that order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NearbyCustomerOrder {
     pub payment: PaymentRow,
-    /// Absent while the provider has not been asked about it.
-    pub verdict: Option<Verdict>,
-    /// The charges of that order that were captured and not refunded.
+    /// The verdict on that order, or `None` until the order has been looked up at the provider.
+    pub verdict: Option<DoubleChargeVerdict>,
+    /// The ids of the other order's charges that were captured and not refunded.
     pub charges: Vec<ProviderRef>,
 }
 
-/// The field `lookup` of `triage --json`.
+/// A summary of a provider look-up, which `triage --json` prints in the field `lookup`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderLookupSummary {
     pub outcome: ProviderLookupResult,
-    /// Whether it counts as one of the two look-ups that prove absence.
+    /// Whether this look-up counts as one of the two that are needed to prove that no charge exists.
     pub counts_as_proof: bool,
 }
 
@@ -125,7 +125,7 @@ pub enum ProviderLookupResult {
 pub enum PaymentsAllowedPerOrder {
     /// A second payment is a double charge.
     Once,
-    /// Several times: renewals, split tender.
+    /// An order may be paid several times, as with renewals or split tender.
     Several,
 }
 
@@ -134,9 +134,9 @@ pub enum PaymentsAllowedPerOrder {
 #[serde(default)]
 pub struct LoggedApiRequest {
     pub at: Option<Instant>,
-    /// The namespace of its key.
+    /// The scope (tenant) within which the request's idempotency key is unique.
     pub scope: Option<Scope>,
-    /// Its idempotency key. Absent if it had none or the key is not known.
+    /// The request's idempotency key, or `None` if the request had none or the key is not known.
     pub key: Option<Key>,
     pub method: Option<String>,
     pub path: Option<String>,
@@ -146,12 +146,12 @@ pub struct LoggedApiRequest {
     pub currency: Option<String>,
     pub fingerprint: Option<String>,
     pub status: Option<u16>,
-    /// Whether the response was replayed from the record.
+    /// Whether the service replayed the response that was stored in the idempotency record.
     pub replayed: Option<bool>,
-    /// The scope of the record that the response came from, if the service logs it.
+    /// The scope (such as the tenant) of the idempotency record that the response came from, if the service logs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answered_scope: Option<Scope>,
-    /// The payment that the response named, if the service logs it.
+    /// The id of the payment that was returned in the API response, if the service logs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answered_payment: Option<PaymentId>,
 }
@@ -160,14 +160,14 @@ pub struct LoggedApiRequest {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct IdempotencyKeyRecord {
-    /// The namespace of its key.
+    /// The scope (tenant) within which the record's idempotency key is unique.
     pub scope: Option<Scope>,
     pub key: Option<Key>,
-    /// The fingerprint of the request it was made for.
+    /// The fingerprint of the request for which the idempotency record was created.
     pub fingerprint: Option<String>,
-    /// `processing` or `done`, as the service writes it.
+    /// The status of the idempotency record as the payment service writes it: `processing` or `done`.
     pub status: Option<String>,
-    /// The last step that the operation is known to have reached.
+    /// The recovery point, which is the last processing step that the request is known to have reached.
     pub recovery_point: Option<String>,
     /// The expiry of the lease.
     pub locked_until: Option<Instant>,
@@ -176,8 +176,8 @@ pub struct IdempotencyKeyRecord {
     /// The status of the stored response.
     pub response_code: Option<u16>,
     pub provider_ref: Option<ProviderRef>,
-    /// The creation time. A record that was deleted and created again is younger than its first
-    /// request.
+    /// The time at which the idempotency record was created. If the record was deleted and created again, this is later
+    /// than the first request with its key.
     pub created_at: Option<Instant>,
 }
 
@@ -190,18 +190,21 @@ pub struct PaymentRow {
     /// The order number that customers quote, where the orders table has one besides its id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_code: Option<OrderId>,
-    /// Present if the payment has succeeded and its order is not in the mapping's state `paid`.
+    /// The state of the payment's order. It is set only if the payment has succeeded but the order is not `paid`
+    /// according to the table mapping.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_state: Option<OrderStateDespitePayment>,
-    /// The status of such an order, as the application writes it.
+    pub order_state: Option<OrderStateAfterSuccessfulPayment>,
+    /// The order's status as the application writes it, if the payment has succeeded and the order is not in the state
+    /// `paid`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_status: Option<String>,
-    /// Whether its status says that it is authorised, and its order was placed on that hold.
+    /// Whether the payment's status says that it is authorised, and its order was placed on the strength of that
+    /// authorisation hold.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub holds_order: bool,
-    /// The namespace of its key.
+    /// The scope, or namespace, of the payment's idempotency key.
     pub scope: Option<Scope>,
-    /// The key it was made under.
+    /// The idempotency key under which the payment was made.
     pub key: Option<Key>,
     /// The customer, who is masked in every export.
     pub customer: Option<String>,
@@ -210,16 +213,18 @@ pub struct PaymentRow {
     /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
-    /// The provider, if known.
+    /// The provider that handles this payment, if it is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provider: Option<ProviderName>,
     pub provider_ref: Option<ProviderRef>,
     pub created_at: Option<Instant>,
     pub updated_at: Option<Instant>,
-    /// Whether its failure reason or a logged call shows a timeout. Absent if that was not checked.
+    /// Whether the payment's failure reason or a logged provider call shows a timeout. It is `None` if that was not
+    /// checked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timed_out: Option<bool>,
-    /// The reason why its provider cannot be queried, if there is one.
+    /// The reason why this payment cannot be looked up at any configured provider, or `None` if there is no such
+    /// reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<ProviderNotQueryableReason>,
 }
@@ -228,24 +233,26 @@ pub struct PaymentRow {
 /// most serious state comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OrderStateDespitePayment {
+pub enum OrderStateAfterSuccessfulPayment {
     Missing,
     Cancelled,
     Unpaid,
-    /// Neither the name of its status nor other orders show what the status means.
+    /// The meaning of the order's status is not known, because neither its name nor other orders reveal it.
     UnknownStatus,
-    /// There may be an ordinary reason, such as an archived order or an ended subscription.
+    /// The order's state may have an ordinary explanation, such as an archived order or an ended subscription.
     Undecided,
     /// Our database records a refund, a return or a dispute.
     Refunded,
     /// The payment may be a deposit, or a part of it was refunded.
     PartlyPaid,
-    /// Its status follows payment, as `shipped` does, and the mapping does not list it.
+    /// The order has a status that comes only after payment, such as `shipped`, and the table mapping does not list
+    /// that status.
     LaterStatus,
 }
 
-impl OrderStateDespitePayment {
-    /// Whether the customer is known to have no paid order.
+impl OrderStateAfterSuccessfulPayment {
+    /// Whether the order is missing, cancelled or unpaid, so that the customer is known to have no paid order despite
+    /// the payment.
     pub fn is_missing_cancelled_or_unpaid(self) -> bool {
         matches!(self, Self::Missing | Self::Cancelled | Self::Unpaid)
     }
@@ -255,9 +262,9 @@ impl OrderStateDespitePayment {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ProviderNotQueryableReason {
-    /// It involves no provider: a bank transfer, cash, a gift card.
+    /// The payment was made with a method that involves no provider, such as a bank transfer, cash or a gift card.
     OtherMethod,
-    /// Its provider is not in the configuration.
+    /// The payment's provider is not in the configuration.
     NoAdapter,
 }
 
@@ -272,7 +279,7 @@ pub struct PaymentStatusChange {
     #[serde(with = "serde_names::status")]
     pub to: Option<PaymentStatus>,
     pub at: Option<Instant>,
-    /// The author and the reason, such as `api: provider timeout`.
+    /// Who changed the payment's status and why, such as `api: provider timeout`.
     pub by: Option<String>,
 }
 
@@ -280,31 +287,32 @@ pub struct PaymentStatusChange {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Charge {
-    /// The provider's id for it.
+    /// The provider's id for the charge.
     #[serde(rename = "ref")]
     pub provider_ref: Option<ProviderRef>,
     /// Other ids of the same charge: reports and events may use one of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub aliases: Vec<ProviderRef>,
-    /// Our reference as the provider stored it: an order or a payment of ours.
+    /// The merchant reference that the provider stored with the charge, which identifies one of our orders or payments.
     pub reference: Option<String>,
-    /// The order as the provider stored it, where it keeps it apart from the reference.
+    /// The order id that the provider stored on the charge, if the provider has a field for it besides the merchant
+    /// reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<OrderId>,
-    /// The idempotency key of the charge. It is empty if none was sent, and absent if it is not
-    /// known.
+    /// The idempotency key that was sent to the provider with the charge. It is an empty string if no key was sent, and
+    /// `None` if that is not known.
     pub provider_key: Option<ProviderKey>,
-    /// Its provider-neutral state.
+    /// The provider-neutral state of the charge.
     #[serde(deserialize_with = "serde_names::class::deserialize")]
-    pub class: Option<Class>,
+    pub class: Option<ChargeStatusClass>,
     /// The requested amount in minor units.
     pub amount: Option<i64>,
     pub captured: Option<i64>,
     pub refunded: Option<i64>,
     pub currency: Option<String>,
-    /// When it was made, by the provider's clock.
+    /// The time at which the charge was created, by the provider's clock.
     pub created_at: Option<Instant>,
-    /// The reason why it may not be ours, if there is one.
+    /// The reason why the charge may not be ours, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "doubt")]
     pub warning: Option<String>,
@@ -321,10 +329,11 @@ pub struct Charge {
     pub refunds: Vec<Refund>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dispute: Option<DisputeState>,
-    /// For an unattributed charge: whether its customer or card differs from that of the order's own charges.
+    /// Whether the charge's customer or card differs from that of the order's own charges. It applies only to a charge
+    /// that no id ties to a payment or order.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub other_payer: bool,
-    /// Sentences on what the provider cannot show about it.
+    /// Sentences that say what the provider cannot report about this charge.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
     #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
@@ -332,7 +341,7 @@ pub struct Charge {
     /// The id that the provider's refund call takes, where that is not the main id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refund_by: Option<ProviderRef>,
-    /// Its address in the provider's dashboard.
+    /// The URL of the charge in the provider's dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dashboard: Option<String>,
 }
@@ -349,19 +358,20 @@ impl Charge {
     }
 }
 
-/// A provider event that arrived.
+/// A webhook event that the service received from the provider.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Webhook {
     /// The provider's id for the event.
     pub event: Option<String>,
-    /// The type of the event, in the provider's words.
+    /// The type of the webhook event, as the provider names it.
     #[serde(rename = "type")]
     pub kind: Option<String>,
     #[serde(rename = "ref")]
     pub provider_ref: Option<ProviderRef>,
     pub at: Option<Instant>,
-    /// The time at which it was applied. Absent if it was not applied, or if that is not known.
+    /// The time at which the service applied the webhook event. It is absent if the event was not applied, or if that
+    /// is not known.
     pub applied_at: Option<Instant>,
     pub times_applied: Option<u32>,
     /// The captured amount in minor units, if the service stores it.
@@ -382,13 +392,14 @@ pub struct SettlementLine {
     /// Other ids of the same charge that the report names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub aliases: Vec<ProviderRef>,
-    /// The order, as the report writes it.
+    /// The order id, as it is written in the settlement report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<OrderId>,
-    /// The id of the movement, which can appear in two reports.
+    /// The id of this line's own transaction, which identifies the line if it appears in two overlapping settlement
+    /// reports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub movement: Option<String>,
-    /// `charge`, `refund`, `chargeback` or `fee`.
+    /// The type of the settlement report line, which is `charge`, `refund`, `chargeback` or `fee`.
     #[serde(rename = "type")]
     pub kind: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -399,46 +410,47 @@ pub struct SettlementLine {
     pub at: Option<Instant>,
 }
 
-/// The role of a report line that is neither a whole charge nor a real refund.
+/// The meaning of a settlement report line that is neither a whole charge nor a real refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SettlementLineRole {
     /// One capture of an authorisation.
     Capture,
-    /// Reverses the uncaptured part of an authorisation hold, or a debit that bounced.
+    /// The line reverses the uncaptured part of an authorisation hold, or a debit that bounced.
     Undone,
 }
 
-/// The next step for a record, according to the recovery table.
+/// The next recovery step that the recovery decision table recommends for one idempotency record of a support case.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct RecordRecoveryStep {
-    /// The namespace of its key.
+pub struct RecommendedRecoveryStep {
+    /// The scope (namespace) of the record's idempotency key.
     pub scope: Option<Scope>,
     pub key: Option<Key>,
-    /// The next step. Absent if nothing is left to do.
-    pub next: Option<Next>,
+    /// The recommended next action, or `None` if nothing is left to do.
+    pub next: Option<SupportNextStep>,
     pub why: Option<String>,
     /// The earliest time at which another look-up is useful.
     pub look_again: Option<Instant>,
-    /// Whether it is proven that the provider made no charge for it.
+    /// Whether it is proven that the provider made no charge for this idempotency record.
     pub not_charged: Option<bool>,
-    /// The application's own step, with its ids filled in.
+    /// The instruction for completing the payment through the team's application, with the payment's ids filled in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instruction: Option<String>,
-    /// The state of an attempt that took no money, where a calibrated look-up shows it.
+    /// Whether a payment attempt that took no money is over or can still be paid. It is set only if a provider look-up
+    /// that passed its test on known paid payments (calibration) shows this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<UnpaidAttemptState>,
-    /// A stored provider id that the provider does not know.
+    /// The charge id that our database stores, if the provider does not recognise it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_id: Option<ProviderRef>,
-    /// The reason why it does not know that id, if there is another one than a wrong key or account.
+    /// The reason why the provider does not know `unknown_id`, if that reason is not a wrong API key or account.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_id_because: Option<String>,
     /// The reason why the latest look-up failed, wholly or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
-    /// How far the latest answered look-up has searched for the charges of the order.
+    /// How completely the order's charges were searched for by the latest provider look-up that got a response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_search: Option<payments::evidence::OrderChargeSearchCoverage>,
 }
@@ -446,9 +458,9 @@ pub struct RecordRecoveryStep {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UnpaidAttemptState {
-    /// It was cancelled, expired or declined, or it never reached the provider.
+    /// The payment attempt has ended: it was cancelled, expired or declined, or it never reached the provider.
     Over,
-    /// The provider waits for the customer.
+    /// The attempt can still be paid, because the provider is waiting for the customer.
     Payable,
 }
 
@@ -472,7 +484,7 @@ of_record!(
     LoggedApiRequest,
     IdempotencyKeyRecord,
     PaymentRow,
-    RecordRecoveryStep
+    RecommendedRecoveryStep
 );
 
 impl PaymentRow {
@@ -488,11 +500,15 @@ impl PaymentRow {
     }
 }
 
-impl Case {
+impl SupportCase {
     /// Returns the links to the case's charges in the provider's dashboard, first those that moved money.
     pub fn dashboard_links(&self) -> Vec<&str> {
         let mut charges: Vec<&Charge> = self.charges.iter().flatten().collect();
-        charges.sort_by_key(|charge| !charge.class.is_some_and(Class::has_ever_moved_money));
+        charges.sort_by_key(|charge| {
+            !charge
+                .class
+                .is_some_and(ChargeStatusClass::has_ever_moved_money)
+        });
         let links = charges
             .into_iter()
             .map(|charge| charge.dashboard.as_deref());
@@ -535,7 +551,7 @@ impl Case {
     }
 
     /// Whether the idempotency key belongs only to another order that the customer placed within minutes.
-    pub fn is_key_of_nearby_order(&self, id: &RecordId) -> bool {
+    pub fn is_key_of_customers_other_order(&self, id: &RecordId) -> bool {
         self.nearby
             .iter()
             .any(|nearby| nearby.payment.belongs_to_record(id))
@@ -543,7 +559,7 @@ impl Case {
     }
 
     /// Whether all payments with this idempotency key use a method that involves no provider, such as cash.
-    pub fn is_offline_payment_key(&self, id: &RecordId) -> bool {
+    pub fn are_all_payments_of_key_offline(&self, id: &RecordId) -> bool {
         let rows = || {
             self.payments
                 .iter()
@@ -556,7 +572,7 @@ impl Case {
 
     /// Adds the rows of another order's support case. An evidence source that is missing from either case is missing
     /// from the result.
-    pub fn merge_case(&mut self, other: Self) {
+    pub fn merge_other_orders_case(&mut self, other: Self) {
         fn merge_evidence_rows<T: PartialEq>(one: &mut Option<Vec<T>>, other: Option<Vec<T>>) {
             *one = one.take().zip(other).map(|(mut one, other)| {
                 for row in other {

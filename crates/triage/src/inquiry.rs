@@ -15,36 +15,41 @@ mod nearby;
 pub use lookup_summary::summarise_provider_lookups;
 
 use super::case::{
-    Case, OTHER_DATABASE_CHARGE_WARNING, OrderStateDespitePayment, PaymentRow, RecordRecoveryStep,
+    OTHER_DATABASE_CHARGE_WARNING, OrderStateAfterSuccessfulPayment, PaymentRow,
+    RecommendedRecoveryStep, SupportCase,
 };
-use crate::verdict::{Next, SupportCaseVerdict, Verdict, decide_support_case_verdict};
+use crate::verdict::{
+    DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
+};
 use payments::application::FinishViaAppInstruction;
-use payments::calibration::Calibration;
+use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::reported::{
-    ChargeSettlementLine, ReportedChargeChange, charge_change_for_event_name,
+    ChargeSettlementLine, ReportedChargeChange, charge_change_from_webhook_name,
 };
 use payments::evidence::{
-    Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed, UnknownIdReason,
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+    UnknownIdReason,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
-use payments::policy::{Context, ProviderGuarantees};
+use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{
-    self, NoChargeVerdict, Step, StepRefusal, evaluate_no_charge_proof,
-    explain_why_no_charge_unprovable,
+    self, NoChargeVerdict, RecoveryStep, StepRefusal, evaluate_no_charge_proof,
+    explain_unprovable_charge_absence,
 };
 use payments::time::{Instant, Seconds};
 
-/// The look-ups that were made when a ticket was opened, and the zone for its reply.
+/// The provider look-ups that were made when a support ticket was opened, and the time zone for the reply to the
+/// customer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct TicketProviderLookups {
     pub evidence: Vec<(RecordId, Vec<Evidence>)>,
-    pub zone: Option<crate::zone::ShopZone>,
+    pub zone: Option<crate::zone::ShopTimeZone>,
 }
 
 /// One idempotency key of a support case, with its idempotency record and its provider look-ups.
 #[derive(Debug, Clone, Copy)]
-pub struct KeyRecordAndLookups<'a> {
+pub struct IdempotencyKeyEvidence<'a> {
     pub id: &'a RecordId,
     /// The idempotency record of the key, or `None` if it no longer exists.
     pub detail: Option<&'a RecordDetail>,
@@ -55,17 +60,18 @@ pub struct KeyRecordAndLookups<'a> {
 /// Adds the provider look-ups and the next recovery step of each idempotency record to a support case, and returns the
 /// case with its verdict.
 pub fn answer_support_question(
-    read: &Case,
-    keys: &[KeyRecordAndLookups<'_>],
-    context: &Context,
+    read: &SupportCase,
+    keys: &[IdempotencyKeyEvidence<'_>],
+    context: &OperatorContext,
     now: Instant,
-) -> (Case, SupportCaseVerdict) {
+) -> (SupportCase, SupportCaseVerdict) {
     let mut case = read.clone();
-    nearby::judge_nearby_orders(&mut case, keys, context, now);
+    nearby::judge_orders_placed_within_minutes(&mut case, keys, context, now);
     coverage::mark_payments_not_queryable(&mut case, context);
-    let is_own =
-        |id: &RecordId| !case.is_key_of_nearby_order(id) && !case.is_offline_payment_key(id);
-    let keys: Vec<KeyRecordAndLookups<'_>> =
+    let is_own = |id: &RecordId| {
+        !case.is_key_of_customers_other_order(id) && !case.are_all_payments_of_key_offline(id)
+    };
+    let keys: Vec<IdempotencyKeyEvidence<'_>> =
         keys.iter().filter(|key| is_own(key.id)).copied().collect();
     let keys = keys.as_slice();
     case.not_asked = read
@@ -74,7 +80,7 @@ pub fn answer_support_question(
         .filter(|id| is_own(id))
         .cloned()
         .collect();
-    case.calibration = worst_lookup_calibration(keys).or(case.calibration);
+    case.calibration = worst_calibration_of_latest_lookups(keys).or(case.calibration);
     for key in keys {
         let mut evidence: Vec<&Evidence> = key.evidence.iter().collect();
         evidence.sort_by_key(|one| (one.started_at, one.id));
@@ -101,12 +107,13 @@ pub fn answer_support_question(
 /// Returns the instructions for finishing a support case's payments in the application itself. They apply if the next
 /// step is to resume the payments, or if only their order is left to complete.
 pub fn application_recovery_instructions<'c>(
-    case: &'c Case,
+    case: &'c SupportCase,
     triage: &SupportCaseVerdict,
 ) -> Vec<&'c str> {
-    let is_unserved = triage.verdict == Verdict::PaidNotRecorded && triage.next == Next::Escalate;
-    let is_due = |step: &&RecordRecoveryStep| match step.next {
-        Some(_) => triage.next == Next::Resume,
+    let is_unserved = triage.verdict == DoubleChargeVerdict::PaidNotRecorded
+        && triage.next == SupportNextStep::Escalate;
+    let is_due = |step: &&RecommendedRecoveryStep| match step.next {
+        Some(_) => triage.next == SupportNextStep::Resume,
         None => is_unserved,
     };
     let steps = case.steps.iter().filter(is_due);
@@ -116,7 +123,7 @@ pub fn application_recovery_instructions<'c>(
 }
 
 /// Returns the latest provider look-up of an idempotency key that got a response.
-fn latest_lookup_with_response<'a>(key: &KeyRecordAndLookups<'a>) -> Option<&'a Evidence> {
+fn latest_lookup_with_response<'a>(key: &IdempotencyKeyEvidence<'a>) -> Option<&'a Evidence> {
     key.evidence
         .iter()
         .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }))
@@ -125,30 +132,32 @@ fn latest_lookup_with_response<'a>(key: &KeyRecordAndLookups<'a>) -> Option<&'a 
 
 /// Returns the worst calibration result among the keys' latest provider look-ups. Calibration shows whether an empty
 /// response can be trusted.
-fn worst_lookup_calibration(keys: &[KeyRecordAndLookups<'_>]) -> Option<Calibration> {
+fn worst_calibration_of_latest_lookups(
+    keys: &[IdempotencyKeyEvidence<'_>],
+) -> Option<LookUpCalibrationResult> {
     keys.iter()
-        .filter_map(|key| latest_lookup_with_response(key)?.calibration())
+        .filter_map(|key| latest_lookup_with_response(key)?.provider_calibration_result())
         .max_by_key(|calibration| match calibration {
-            Calibration::Confirmed => (0, String::new()),
-            Calibration::NoPaidRows => (1, String::new()),
-            Calibration::Failed { why } => (2, why.clone()),
+            LookUpCalibrationResult::Confirmed => (0, String::new()),
+            LookUpCalibrationResult::NoPaidRows => (1, String::new()),
+            LookUpCalibrationResult::Failed { why } => (2, why.clone()),
         })
 }
 
 /// Returns the charge id that is stored for an idempotency key, if a complete provider look-up asked for that id and
 /// did not find it.
-fn charge_id_unknown_to_provider(key: &KeyRecordAndLookups<'_>) -> Option<ProviderRef> {
+fn stored_charge_id_if_not_found(key: &IdempotencyKeyEvidence<'_>) -> Option<ProviderRef> {
     let record = &key.detail?.record;
     let stored = record.provider_ref.as_ref()?;
     let latest = latest_lookup_with_response(key)?;
     let was_asked = latest.started_at >= record.changed_at
         && !latest.is_from_settlement_or_webhooks()
-        && lookup_failure_reason(latest).is_none();
+        && provider_lookup_failure_reason(latest).is_none();
     let mut hits = key.evidence.iter().flat_map(Evidence::charges);
     (was_asked && !hits.any(|hit| hit.is_known_by_id(stored))).then(|| stored.clone())
 }
 
-fn lookup_failure_reason(evidence: &Evidence) -> Option<String> {
+fn provider_lookup_failure_reason(evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
         LookupOutcome::Found { unanswered, .. } => unanswered.clone(),
         LookupOutcome::Unreachable { why, .. } => Some(why.clone()),
@@ -158,12 +167,12 @@ fn lookup_failure_reason(evidence: &Evidence) -> Option<String> {
 
 /// Adds to each charge a warning that says why it may not be ours, unless it clearly belongs to one of the idempotency
 /// records.
-fn flag_charges_of_uncertain_owner(case: &mut Case, keys: &[KeyRecordAndLookups<'_>]) {
+fn flag_charges_of_uncertain_owner(case: &mut SupportCase, keys: &[IdempotencyKeyEvidence<'_>]) {
     let mut warnings: BTreeMap<&ProviderRef, Option<String>> = BTreeMap::new();
     for key in keys {
         let Some(detail) = key.detail else { continue };
         for hit in key.evidence.iter().flat_map(Evidence::charges) {
-            let warning = match hit.owning_payment_or_order(detail) {
+            let warning = match hit.determine_charge_owner(detail) {
                 ChargeOwner::ThisPayment => None,
                 ChargeOwner::Contested { ours, theirs } => {
                     Some(format!("the charge names {theirs} as well as {ours}"))
@@ -191,17 +200,17 @@ fn flag_charges_of_uncertain_owner(case: &mut Case, keys: &[KeyRecordAndLookups<
 
 /// Marks the charges that match only by order id. If databases share a provider, such a charge may
 /// pay an order in another database.
-fn flag_charges_matched_by_order_only(case: &mut Case, keys: &[KeyRecordAndLookups<'_>]) {
-    let carries = |row: &PaymentRow, hit: &Observed| {
+fn flag_charges_matched_by_order_only(case: &mut SupportCase, keys: &[IdempotencyKeyEvidence<'_>]) {
+    let carries = |row: &PaymentRow, hit: &ObservedCharge| {
         row.provider_ref
             .as_ref()
             .is_some_and(|stored| hit.is_known_by_id(stored))
             || (row.id.is_some() && row.id == hit.reference)
     };
-    let is_ours = |hit: &Observed| {
+    let is_ours = |hit: &ObservedCharge| {
         keys.iter()
             .filter_map(|key| key.detail)
-            .any(|detail| hit.owning_payment_or_order(detail) == ChargeOwner::ThisPayment)
+            .any(|detail| hit.determine_charge_owner(detail) == ChargeOwner::ThisPayment)
             || case.payments.iter().flatten().any(|row| carries(row, hit))
     };
     let hits = || {
@@ -217,27 +226,27 @@ fn flag_charges_matched_by_order_only(case: &mut Case, keys: &[KeyRecordAndLooku
 }
 
 fn recovery_step_for_record(
-    case: &Case,
-    key: &KeyRecordAndLookups<'_>,
-    context: &Context,
+    case: &SupportCase,
+    key: &IdempotencyKeyEvidence<'_>,
+    context: &OperatorContext,
     now: Instant,
-) -> RecordRecoveryStep {
-    let mut step = RecordRecoveryStep {
+) -> RecommendedRecoveryStep {
+    let mut step = RecommendedRecoveryStep {
         scope: Some(key.id.scope.clone()),
         key: Some(key.id.key.clone()),
-        unknown_id: charge_id_unknown_to_provider(key),
+        unknown_id: stored_charge_id_if_not_found(key),
         unknown_id_because: latest_lookup_with_response(key)
-            .and_then(Evidence::unknown_id_reason)
-            .map(UnknownIdReason::into_reason),
+            .and_then(Evidence::reason_stored_id_not_found)
+            .map(UnknownIdReason::into_explanation),
         unanswered: key
             .evidence
             .iter()
             .max_by_key(|one| (one.started_at, one.id))
-            .and_then(lookup_failure_reason),
+            .and_then(provider_lookup_failure_reason),
         order_search: latest_lookup_with_response(key)
             .and_then(Evidence::order_charge_search_coverage)
             .cloned(),
-        ..RecordRecoveryStep::default()
+        ..RecommendedRecoveryStep::default()
     };
     let terms = provider_guarantees_for_key(case, key, context);
     let decision = key.detail.map(|detail| {
@@ -255,7 +264,7 @@ fn recovery_step_for_record(
         step.instruction = key
             .detail
             .and_then(|detail| FinishViaAppInstruction::for_recovery_step(detail, &decision.step))
-            .map(|own| own.full_text());
+            .map(|own| own.text_including_command());
         (step.next, step.why, step.look_again) =
             support_action_for_recovery_step(decision.row, decision.step.clone());
         if step.next.is_none() {
@@ -279,19 +288,20 @@ fn recovery_step_for_record(
                 // The recovery table has no step for a finished row. Escalate it too if no look-up
                 // can prove absence.
                 let unprovable = |latest| {
-                    explain_why_no_charge_unprovable(latest, last, &context.policy, &terms)
+                    explain_unprovable_charge_absence(latest, last, &context.policy, &terms)
                 };
                 if let (None, Some(why)) = (
                     step.next,
                     latest_lookup_with_response(key).and_then(unprovable),
                 ) {
-                    step.next = Some(Next::Escalate);
+                    step.next = Some(SupportNextStep::Escalate);
                     step.why = Some(why);
                 }
             }
         }
     }
-    let unpaid = attempt::UnpaidAttempt::from_evidence(case, key, &context.policy, terms, now);
+    let unpaid =
+        attempt::UnpaidAttempt::from_latest_provider_lookup(case, key, &context.policy, terms, now);
     if let Some((unpaid, decision)) = unpaid.zip(decision) {
         unpaid.update_recommended_action(&decision.step, &mut step);
     }
@@ -300,19 +310,26 @@ fn recovery_step_for_record(
 
 /// Returns the instruction for completing the order in the application, if a finished payment's order is unpaid or
 /// missing. Whether to restore a cancelled order is for a person to decide.
-fn order_completion_instruction(case: &Case, key: &KeyRecordAndLookups<'_>) -> Option<String> {
+fn order_completion_instruction(
+    case: &SupportCase,
+    key: &IdempotencyKeyEvidence<'_>,
+) -> Option<String> {
     let row = case.payments.iter().flatten().find(|row| {
         row.belongs_to_record(key.id)
             && matches!(
                 row.order_state,
-                Some(OrderStateDespitePayment::Unpaid | OrderStateDespitePayment::Missing)
+                Some(
+                    OrderStateAfterSuccessfulPayment::Unpaid
+                        | OrderStateAfterSuccessfulPayment::Missing
+                )
             )
     })?;
     let stored = row.provider_ref.as_ref()?;
     let mut charges = latest_lookup_with_response(key)
         .into_iter()
         .flat_map(Evidence::charges);
-    let charge = charges.find(|hit| hit.class == Class::Succeeded && hit.is_known_by_id(stored))?;
+    let charge = charges
+        .find(|hit| hit.class == ChargeStatusClass::Succeeded && hit.is_known_by_id(stored))?;
     // Only a resume runs the command of `[finish]`, and a finished payment cannot be resumed.
     let step = FinishViaAppInstruction::for_recording_charge(key.detail?, charge)?
         .sentences
@@ -322,11 +339,12 @@ fn order_completion_instruction(case: &Case, key: &KeyRecordAndLookups<'_>) -> O
     })
 }
 
-/// Whether the provider found one charge but may not list another yet, because its search index lags behind.
+/// Whether a provider look-up found one charge but may have missed another, because the provider's search index lags
+/// behind.
 fn may_have_missed_another_charge(
-    case: &Case,
-    key: &KeyRecordAndLookups<'_>,
-    context: &Context,
+    case: &SupportCase,
+    key: &IdempotencyKeyEvidence<'_>,
+    context: &OperatorContext,
 ) -> bool {
     let Some(latest) = latest_lookup_with_response(key) else {
         return false;
@@ -344,7 +362,7 @@ fn may_have_missed_another_charge(
     matches!(
         latest.outcome,
         LookupOutcome::Found {
-            others: Absence::MayHaveMissed,
+            others: AbsenceCertainty::MayHaveMissed,
             ..
         }
     ) && latest_possible_attempt_time(case, key, context)
@@ -352,11 +370,11 @@ fn may_have_missed_another_charge(
 }
 
 /// Returns the changes to the case's charges that events and settlement reports show.
-pub fn reported_charge_changes(case: &Case) -> Vec<ReportedChargeChange> {
+pub fn reported_charge_changes(case: &SupportCase) -> Vec<ReportedChargeChange> {
     let events = case.webhooks.iter().flatten().filter_map(|event| {
         Some(ReportedChargeChange {
             provider_ref: event.provider_ref.clone()?,
-            says: charge_change_for_event_name(event.kind.as_deref()?)?,
+            says: charge_change_from_webhook_name(event.kind.as_deref()?)?,
             at: event.at?,
         })
     });
@@ -379,27 +397,33 @@ pub fn reported_charge_changes(case: &Case) -> Vec<ReportedChargeChange> {
 /// Converts a recovery step to the next action that a support answer recommends.
 fn support_action_for_recovery_step(
     row: u8,
-    step: Step,
-) -> (Option<Next>, Option<String>, Option<Instant>) {
+    step: RecoveryStep,
+) -> (Option<SupportNextStep>, Option<String>, Option<Instant>) {
     match step {
         // Row 1: a worker may still be running.
-        Step::Refuse(StepRefusal { why, .. }) if row == 1 => (Some(Next::Wait), Some(why), None),
-        Step::Refuse(StepRefusal { why, .. }) => (Some(Next::Escalate), Some(why), None),
-        Step::NothingToDo => (None, None, None),
-        Step::LookUpFirst { why } => (Some(Next::Lookup), Some(why), None),
-        Step::Wait { why, look_again } => (Some(Next::Wait), Some(why), Some(look_again)),
-        Step::Adopt { .. }
-        | Step::FinishAsFailed { .. }
-        | Step::FinishAsReversed { .. }
-        | Step::LetRetry
-        | Step::FinishAsNotCharged => (Some(Next::Resume), None, None),
+        RecoveryStep::Refuse(StepRefusal { why, .. }) if row == 1 => {
+            (Some(SupportNextStep::Wait), Some(why), None)
+        }
+        RecoveryStep::Refuse(StepRefusal { why, .. }) => {
+            (Some(SupportNextStep::Escalate), Some(why), None)
+        }
+        RecoveryStep::NothingToDo => (None, None, None),
+        RecoveryStep::LookUpFirst { why } => (Some(SupportNextStep::Lookup), Some(why), None),
+        RecoveryStep::Wait { why, look_again } => {
+            (Some(SupportNextStep::Wait), Some(why), Some(look_again))
+        }
+        RecoveryStep::Adopt { .. }
+        | RecoveryStep::FinishAsFailed { .. }
+        | RecoveryStep::FinishAsReversed { .. }
+        | RecoveryStep::LetRetry
+        | RecoveryStep::FinishAsNotCharged => (Some(SupportNextStep::Resume), None, None),
     }
 }
 
 fn provider_guarantees_for_key(
-    case: &Case,
-    key: &KeyRecordAndLookups<'_>,
-    context: &Context,
+    case: &SupportCase,
+    key: &IdempotencyKeyEvidence<'_>,
+    context: &OperatorContext,
 ) -> ProviderGuarantees {
     let of = |name: &ProviderName| context.terms.get(name).copied();
     let of_payment = || {
@@ -415,13 +439,13 @@ fn provider_guarantees_for_key(
 
 /// Returns the latest time at which a charge request may have been sent, according to any source.
 fn latest_possible_attempt_time(
-    case: &Case,
-    key: &KeyRecordAndLookups<'_>,
-    context: &Context,
+    case: &SupportCase,
+    key: &IdempotencyKeyEvidence<'_>,
+    context: &OperatorContext,
 ) -> Option<Instant> {
     let record = key
         .detail
-        .and_then(|detail| detail.last_possible_attempt(&context.policy));
+        .and_then(|detail| detail.latest_possible_charge_request_time(&context.policy));
     let payments = case
         .payments
         .iter()

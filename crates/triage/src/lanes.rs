@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::case::{
-    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, money_if_known,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, SupportCase, money_if_known,
 };
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
@@ -18,7 +18,7 @@ pub enum TimelineLane {
     Record,
     /// The timeline lane for charges, which are timed by the provider's clock.
     Provider,
-    /// An event of the provider arrived or was applied.
+    /// The lane that shows when a provider's webhook event arrived or was applied.
     Webhook,
     Settlement,
 }
@@ -47,7 +47,7 @@ impl TimelineLane {
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CaseTimelineEntry {
-    /// The time, if known. Entries without one are listed last.
+    /// The time of the timeline entry, if it is known. Entries without a time are listed last.
     pub at: Option<Instant>,
     pub lane: TimelineLane,
     pub what: String,
@@ -57,7 +57,7 @@ pub struct CaseTimelineEntry {
 /// The reason why a lane of the timeline has no entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EmptyLaneReason {
-    /// The evidence source of this timeline lane is available, but has no entries.
+    /// The data source of this timeline lane is available, but has no entries for the support case.
     NotReached,
     NoSource,
 }
@@ -100,7 +100,7 @@ pub struct CaseTimeline {
 }
 
 impl CaseTimeline {
-    pub fn from_case(case: &Case) -> Self {
+    pub fn from_case(case: &SupportCase) -> Self {
         let mut found = UnsortedTimelineEntries::new();
         case.requests
             .iter()
@@ -165,7 +165,7 @@ impl CaseTimeline {
     }
 }
 
-fn has_evidence_for_timeline_lane(case: &Case, lane: TimelineLane) -> bool {
+fn has_evidence_for_timeline_lane(case: &SupportCase, lane: TimelineLane) -> bool {
     match lane {
         TimelineLane::Client | TimelineLane::Api => case.requests.is_some(),
         TimelineLane::Record => case.records.is_some() || case.payments.is_some(),
@@ -182,7 +182,7 @@ fn label_with_amount(what: &str, amount: Option<i64>, currency: Option<&String>)
 
 /// Returns the time of a request. A service may log a request only when it responds, so the first
 /// request of a key is dated no later than its record.
-fn request_time(case: &Case, row: &LoggedApiRequest) -> Option<Instant> {
+fn request_time(case: &SupportCase, row: &LoggedApiRequest) -> Option<Instant> {
     let mut of_key = case
         .requests
         .iter()
@@ -201,7 +201,7 @@ fn request_time(case: &Case, row: &LoggedApiRequest) -> Option<Instant> {
 }
 
 fn add_requests_to_timeline(
-    case: &Case,
+    case: &SupportCase,
     row: &LoggedApiRequest,
     found: &mut UnsortedTimelineEntries,
 ) {
@@ -246,7 +246,7 @@ fn add_requests_to_timeline(
     ));
 }
 
-fn add_records_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
+fn add_records_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntries) {
     let mut first: BTreeMap<RecordId, Instant> = BTreeMap::new();
     let mut used: BTreeSet<RecordId> = BTreeSet::new();
     for row in case.requests.iter().flatten() {
@@ -331,7 +331,7 @@ fn unfinished_record_label(row: &IdempotencyKeyRecord) -> Option<&'static str> {
     }
 }
 
-fn add_payments_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
+fn add_payments_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntries) {
     let name = |row: &PaymentRow| row.id.as_ref().map(ToString::to_string);
     for row in case.payments.iter().flatten() {
         let what = label_with_amount("payment created", row.amount, row.currency.as_ref());
@@ -397,7 +397,7 @@ fn add_payments_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
 
 /// Returns the time of a charge on the timeline. Providers report whole seconds, so within one
 /// second the charge is placed after its payment was created and sent.
-fn charge_time_on_timeline(case: &Case, row: &Charge) -> Option<Instant> {
+fn charge_time_on_timeline(case: &SupportCase, row: &Charge) -> Option<Instant> {
     let (at, mut payments) = (row.created_at?, case.payments.iter().flatten());
     let Some(payment) = payments.find(|payment| {
         payment
@@ -420,10 +420,11 @@ fn charge_time_on_timeline(case: &Case, row: &Charge) -> Option<Instant> {
         .max()
 }
 
-fn charge_timeline_entry(case: &Case, row: &Charge) -> CaseTimelineEntry {
-    let class = row
-        .class
-        .map_or("state not known", payments::evidence::Class::as_str);
+fn charge_timeline_entry(case: &SupportCase, row: &Charge) -> CaseTimelineEntry {
+    let class = row.class.map_or(
+        "state not known",
+        payments::evidence::ChargeStatusClass::display_label,
+    );
     let key = match row
         .provider_key
         .as_ref()
@@ -440,7 +441,7 @@ fn charge_timeline_entry(case: &Case, row: &Charge) -> CaseTimelineEntry {
     // Show the captured amount, which may be less than the requested one.
     let moved = row
         .class
-        .is_some_and(payments::evidence::Class::has_ever_moved_money);
+        .is_some_and(payments::evidence::ChargeStatusClass::has_ever_moved_money);
     let what = match row
         .captured
         .filter(|taken| moved && Some(*taken) != row.amount)
@@ -467,7 +468,7 @@ fn charge_timeline_entry(case: &Case, row: &Charge) -> CaseTimelineEntry {
     }
 }
 
-fn add_webhooks_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
+fn add_webhooks_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntries) {
     for row in case.webhooks.iter().flatten() {
         let reference = row
             .provider_ref

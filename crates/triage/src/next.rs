@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Next {
-    /// Only the reply to the customer remains.
+pub enum SupportNextStep {
+    /// Nothing remains to be done except to reply to the customer.
     TellCustomer,
     /// One of the charges has to be refunded, outside unstuck.
     RefundOne,
     /// Ask the provider what happened.
     Lookup,
-    /// Take the step the recovery table names.
+    /// Resume the payment with the step that the recovery decision table chooses.
     Resume,
     Wait,
     /// Escalate to payments on-call.
@@ -19,8 +19,8 @@ pub enum Next {
     Escalate,
 }
 
-impl Next {
-    pub fn as_str(self) -> &'static str {
+impl SupportNextStep {
+    pub fn description(self) -> &'static str {
         match self {
             Self::TellCustomer => "tell the customer",
             Self::RefundOne => "have one charge refunded (unstuck does not send refunds)",

@@ -5,11 +5,11 @@
 mod answer;
 pub mod svg;
 
-pub use answer::build_support_answer_page;
+pub use answer::build_support_verdict_page;
 
-use crate::case::Case;
+use crate::case::SupportCase;
 use crate::lanes::{CaseTimeline, CaseTimelineEntry};
-use crate::verdict::{SupportCaseVerdict, Verdict};
+use crate::verdict::{DoubleChargeVerdict, SupportCaseVerdict};
 
 /// The maximum number of timeline entries that a page shows. The rest are only counted.
 pub const MAX_SHOWN_TIMELINE_ENTRIES: usize = 200;
@@ -51,9 +51,9 @@ pub fn format_timeline_date_range(lanes: &CaseTimeline) -> Option<String> {
 
 /// Lists the charges that are not refunded. An empty list is shown as "none" only if the evidence proves that, and
 /// otherwise as "not known".
-pub fn unrefunded_charge_labels(case: &Case, triage: &SupportCaseVerdict) -> Vec<String> {
+pub fn unrefunded_charge_labels(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<String> {
     let unreported = case.charges.is_none() && case.settlements.is_none();
-    let sure = triage.verdict != Verdict::NotKnown && !unreported;
+    let sure = triage.verdict != DoubleChargeVerdict::NotKnown && !unreported;
     match triage.charges.as_slice() {
         [] if sure => vec!["none".to_owned()],
         [] => vec!["not known".to_owned()],

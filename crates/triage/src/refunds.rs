@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use payments::ids::{OrderId, ProviderName, ProviderRef};
 use payments::money::Totals;
 
-use crate::case::Case;
-use crate::verdict::{ChargeToRefund, Confidence, Next, OrderVerdict, SupportCaseVerdict, Verdict};
+use crate::case::SupportCase;
+use crate::verdict::{
+    ChargeToRefund, Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict,
+    SupportNextStep,
+};
 
 /// The reason why none of an order's charges is listed on the refund sheet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,8 +45,9 @@ pub struct RefundSheet {
 }
 
 impl RefundSheet {
-    /// Adds the verdicts on some purchases to the refund sheet. Call it right after their provider look-ups.
-    pub fn add_verdicts(&mut self, case: &Case, triage: &SupportCaseVerdict) {
+    /// Adds the orders of a support case's verdict to the refund sheet. Call it right after those orders have been
+    /// looked up at the provider.
+    pub fn add_verdicts(&mut self, case: &SupportCase, triage: &SupportCaseVerdict) {
         for answer in &triage.orders {
             match refund_rows_for_order(case, answer) {
                 Ok(rows) => self
@@ -60,7 +64,7 @@ impl RefundSheet {
         }
     }
 
-    /// Records an order that is left off the sheet.
+    /// Records that an order is left off the refund sheet, and the reason.
     pub fn exclude_order(&mut self, why: RefundExclusionReason, name: &str) {
         self.left_out.entry(why).or_default().push(name.to_owned());
     }
@@ -82,13 +86,15 @@ impl RefundSheet {
 }
 
 fn refund_rows_for_order(
-    case: &Case,
+    case: &SupportCase,
     answer: &OrderVerdict,
 ) -> Result<Vec<RefundSheetRow>, RefundExclusionReason> {
     let sure = answer.confidence == Confidence::High;
     match answer.verdict {
-        Verdict::ChargedTwice
-            if sure && answer.next == Next::RefundOne && !answer.to_refund.is_empty() =>
+        DoubleChargeVerdict::ChargedTwice
+            if sure
+                && answer.next == SupportNextStep::RefundOne
+                && !answer.to_refund.is_empty() =>
         {
             let refund = |back: &ChargeToRefund| {
                 let provider =
@@ -101,23 +107,27 @@ fn refund_rows_for_order(
             };
             answer.to_refund.iter().map(refund).collect()
         }
-        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders if sure => {
+        DoubleChargeVerdict::ChargedOnce
+        | DoubleChargeVerdict::NotCharged
+        | DoubleChargeVerdict::TwoOrders
+            if sure =>
+        {
             Err(RefundExclusionReason::NotTwice)
         }
-        Verdict::ChargedOnce
-        | Verdict::NotCharged
-        | Verdict::TwoOrders
-        | Verdict::ChargedTwice
-        | Verdict::InDoubt
-        | Verdict::LatentDouble
-        | Verdict::PaidNotRecorded
-        | Verdict::NotKnown => Err(RefundExclusionReason::InDoubt),
+        DoubleChargeVerdict::ChargedOnce
+        | DoubleChargeVerdict::NotCharged
+        | DoubleChargeVerdict::TwoOrders
+        | DoubleChargeVerdict::ChargedTwice
+        | DoubleChargeVerdict::InDoubt
+        | DoubleChargeVerdict::LatentDouble
+        | DoubleChargeVerdict::PaidNotRecorded
+        | DoubleChargeVerdict::NotKnown => Err(RefundExclusionReason::InDoubt),
     }
 }
 
 /// Returns the provider of a charge: that of its payment, or the one that all payments of the case
 /// share.
-fn provider_of_charge(case: &Case, charge: &ProviderRef) -> Option<ProviderName> {
+fn provider_of_charge(case: &SupportCase, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
     let known = case.charges.iter().flatten().find(|one| one.has_id(charge));
     let is_its_id = |id: &ProviderRef| id == charge || known.is_some_and(|one| one.has_id(id));

@@ -3,9 +3,11 @@
 
 use std::fmt::Write as _;
 
-use super::case::{Case, Charge, RecordRecoveryStep, money_if_known};
-use crate::verdict::{ChargedOnceNote, Confidence, Next, SupportCaseVerdict, Verdict};
-use payments::evidence::{Class, OrderChargeSearchCoverage};
+use super::case::{Charge, RecommendedRecoveryStep, SupportCase, money_if_known};
+use crate::verdict::{
+    ChargedOnceNote, Confidence, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
+};
+use payments::evidence::{ChargeStatusClass, OrderChargeSearchCoverage};
 use payments::ids::ProviderRef;
 use payments::money::Money;
 use payments::time::{Instant, format_time_of_day};
@@ -17,7 +19,7 @@ pub use language::{ReplyLanguage, ReplyLanguages};
 
 /// Returns the reply to the customer as one paragraph. It names no id of ours or the provider's, and promises nothing.
 pub fn customer_reply_text(
-    case: &Case,
+    case: &SupportCase,
     triage: &SupportCaseVerdict,
     language: &ReplyLanguage,
 ) -> String {
@@ -47,7 +49,7 @@ fn has_known_minor_units(amount: &Money) -> bool {
     amount.currency.exponent().is_some()
 }
 
-fn choose_reply_kind(case: &Case, triage: &SupportCaseVerdict) -> CustomerReplyKind {
+fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> CustomerReplyKind {
     // A definite reply needs a look-up that lists every charge of the verdict. Without our
     // payments, there may be keys that were not looked up.
     let asked = case.payments.is_some() || triage.confidence == Confidence::High;
@@ -61,15 +63,21 @@ fn choose_reply_kind(case: &Case, triage: &SupportCaseVerdict) -> CustomerReplyK
     // no calibration, and keep their reply.
     let is_unproven = case.calibration.is_some()
         && triage.confidence != Confidence::High
-        && triage.verdict != Verdict::ChargedTwice;
-    let is_limited = |step: &RecordRecoveryStep| {
+        && triage.verdict != DoubleChargeVerdict::ChargedTwice;
+    let is_limited = |step: &RecommendedRecoveryStep| {
         step.order_search == Some(OrderChargeSearchCoverage::KnownAttempts)
     };
     let is_one_charge = triage.charges.len() == 1
         && triage.note != Some(ChargedOnceNote::Refunded)
         && matches!(
             (triage.verdict, triage.next),
-            (Verdict::ChargedOnce, Next::TellCustomer) | (Verdict::PaidNotRecorded, Next::Resume)
+            (
+                DoubleChargeVerdict::ChargedOnce,
+                SupportNextStep::TellCustomer
+            ) | (
+                DoubleChargeVerdict::PaidNotRecorded,
+                SupportNextStep::Resume
+            )
         );
     if listed && is_one_charge && case.steps.iter().any(is_limited) {
         return CustomerReplyKind::Found;
@@ -77,73 +85,85 @@ fn choose_reply_kind(case: &Case, triage: &SupportCaseVerdict) -> CustomerReplyK
     if !listed
         || is_unproven
         || triage.confidence == Confidence::Low
-        || matches!(triage.next, Next::Escalate | Next::Lookup)
+        || matches!(
+            triage.next,
+            SupportNextStep::Escalate | SupportNextStep::Lookup
+        )
     {
         return CustomerReplyKind::Checking;
     }
     match (triage.verdict, triage.note) {
-        (Verdict::ChargedOnce, Some(ChargedOnceNote::HoldOnly)) => CustomerReplyKind::Hold,
-        (Verdict::ChargedOnce, Some(ChargedOnceNote::DeclinedBefore)) => {
+        (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::HoldOnly)) => {
+            CustomerReplyKind::Hold
+        }
+        (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::DeclinedBefore)) => {
             CustomerReplyKind::Declined
         }
-        (Verdict::ChargedOnce, Some(ChargedOnceNote::Refunded)) => {
+        (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::Refunded)) => {
             match (triage.next, triage.confidence) {
-                (Next::Wait, Confidence::High) => CustomerReplyKind::Refunding,
-                (Next::Wait, Confidence::Medium | Confidence::Low) => CustomerReplyKind::Checking,
+                (SupportNextStep::Wait, Confidence::High) => CustomerReplyKind::Refunding,
+                (SupportNextStep::Wait, Confidence::Medium | Confidence::Low) => {
+                    CustomerReplyKind::Checking
+                }
                 _ if !partial_refunds(case, triage).is_empty() => CustomerReplyKind::PartBack,
                 (_, Confidence::High) => CustomerReplyKind::Refunded,
                 (_, Confidence::Medium | Confidence::Low) => CustomerReplyKind::Checking,
             }
         }
         (
-            Verdict::ChargedOnce,
+            DoubleChargeVerdict::ChargedOnce,
             Some(ChargedOnceNote::Replayed | ChargedOnceNote::EventAppliedTwice),
         ) => CustomerReplyKind::ShownTwice,
-        (Verdict::ChargedOnce, None) => CustomerReplyKind::Once,
-        (Verdict::ChargedTwice, _) => CustomerReplyKind::Twice,
-        (Verdict::NotCharged, _)
-            if was_money_ever_taken(case) && triage.confidence == Confidence::High =>
+        (DoubleChargeVerdict::ChargedOnce, None) => CustomerReplyKind::Once,
+        (DoubleChargeVerdict::ChargedTwice, _) => CustomerReplyKind::Twice,
+        (DoubleChargeVerdict::NotCharged, _)
+            if has_any_charge_taken_money(case) && triage.confidence == Confidence::High =>
         {
             CustomerReplyKind::AllBack
         }
-        (Verdict::NotCharged, _) if was_money_ever_taken(case) => CustomerReplyKind::Checking,
-        (Verdict::NotCharged, _) => CustomerReplyKind::Nothing,
-        (Verdict::TwoOrders, _) => CustomerReplyKind::TwoOrders,
-        (Verdict::PaidNotRecorded, _)
+        (DoubleChargeVerdict::NotCharged, _) if has_any_charge_taken_money(case) => {
+            CustomerReplyKind::Checking
+        }
+        (DoubleChargeVerdict::NotCharged, _) => CustomerReplyKind::Nothing,
+        (DoubleChargeVerdict::TwoOrders, _) => CustomerReplyKind::TwoOrders,
+        (DoubleChargeVerdict::PaidNotRecorded, _)
             if triage.confidence == Confidence::High && triage.charges.len() == 1 =>
         {
             CustomerReplyKind::PaidNotShown
         }
         (
-            Verdict::PaidNotRecorded | Verdict::InDoubt | Verdict::LatentDouble | Verdict::NotKnown,
+            DoubleChargeVerdict::PaidNotRecorded
+            | DoubleChargeVerdict::InDoubt
+            | DoubleChargeVerdict::LatentDouble
+            | DoubleChargeVerdict::NotKnown,
             _,
         ) => CustomerReplyKind::Checking,
     }
 }
 
-/// Whether any charge of the case took money at some time: then "we found no charge" would not be true.
-fn was_money_ever_taken(case: &Case) -> bool {
-    case.charges
+/// Whether any charge of the support case has ever taken money. If so, the reply must not say "we found no charge".
+fn has_any_charge_taken_money(case: &SupportCase) -> bool {
+    case.charges.iter().flatten().any(|row| {
+        row.class
+            .is_some_and(ChargeStatusClass::has_ever_moved_money)
+    }) || case
+        .settlements
         .iter()
         .flatten()
-        .any(|row| row.class.is_some_and(Class::has_ever_moved_money))
-        || case
-            .settlements
-            .iter()
-            .flatten()
-            .any(|line| line.kind.as_deref() == Some("charge"))
+        .any(|line| line.kind.as_deref() == Some("charge"))
 }
 
 /// The refunded part of a charge, according to the provider or a settlement report.
 enum PartialRefundAmount {
-    /// The provider reports this refunded amount.
+    /// The provider reports that this amount of the charge was refunded.
     Of(i64),
-    /// A settlement report lists a refund. The remainder is not calculated for the customer.
+    /// The refund is listed in a settlement report. The reply to the customer then does not calculate how much remains
+    /// charged.
     InReport,
 }
 
 /// Returns the refunds of the charges that were refunded in part.
-fn partial_refunds(case: &Case, triage: &SupportCaseVerdict) -> Vec<PartialRefundAmount> {
+fn partial_refunds(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<PartialRefundAmount> {
     let of = |name: &ProviderRef| {
         let is_its = |id: &ProviderRef| {
             id == name || find_charge_by_id(case, name).is_some_and(|row| row.has_id(id))
@@ -169,16 +189,16 @@ fn partial_refunds(case: &Case, triage: &SupportCaseVerdict) -> Vec<PartialRefun
     triage.charges.iter().filter_map(of).collect()
 }
 
-fn find_charge_by_id<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
+fn find_charge_by_id<'a>(case: &'a SupportCase, name: &ProviderRef) -> Option<&'a Charge> {
     case.charges
         .iter()
         .flatten()
         .find(|row| row.provider_ref.as_ref() == Some(name))
 }
 
-/// Returns the net amount if the customer was charged once, possibly in parts. Otherwise returns
-/// the amount of each charge, if all are equal.
-fn amount_for_reply(case: &Case, triage: &SupportCaseVerdict) -> Option<Money> {
+/// Returns the amount to name in the customer reply. It is the net amount if the customer was charged once, possibly in
+/// parts, and otherwise the amount of each charge, if all are equal.
+fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<Money> {
     let took = |name: &ProviderRef| {
         let charge = find_charge_by_id(case, name)?;
         money_if_known(charge.captured.or(charge.amount), charge.currency.as_ref())
@@ -186,11 +206,11 @@ fn amount_for_reply(case: &Case, triage: &SupportCaseVerdict) -> Option<Money> {
     };
     let mut parts = triage.charges.iter().map(took);
     let first = parts.next()??;
-    if triage.verdict != Verdict::ChargedOnce {
+    if triage.verdict != DoubleChargeVerdict::ChargedOnce {
         let same = parts.all(|other| other.as_ref() == Some(&first))
             && partial_refunds(case, triage).is_empty();
-        let is_sure =
-            triage.confidence == Confidence::High || triage.verdict == Verdict::PaidNotRecorded;
+        let is_sure = triage.confidence == Confidence::High
+            || triage.verdict == DoubleChargeVerdict::PaidNotRecorded;
         return (same && is_sure).then_some(first);
     }
     let taken = parts.try_fold(first, |sum, part| sum.checked_add(&part?).ok())?;
@@ -209,10 +229,12 @@ fn amount_for_reply(case: &Case, triage: &SupportCaseVerdict) -> Option<Money> {
 /// Returns the message from support to the payments on-call engineer, if the next action is that engineer's.
 pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String> {
     let request = match triage.next {
-        Next::RefundOne => "Please refund the extra charge",
-        Next::Resume => "Please resume the payment",
-        Next::Escalate => "Please look into it",
-        Next::TellCustomer | Next::Lookup | Next::Wait => return None,
+        SupportNextStep::RefundOne => "Please refund the extra charge",
+        SupportNextStep::Resume => "Please resume the payment",
+        SupportNextStep::Escalate => "Please look into it",
+        SupportNextStep::TellCustomer | SupportNextStep::Lookup | SupportNextStep::Wait => {
+            return None;
+        }
     };
     let subject = triage
         .format_order_numbers()
@@ -231,7 +253,7 @@ pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String
 /// Returns the summary for engineering, with UTC times, provider ids and the command that repeats
 /// the query (`link`).
 pub fn engineering_summary(
-    case: &Case,
+    case: &SupportCase,
     triage: &SupportCaseVerdict,
     link: &str,
     now: Instant,
@@ -285,7 +307,7 @@ pub fn engineering_summary(
     for message in &triage.missing {
         line(format!("- {message}"));
     }
-    line(format!("Next: {}.", triage.next.as_str()));
+    line(format!("Next: {}.", triage.next.description()));
     let asked = case
         .asked
         .as_deref()

@@ -22,10 +22,10 @@ mod words;
 pub use amount::SearchedAmount;
 pub use day::SearchPeriod;
 use tidy::normalise_pasted_text;
-use words::{PossibleIdWord, extract_id_words, extract_long_numbers};
+use words::{CandidateIdInMessage, extract_id_words, extract_long_numbers};
 
 /// The maximum number of words of a message that are also searched for in other spellings.
-const MAX_WORDS_IN_OTHER_SPELLINGS: usize = 3;
+const MAX_WORDS_WITH_SPELLING_VARIANTS: usize = 3;
 
 /// The maximum number of search terms that are reported as unused.
 const MAX_REPORTED_UNUSED_TERMS: usize = 8;
@@ -35,7 +35,7 @@ const MAX_REPORTED_UNUSED_TERMS: usize = 8;
 pub enum SearchTerm {
     /// The id of an order, payment, key, charge or customer.
     Id(String),
-    /// An id that may be stored in another letter case, or with a leading `#`.
+    /// The search term is an id that the database may store in another letter case, or with a leading `#`.
     Respelled(String),
     /// An e-mail address, or the last four digits of a card.
     Hint(String),
@@ -91,14 +91,14 @@ pub fn extract_provider_ids(text: &str) -> Vec<ProviderRef> {
 /// An amount and the time at which it was paid, as the customer gives them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AmountAndDateTerm {
-    /// The amounts that the text may mean.
+    /// The possible interpretations of the amount in the customer's message.
     pub amounts: Vec<SearchedAmount>,
     /// The periods to search. An ambiguous date gives more than one.
     pub spans: Vec<SearchPeriod>,
 }
 
 impl AmountAndDateTerm {
-    /// Whether the text may mean this amount.
+    /// Whether `money` equals one of the amounts that the customer's text may mean.
     pub fn matches_amount(&self, money: &Money) -> bool {
         self.amounts.iter().any(|asked| asked.matches_money(money))
     }
@@ -109,19 +109,19 @@ impl AmountAndDateTerm {
 pub struct SearchTermQueue {
     whole: Option<SearchTerm>,
     more: VecDeque<SearchTerm>,
-    /// The number of words that were tried.
+    /// The number of search terms that have been tried after the whole text.
     tried: usize,
     /// The amount and date that the customer's message gives. Search results are checked against them.
     given: Option<AmountAndDateTerm>,
     /// Whether the customer's message names a date.
     dated: bool,
     /// The words of the customer's message that are searched for as ids.
-    words: Vec<PossibleIdWord>,
+    words: Vec<CandidateIdInMessage>,
     /// The word of the customer's message that is currently being searched for.
-    current: Option<PossibleIdWord>,
-    /// The id whose other spellings are being looked for.
+    current: Option<CandidateIdInMessage>,
+    /// The id for which the current search tries other spellings, such as a different letter case.
     respelling: Option<String>,
-    /// An id whose search in other spellings timed out.
+    /// The id whose search for spelling variants timed out, if there is one.
     skipped: Option<String>,
     /// The id, e-mail address or card digits that are currently being searched for.
     searched: Option<String>,
@@ -172,11 +172,11 @@ impl SearchTermQueue {
         let ids = new.map(|word| SearchTerm::Id(word.text.clone()));
         // Of a message's words, those with a digit are the likelier ids.
         let has_digit =
-            |word: &&PossibleIdWord| words.len() == 1 || word.text.contains(char::is_numeric);
+            |word: &&CandidateIdInMessage| words.len() == 1 || word.text.contains(char::is_numeric);
         let respelled = words
             .iter()
             .filter(has_digit)
-            .take(MAX_WORDS_IN_OTHER_SPELLINGS);
+            .take(MAX_WORDS_WITH_SPELLING_VARIANTS);
         let more = ids
             .chain(respelled.map(|word| SearchTerm::Respelled(word.text.clone())))
             .chain(hints.into_iter().map(SearchTerm::Hint))
@@ -200,7 +200,7 @@ impl SearchTermQueue {
 
     /// Filters the results of the current search term and marks the uncertain ones. A match on an order number takes
     /// precedence over equal row ids.
-    pub fn filter_results(
+    pub fn filter_and_flag_uncertain_matches(
         &mut self,
         mut found: Vec<PaymentSearchMatch>,
     ) -> Vec<PaymentSearchMatch> {
@@ -243,9 +243,9 @@ impl SearchTermQueue {
             };
             amount && (!self.dated || one.at.is_none_or(inside))
         };
-        let is_named_by = |word: &PossibleIdWord, one: &PaymentSearchMatch| {
+        let is_named_by = |word: &CandidateIdInMessage, one: &PaymentSearchMatch| {
             let is_number = self.is_sentence && word.text.bytes().all(|byte| byte.is_ascii_digit());
-            word.is_trusted_as_id_kind(&one.why)
+            word.is_reliable_match_for_id_kind(&one.why)
                 && !(is_number && one.is_found_by_row_id(&word.text))
         };
         let mark = |one: PaymentSearchMatch| match one.matched {
@@ -273,8 +273,8 @@ impl SearchTermQueue {
             .collect()
     }
 
-    /// Returns the next term, given the number of results so far, or `None` when the search is
-    /// over.
+    /// Returns the next search term to try, or `None` when the search is over. `found` is the number of results that
+    /// the earlier terms gave.
     pub fn next(&mut self, found: usize) -> Option<SearchTerm> {
         if let Some(whole) = self.whole.take() {
             return Some(whole);
@@ -293,7 +293,7 @@ impl SearchTermQueue {
         self.current = match &term {
             SearchTerm::Id(id) => word(id).cloned(),
             SearchTerm::Respelled(id) => {
-                word(id).map(PossibleIdWord::for_alternative_spelling_search)
+                word(id).map(CandidateIdInMessage::restrict_to_order_match)
             }
             SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
         };
@@ -310,8 +310,8 @@ impl SearchTermQueue {
         Some(term)
     }
 
-    /// Records that the current search term has timed out, and returns whether the search can go on. It can if that was
-    /// a search in any letter case, which may have to read a whole table.
+    /// Records that the search for the current term has timed out, and returns whether to go on with the next term.
+    /// That is the case only after a case-insensitive search, which may have to read a whole table.
     pub fn skip_after_timeout(&mut self) -> bool {
         let Some(id) = self.respelling.take() else {
             return false;

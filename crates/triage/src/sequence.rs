@@ -20,9 +20,9 @@ use std::cmp::Ordering;
 pub enum DiagramColourRole {
     Line,
     Plain,
-    /// A refused request or a late response.
+    /// The colour for a refused request or a late response.
     Caution,
-    /// A lost response or a dead worker.
+    /// This part of the diagram shows a failure, such as a lost response or a dead worker.
     Bad,
     /// The colour role of an event whose outcome is not known.
     Unknown,
@@ -32,9 +32,9 @@ pub enum DiagramColourRole {
 
 /// The lanes that an event of the sequence diagram connects, or the lane on which it happens.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum DiagramEventShape {
+enum DiagramArrowOrMarker {
     Arrow(String, String),
-    /// A response that did not arrive.
+    /// A response between two lanes that never reached its recipient.
     Lost(String, String),
     At(String),
     Dies(String),
@@ -43,7 +43,7 @@ enum DiagramEventShape {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct SequenceDiagramEvent {
     at: Instant,
-    way: DiagramEventShape,
+    way: DiagramArrowOrMarker,
     words: String,
     tone: DiagramColourRole,
     times: usize,
@@ -82,14 +82,14 @@ impl SequenceDiagram {
         for (at, who, how) in deaths.iter().filter(|(_, who, _)| lanes.contains(who)) {
             steps.push(SequenceDiagramEvent {
                 at: *at,
-                way: DiagramEventShape::Dies(who.clone()),
+                way: DiagramArrowOrMarker::Dies(who.clone()),
                 words: how.clone(),
                 tone: DiagramColourRole::Bad,
                 times: 1,
             });
         }
         // Sort a request before its effects, which may have the same timestamp.
-        let sent = |step: &SequenceDiagramEvent| matches!(&step.way, DiagramEventShape::Arrow(from, _) if from == CLIENT_LANE_NAME);
+        let sent = |step: &SequenceDiagramEvent| matches!(&step.way, DiagramArrowOrMarker::Arrow(from, _) if from == CLIENT_LANE_NAME);
         steps.sort_by_key(|step| {
             if sent(step) {
                 step.at - TimeDelta::milliseconds(20)
@@ -124,9 +124,9 @@ impl SequenceDiagram {
                 }
             };
             let way = if from == to {
-                DiagramEventShape::At(to.into())
+                DiagramArrowOrMarker::At(to.into())
             } else {
-                DiagramEventShape::Arrow(from.into(), to.into())
+                DiagramArrowOrMarker::Arrow(from.into(), to.into())
             };
             let tone = if entry.lane == TimelineLane::Provider {
                 DiagramColourRole::Caution
@@ -206,7 +206,7 @@ impl SequenceDiagram {
             let mut row = vec![(DiagramColourRole::Line, format!("{time:>7}  "))];
             row.extend(self.draw_event_row(step, gap, &dead, charset));
             rows.push(row);
-            if let DiagramEventShape::Dies(who) = &step.way {
+            if let DiagramArrowOrMarker::Dies(who) = &step.way {
                 dead.extend(self.lane_index(who));
             }
         }
@@ -230,7 +230,8 @@ impl SequenceDiagram {
         self.lanes.iter().position(|other| other == lane)
     }
 
-    /// Draws the vertical lines of the lanes from one column to another.
+    /// Draws the part of one diagram row between the text columns `from` and `to`, with a vertical line for each lane
+    /// that is not in `dead`.
     fn draw_lifelines(
         &self,
         from: usize,
@@ -278,16 +279,18 @@ impl SequenceDiagram {
         let all = self.lanes.len() * gap;
         let width = |text: &str| escaped_text_width(text, charset);
         let (from, to) = match &step.way {
-            DiagramEventShape::Arrow(from, to) | DiagramEventShape::Lost(from, to) => (from, to),
-            DiagramEventShape::At(lane) | DiagramEventShape::Dies(lane) => (lane, lane),
+            DiagramArrowOrMarker::Arrow(from, to) | DiagramArrowOrMarker::Lost(from, to) => {
+                (from, to)
+            }
+            DiagramArrowOrMarker::At(lane) | DiagramArrowOrMarker::Dies(lane) => (lane, lane),
         };
         let [a, b] = [from, to].map(|lane| self.lane_index(lane).unwrap_or(0) * gap);
         let (left, right) = (a.min(b), a.max(b));
         let (start, dash, end) = match (&step.way, a.cmp(&b)) {
-            (DiagramEventShape::Dies(_), _) => ("✗", "", ""),
+            (DiagramArrowOrMarker::Dies(_), _) => ("✗", "", ""),
             (_, Ordering::Equal) => ("●", "", ""),
-            (DiagramEventShape::Lost(..), Ordering::Less) => ("├╌╌", "╌", "✗│"),
-            (DiagramEventShape::Lost(..), Ordering::Greater) => ("│✗╌", "╌", "╌┤"),
+            (DiagramArrowOrMarker::Lost(..), Ordering::Less) => ("├╌╌", "╌", "✗│"),
+            (DiagramArrowOrMarker::Lost(..), Ordering::Greater) => ("│✗╌", "╌", "╌┤"),
             (_, Ordering::Less) => ("├──", "─", "▶│"),
             (_, Ordering::Greater) => ("│◀─", "─", "─┤"),
         };
@@ -322,10 +325,10 @@ fn ordered_lane_names(steps: &[SequenceDiagramEvent], provider: &str) -> Vec<Str
     let mut lanes: Vec<String> = Vec::new();
     for step in steps {
         let named = match &step.way {
-            DiagramEventShape::Arrow(from, to) | DiagramEventShape::Lost(from, to) => {
+            DiagramArrowOrMarker::Arrow(from, to) | DiagramArrowOrMarker::Lost(from, to) => {
                 vec![from, to]
             }
-            DiagramEventShape::At(lane) | DiagramEventShape::Dies(lane) => vec![lane],
+            DiagramArrowOrMarker::At(lane) | DiagramArrowOrMarker::Dies(lane) => vec![lane],
         };
         for name in named {
             if !lanes.contains(name) {
@@ -337,10 +340,10 @@ fn ordered_lane_names(steps: &[SequenceDiagramEvent], provider: &str) -> Vec<Str
         .iter()
         .filter(|step| step.tone == DiagramColourRole::Person)
         .filter_map(|step| match &step.way {
-            DiagramEventShape::Arrow(from, _) => Some(from.as_str()),
-            DiagramEventShape::Lost(..) | DiagramEventShape::At(_) | DiagramEventShape::Dies(_) => {
-                None
-            }
+            DiagramArrowOrMarker::Arrow(from, _) => Some(from.as_str()),
+            DiagramArrowOrMarker::Lost(..)
+            | DiagramArrowOrMarker::At(_)
+            | DiagramArrowOrMarker::Dies(_) => None,
         })
         .collect();
     let rank = |lane: &String| match lane.as_str() {
@@ -380,8 +383,8 @@ fn timeline_entry_to_diagram_event(
         "client" => {
             let words = format!("{}{money}", what.trim_start_matches("sent "));
             let way = match pod_that_received_request(entry, all) {
-                Some(pod) => DiagramEventShape::Arrow(CLIENT_LANE_NAME.to_owned(), pod),
-                None => DiagramEventShape::At(CLIENT_LANE_NAME.to_owned()),
+                Some(pod) => DiagramArrowOrMarker::Arrow(CLIENT_LANE_NAME.to_owned(), pod),
+                None => DiagramArrowOrMarker::At(CLIENT_LANE_NAME.to_owned()),
             };
             (way, words, DiagramColourRole::Plain)
         }
@@ -393,7 +396,7 @@ fn timeline_entry_to_diagram_event(
                 DiagramColourRole::Caution
             };
             (
-                DiagramEventShape::Arrow(
+                DiagramArrowOrMarker::Arrow(
                     pod_named_in_response(entry).unwrap_or_else(|| "API".to_owned()),
                     CLIENT_LANE_NAME.to_owned(),
                 ),
@@ -411,7 +414,7 @@ fn timeline_entry_to_diagram_event(
                 .find(|part| part.starts_with("key "))
                 .map_or_else(String::new, |key| format!(", {key}"));
             (
-                DiagramEventShape::Arrow(pod, provider.to_owned()),
+                DiagramArrowOrMarker::Arrow(pod, provider.to_owned()),
                 format!("{}{key}", what.trim_end_matches(" sent")),
                 DiagramColourRole::Plain,
             )
@@ -425,9 +428,9 @@ fn timeline_entry_to_diagram_event(
                 .unwrap_or("API")
                 .to_owned();
             let way = if bad {
-                DiagramEventShape::Lost
+                DiagramArrowOrMarker::Lost
             } else {
-                DiagramEventShape::Arrow
+                DiagramArrowOrMarker::Arrow
             };
             (
                 way(provider.to_owned(), pod),
@@ -440,12 +443,12 @@ fn timeline_entry_to_diagram_event(
             )
         }
         "webhook" | "settlement" => (
-            DiagramEventShape::Arrow(provider.to_owned(), RECORD_LANE_NAME.to_owned()),
+            DiagramArrowOrMarker::Arrow(provider.to_owned(), RECORD_LANE_NAME.to_owned()),
             format!("{what}{money}"),
             DiagramColourRole::Plain,
         ),
         "operator" => (
-            DiagramEventShape::Arrow(
+            DiagramArrowOrMarker::Arrow(
                 by.unwrap_or_else(|| "operator".to_owned()),
                 RECORD_LANE_NAME.to_owned(),
             ),
@@ -465,13 +468,13 @@ fn timeline_entry_to_diagram_event(
                 Some(by) => {
                     let what = what.replace("lease taken", "lease");
                     (
-                        DiagramEventShape::Arrow(by, RECORD_LANE_NAME.to_owned()),
+                        DiagramArrowOrMarker::Arrow(by, RECORD_LANE_NAME.to_owned()),
                         format!("{what}{money}"),
                         tone,
                     )
                 }
                 None => (
-                    DiagramEventShape::At(RECORD_LANE_NAME.to_owned()),
+                    DiagramArrowOrMarker::At(RECORD_LANE_NAME.to_owned()),
                     format!("{what}{money}"),
                     tone,
                 ),
@@ -516,7 +519,7 @@ fn pod_named_in_response(entry: &TimelineEntry) -> Option<String> {
     (!first.is_empty() && !first.contains(' ')).then(|| first.to_owned())
 }
 
-/// Collapses repeats of one or two diagram events, and counts them.
+/// Collapses consecutive repeats of a diagram event, or of a pair of events, into one occurrence with a repeat count.
 fn collapse_repeated_diagram_events(steps: Vec<SequenceDiagramEvent>) -> Vec<SequenceDiagramEvent> {
     let mut kept: Vec<SequenceDiagramEvent> = Vec::new();
     let same =

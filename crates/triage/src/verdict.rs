@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::case::Case;
+use super::case::SupportCase;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
@@ -37,43 +37,44 @@ mod same_purchase;
 mod to_refund;
 mod unattributed;
 
-pub use crate::next::Next;
-pub use cause::Cause;
+pub use crate::next::SupportNextStep;
+pub use cause::DoubleChargeCause;
 pub(crate) use place::contains_known_idempotency_key;
 pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+pub enum DoubleChargeVerdict {
     /// One charge was captured and is not refunded.
     ChargedOnce,
     /// Two or more charges for one purchase were captured and are not refunded.
     ChargedTwice,
     NotCharged,
-    /// An open payment exists and nothing else moved money.
+    /// A payment is still open, and no other payment has moved money.
     InDoubt,
     /// An order has one successful payment and one with unknown outcome, which would be a double
     /// charge if it succeeded.
     LatentDouble,
     /// The provider charged once, and our database does not record it.
     PaidNotRecorded,
-    /// Two purchases, not one charged twice.
+    /// The charges are for two separate purchases, so the customer was not charged twice.
     TwoOrders,
-    /// Sources are missing or contradict each other.
+    /// No verdict is possible, because evidence sources are missing or contradict each other.
     NotKnown,
 }
 
-/// An additional fact about a customer who was charged once.
+/// A remark that is added to the verdict when a customer was charged only once, such as that a retry got the stored
+/// response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChargedOnceNote {
     /// A retry got the stored response.
     Replayed,
-    /// The other line on the statement is a hold that was never captured.
+    /// The second line on the customer's bank statement is an authorisation hold that was never captured.
     HoldOnly,
     DeclinedBefore,
-    /// Another charge was captured and refunded.
+    /// A second charge was captured, but it has been refunded.
     Refunded,
     /// One provider event was applied more than once.
     EventAppliedTwice,
@@ -85,56 +86,57 @@ pub enum ChargedOnceNote {
 pub enum Confidence {
     /// Our database and the provider agree on every charge.
     High,
-    /// Nothing contradicts it, and a source that would prove it is missing.
+    /// No evidence contradicts the verdict, but an evidence source that would prove it is missing.
     Medium,
-    /// The evidence is too weak for an answer, so the case is escalated.
+    /// The evidence is too weak for a reliable verdict, so the support case is escalated.
     Low,
 }
 
-/// The answer to one support question.
+/// The verdict on one support case: whether the customer was charged twice, why, and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SupportCaseVerdict {
-    pub verdict: Verdict,
-    /// The cause of a double charge. A leak across scopes is reported whatever the verdict.
-    pub cause: Option<Cause>,
-    /// An additional fact, if the customer was charged once.
+    pub verdict: DoubleChargeVerdict,
+    /// The cause of the double charge. If a request got the response of another scope (tenant), that is reported here
+    /// whatever the verdict is.
+    pub cause: Option<DoubleChargeCause>,
+    /// An additional note on the verdict, if the customer was charged only once.
     pub note: Option<ChargedOnceNote>,
     /// The charges that were captured and are not refunded, sorted.
     pub charges: Vec<ProviderRef>,
-    pub next: Next,
+    pub next: SupportNextStep,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// One sentence that describes the sequence of events, with times.
     pub story: Option<String>,
-    /// Sentences that name the rows which prove it.
+    /// The sentences that justify the verdict by naming the rows that prove it.
     pub because: Vec<String>,
-    /// The missing sources, and what each would show.
+    /// The evidence sources that are missing, and what each of them would show.
     pub missing: Vec<String>,
     /// The overcharged amount per currency. Empty unless the customer was charged twice.
     pub too_much: Totals,
-    /// The verdict on each order that the question is about, most urgent first.
+    /// The verdict on each order that the support case asks about, most urgent first.
     #[serde(default)]
     pub orders: Vec<OrderVerdict>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderVerdict {
-    /// The order. Absent for a charge or payment that names none.
+    /// The id of the order that this verdict is about. It is `None` for a charge or payment that names no order.
     pub order: Option<OrderId>,
     /// The order number that customers quote, where the mapping has `orders.code`.
     #[serde(default)]
     pub order_code: Option<OrderId>,
-    pub verdict: Verdict,
-    /// Its charges that were captured and are not refunded.
+    pub verdict: DoubleChargeVerdict,
+    /// The ids of the order's charges that were captured and have not been refunded.
     pub charges: Vec<ProviderRef>,
-    /// Their net amount per currency.
+    /// The net amount, per currency, of the order's charges that were captured and are not refunded.
     pub taken: Totals,
-    pub next: Next,
+    pub next: SupportNextStep,
     /// The charges to refund. Empty unless a refund is the next step and the charges are known.
     #[serde(default)]
     #[serde(rename = "give_back")]
     pub to_refund: Vec<ChargeToRefund>,
-    /// The strength of the evidence.
+    /// How strongly the evidence supports the verdict on this order.
     pub confidence: Confidence,
 }
 
@@ -179,7 +181,7 @@ impl SupportCaseVerdict {
     }
 }
 
-impl Verdict {
+impl DoubleChargeVerdict {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::ChargedOnce => "charged once",
@@ -218,24 +220,24 @@ impl Confidence {
 
 /// Returns the verdict on a support case, such as charged once or charged twice. It claims nothing that the evidence
 /// does not support.
-pub fn decide_support_case_verdict(case: &Case) -> SupportCaseVerdict {
+pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
     let case_facts = case_facts::group_into_purchases(case);
     let mut triage = combine::combine_purchase_verdicts(&case_facts);
     triage.missing = missing::describe_missing_sources(case);
     triage
         .missing
         .extend(not_queried::describe_incomplete_evidence(case));
-    if let Some(leak) = leak::find_cross_scope_leak(&case_facts) {
-        triage.cause = Some(Cause::GlobalKey);
+    if let Some(leak) = leak::describe_cross_tenant_response_leak(&case_facts) {
+        triage.cause = Some(DoubleChargeCause::GlobalKey);
         triage.story = Some(match triage.story.take() {
             Some(story) => format!("{leak} {story}"),
             None => leak,
         });
         // One tenant saw another tenant's data, which always needs escalation.
-        triage.next = Next::Escalate;
+        triage.next = SupportNextStep::Escalate;
     }
     if triage.confidence == Confidence::Low {
-        triage.next = Next::Escalate;
+        triage.next = SupportNextStep::Escalate;
     }
     triage
 }

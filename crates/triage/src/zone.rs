@@ -5,16 +5,16 @@ use serde::{Deserialize, Serialize};
 
 use payments::time::Instant;
 
-/// A zone other than UTC, with its offset at the time of one purchase.
+/// The shop's time zone, if it is not UTC, with its UTC offset at the time of one purchase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ShopZone {
-    /// Such as `Europe/Berlin`.
+pub struct ShopTimeZone {
+    /// The name of the time zone, such as `Europe/Berlin`.
     pub name: String,
-    /// The seconds by which it is ahead of UTC.
+    /// The offset of the shop's time zone from UTC, in seconds.
     pub offset_s: i32,
 }
 
-impl ShopZone {
+impl ShopTimeZone {
     /// Creates a shop's time zone, or returns `None` for UTC under any of its names. A zone that is not named after a
     /// place is named by its offset.
     pub fn new(name: String, offset_s: i32) -> Option<Self> {
@@ -29,7 +29,7 @@ impl ShopZone {
 }
 
 /// Returns a time in the shop's zone, or else in UTC, with the name of that zone.
-pub fn shop_local_time(zone: Option<&ShopZone>, at: Instant) -> (DateTime<FixedOffset>, &str) {
+pub fn shop_local_time(zone: Option<&ShopTimeZone>, at: Instant) -> (DateTime<FixedOffset>, &str) {
     let shifted = zone.and_then(|zone| {
         let offset = FixedOffset::east_opt(zone.offset_s)?;
         // The ends of the calendar have no local time.

@@ -1,5 +1,5 @@
 -- After an entry `paid_rows` of succeeded payments: `order_states` has those whose order is not in the state `paid`.
--- The values of `order_state` are those of `OrderStateDespitePayment` in crates/triage/src/case.rs.
+-- The values of `order_state` are those of `OrderStateAfterSuccessfulPayment` in crates/triage/src/case.rs.
 -- if distributed
 near_orders AS MATERIALIZED (
   SELECT o.* FROM orders o WHERE o.id_raw IN (SELECT {p.order_id as orders.id} FROM paid_rows p)

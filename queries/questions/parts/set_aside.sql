@@ -1,6 +1,6 @@
 -- The reason why an unfinished payment `p` has no money at risk: abandoned, processing or offline.
 -- It is NULL if money may be at risk.
--- $3 jsonb is the result of live reconciliation (`NoRiskPaymentCriteria`), or JSON null. A payment with
+-- $3 jsonb is the result of live reconciliation (`HarmlessOpenPaymentCriteria`), or JSON null. A payment with
 -- unknown outcome, or whose record is still open, is never set aside.
   CASE
     WHEN (SELECT $3::jsonb -> 'methods') IS NULL OR p.is_unknown THEN NULL

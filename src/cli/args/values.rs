@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_an_instant_or_a_length() {
+    fn since_accepts_a_timestamp_or_a_duration() {
         let noon = DateTime::parse_from_rfc3339("2026-07-01T12:00:00Z")
             .unwrap()
             .to_utc();
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn an_intent_is_named_as_it_is_shown() {
+    fn audit_log_id_parses_with_or_without_prefix() {
         assert_eq!(
             (parse_audit_log_id("au_17"), parse_audit_log_id("17")),
             (Ok(LogId(17)), Ok(LogId(17)))

@@ -11,7 +11,7 @@ use console::world::WriteMode;
 use guard::approval;
 use guard::log::Outcome;
 use payments::ids::RecordId;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 
 /// Marks a stored provider look-up as disputed, or returns why that is not possible.
 pub(super) async fn run(
@@ -30,14 +30,14 @@ pub(super) async fn run(
         .store
         .load_record_with_history(&id)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let record_facts =
         read.ok_or_else(|| Failure::problem_or_refusal(format!("There is no record {id}.")))?;
-    let context = Context {
+    let context = OperatorContext {
         role: log.facts.role.clone(),
         ..settings.safety_check_context()
     };
-    let consent = approval::dispute_look_up(
+    let consent = approval::mark_look_up_as_disputed(
         args.look_up,
         &record_facts,
         &args.reason,
@@ -60,6 +60,6 @@ pub(super) async fn run(
         Outcome::Refused { why } | Outcome::Conflict { why } => {
             Err(Failure::problem_or_refusal(why))
         }
-        Outcome::Unknown { why, .. } => Err(Failure::result_undetermined(why)),
+        Outcome::Unknown { why, .. } => Err(Failure::for_undetermined_result(why)),
     }
 }

@@ -55,7 +55,7 @@ pub(super) async fn run(
     let Some((paper, wanted)) = paper else {
         return result
             .map(|()| ExitCode::NotKnown)
-            .map_err(Failure::result_undetermined);
+            .map_err(Failure::for_undetermined_result);
     };
     if out.stdout_state() != StdoutState::Listens {
         return Ok(ExitCode::Ok);
@@ -67,7 +67,7 @@ pub(super) async fn run(
         walked: result.as_ref().map(|()| &walked).map_err(String::as_str),
     };
     paper.write_footer(&end, &wanted, out);
-    result.map_err(Failure::result_undetermined)?;
+    result.map_err(Failure::for_undetermined_result)?;
     match &walked.broken {
         None => Ok(ExitCode::Ok),
         Some(broken) => Err(Failure::problem_or_refusal(format!(

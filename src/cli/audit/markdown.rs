@@ -139,7 +139,7 @@ fn hash_chain_status_line(walked: &HashChainVerification) -> String {
     }
 }
 
-/// Prints one line of the table.
+/// Prints one audit log entry as a row of the exported Markdown table.
 fn print_table_row(
     row: &AuditChainRow,
     intent: Option<&AuditChainRow>,

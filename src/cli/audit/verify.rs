@@ -3,7 +3,7 @@
 use super::args::VerifyArgs;
 use super::{DatabaseAuditLog, describe_unfinished_action};
 use crate::cli::out::{CommandResult, ExitCode, Out};
-use guard::chain::{HashChainVerification, SavedHashMatch};
+use guard::chain::{HashChainVerification, SavedAuditHashSearchResult};
 use payments::time::Instant;
 
 /// Verifies the audit log's hash chain and the installed database functions, and prints the result.
@@ -62,8 +62,8 @@ fn print_verification_result(
         );
     }
     match walked.noted {
-        SavedHashMatch::NotAsked => {}
-        SavedHashMatch::Missing => out.print_line(&match walked.last {
+        SavedAuditHashSearchResult::NotAsked => {}
+        SavedAuditHashSearchResult::Missing => out.print_line(&match walked.last {
             Some(last) => format!(
                 "BROKEN: no row has the hash given with --head. Since that hash was saved, \
                  rows after {last} were removed or the log was rewritten."
@@ -71,16 +71,16 @@ fn print_verification_result(
             None => "BROKEN: no row has the hash given with --head, because the log is empty."
                 .to_owned(),
         }),
-        SavedHashMatch::At(Some(row)) if walked.broken.is_none() => {
+        SavedAuditHashSearchResult::At(Some(row)) if walked.broken.is_none() => {
             out.print_line(&format!(
                 "The hash given with --head belongs to {row}. No row up to that one was removed \
              or rewritten."
             ));
         }
-        SavedHashMatch::At(Some(row)) => out.print_line(&format!(
+        SavedAuditHashSearchResult::At(Some(row)) => out.print_line(&format!(
             "The hash given with --head belongs to {row}, which still exists."
         )),
-        SavedHashMatch::At(None) => out.print_line(
+        SavedAuditHashSearchResult::At(None) => out.print_line(
             "The hash given with --head is that of an empty log, so it proves nothing about \
          later rows.",
         ),

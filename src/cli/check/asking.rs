@@ -12,14 +12,15 @@ use super::DatabaseCheckResult;
 use crate::cli::args::CheckArgs;
 use crate::cli::out::Out;
 use crate::cli::several;
-use crate::shell::open::Console;
+use crate::shell::open::ConsoleSetupAndConnections;
 use config::settings::{Settings, SettingsError};
 use engine::clock;
-use engine::observer::{SnapshotDepth, SnapshotStage};
+use engine::observer::{SnapshotDetailLevel, SnapshotStage};
 use monitor::alarm::Level;
 use payments::text::safe_text;
 
-/// The time that a slow database gets while the exit code depends on it. Monitoring gives up after 10 s.
+/// How long `unstuck check` waits for a slow database when the exit code depends on its result. Monitoring systems give
+/// up after 10 s.
 const SLOW_DATABASE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// While a database is slow, the results of the others are assessed this often.
@@ -28,24 +29,24 @@ const REASSESSMENT_INTERVAL: Duration = Duration::from_millis(500);
 const DATABASE_TIMEOUT_MESSAGE: &str =
     "the database did not respond in time. Allow more time with --wait SECONDS";
 
-struct CheckedDatabase<'s> {
+struct DatabaseToCheck<'s> {
     settings: &'s Settings,
-    console: Result<Console, SettingsError>,
+    console: Result<ConsoleSetupAndConnections, SettingsError>,
 }
 
 /// Returns the check result of each database. Without `--wait`, no database times out before another has finished.
 pub async fn check_all_databases(
     all: &[Settings],
-    consoles: Vec<Result<Console, SettingsError>>,
+    consoles: Vec<Result<ConsoleSetupAndConnections, SettingsError>>,
     args: &CheckArgs,
     out: &mut Out<'_>,
 ) -> Vec<DatabaseCheckResult> {
-    let database = |(settings, console)| CheckedDatabase { settings, console };
-    let all: Vec<CheckedDatabase<'_>> = all.iter().zip(consoles).map(database).collect();
+    let database = |(settings, console)| DatabaseToCheck { settings, console };
+    let all: Vec<DatabaseToCheck<'_>> = all.iter().zip(consoles).map(database).collect();
     let depth = if args.audit {
-        SnapshotDepth::Audited
+        SnapshotDetailLevel::Audited
     } else {
-        SnapshotDepth::Complete
+        SnapshotDetailLevel::Complete
     };
     let mut running: FuturesUnordered<_> =
         all.iter().map(|one| one.try_take_snapshot(depth)).collect();
@@ -60,7 +61,7 @@ pub async fn check_all_databases(
         // Until live reconciliation has ended, a database's alarm may be about abandoned payments.
         let reconciled = all.iter().filter(|one| one.has_finished_reconciliation());
         let so_far: Vec<DatabaseCheckResult> = reconciled
-            .filter_map(CheckedDatabase::latest_check_result)
+            .filter_map(DatabaseToCheck::latest_check_result)
             .collect();
         // CRITICAL is the worst level, so the slow database cannot change the exit code any more.
         let is_decided = so_far
@@ -86,7 +87,10 @@ pub async fn check_all_databases(
     all.iter()
         .map(|one| {
             one.latest_check_result().unwrap_or_else(|| {
-                DatabaseCheckResult::not_known(one.environment_name(), DATABASE_TIMEOUT_MESSAGE)
+                DatabaseCheckResult::with_unknown_status(
+                    one.environment_name(),
+                    DATABASE_TIMEOUT_MESSAGE,
+                )
             })
         })
         .collect()
@@ -108,10 +112,10 @@ fn print_new_alarms(
     }
 }
 
-impl CheckedDatabase<'_> {
+impl DatabaseToCheck<'_> {
     /// Tries to take a snapshot of the database, and returns `None` if that fails. The database's check result then
     /// reports the reason.
-    async fn try_take_snapshot(&self, depth: SnapshotDepth) -> Option<()> {
+    async fn try_take_snapshot(&self, depth: SnapshotDetailLevel) -> Option<()> {
         let console = self.console.as_ref().ok()?;
         console.observer.take_snapshot(depth).await.ok().map(drop)
     }
@@ -123,18 +127,19 @@ impl CheckedDatabase<'_> {
         })
     }
 
-    /// Assesses the newest data, since live reconciliation may have continued for a slower database.
+    /// Returns the result of `unstuck check` for the database's newest data, because its live reconciliation may have
+    /// progressed while the command waited for a slower database.
     fn latest_check_result(&self) -> Option<DatabaseCheckResult> {
         match &self.console {
             Ok(console) => {
-                let snapshot = console.observer.snapshot_so_far()?.map(Arc::new);
+                let snapshot = console.observer.partial_snapshot()?.map(Arc::new);
                 Some(DatabaseCheckResult::new(
                     self.environment_name(),
                     snapshot,
                     &console.setup,
                 ))
             }
-            Err(error) => Some(DatabaseCheckResult::not_known(
+            Err(error) => Some(DatabaseCheckResult::with_unknown_status(
                 self.environment_name(),
                 &error.to_string(),
             )),

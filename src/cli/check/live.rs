@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use super::currency_totals_json;
 use monitor::snapshot::Snapshot;
 use payments::live::{
-    Finding, LiveReconciliationStatus, LiveReconciliationSummary, NoRiskPaymentCounts,
+    LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    ReconciliationFinding,
 };
 use payments::time::{self, Instant};
 
@@ -18,7 +19,7 @@ pub(super) const NO_PROVIDER_MESSAGE: &str =
 
 /// The names, without the `unstuck_` prefix, and help texts of the metrics about live reconciliation and open payments.
 /// They are printed after the other metrics.
-pub(super) const METRICS: [(&str, &str); 5] = [
+pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 5] = [
     (
         "open_not_at_risk",
         "The number of overdue open payments that raise no alarm, because they are abandoned \
@@ -53,13 +54,13 @@ pub(super) fn reconciliation_sentences(snapshot: &Snapshot) -> impl Iterator<Ite
         snapshot
             .set_aside
             .as_ref()
-            .and_then(NoRiskPaymentCounts::summary_sentence),
+            .and_then(OpenPaymentCountsWithoutRisk::describe_nonzero_counts),
     )
 }
 
-/// Describes the live reconciliations that were cut short, unless the worst alarm already does. That alarm may be about
-/// payments which a complete reconciliation would show as abandoned.
-pub(super) fn describe_partial_reconciliations(snapshot: &Snapshot, worst: &str) -> Vec<String> {
+/// Describes the live reconciliations that did not finish, unless the text of the worst alarm already does. That alarm
+/// may be about payments which a complete reconciliation would show to be abandoned.
+pub(super) fn describe_unfinished_reconciliations(snapshot: &Snapshot, worst: &str) -> Vec<String> {
     let all = snapshot
         .live
         .iter()
@@ -69,7 +70,7 @@ pub(super) fn describe_partial_reconciliations(snapshot: &Snapshot, worst: &str)
         .collect()
 }
 
-pub(super) fn no_risk_payment_counts_json(open: &NoRiskPaymentCounts) -> Value {
+pub(super) fn no_risk_payment_counts_json(open: &OpenPaymentCountsWithoutRisk) -> Value {
     json!({
         "abandoned": open.abandoned,
         "abandoned_money": currency_totals_json(&open.abandoned_money),
@@ -113,7 +114,7 @@ pub(in crate::cli) fn summary_json(
     })
 }
 
-fn finding_json(finding: &Finding) -> Value {
+fn finding_json(finding: &ReconciliationFinding) -> Value {
     json!({
         "kind": finding.kind,
         "rule": finding.kind.rule_id(),

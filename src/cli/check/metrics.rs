@@ -53,12 +53,12 @@ const METRICS: [(&str, &str); 11] = [
     ),
 ];
 
-/// Returns the name of every metric without `unstuck_`, and its help text.
+/// Returns the name of every metric without its prefix `unstuck_`, together with its help text.
 pub fn declared_metrics() -> impl Iterator<Item = (&'static str, &'static str)> {
     METRICS
         .into_iter()
         .chain(responses::METRICS)
-        .chain(live::METRICS)
+        .chain(live::LIVE_RECONCILIATION_METRICS)
 }
 
 /// Formats the metrics. With several databases, each sample has the label `environment`.
@@ -123,7 +123,7 @@ fn emit_metric_samples(
         "waiting_for_service",
         &[],
         verdict
-            .decisions_awaiting_service()
+            .count_pending_resume_decisions()
             .and_then(|count| count.try_into().ok()),
     );
     let Some(snapshot) = verdict.snapshot() else {

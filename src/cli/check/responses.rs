@@ -1,8 +1,8 @@
 //! The counts of 409 and 422 in the output of `check`. What is not known is never reported as 0.
 
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
-use payments::rates::{HttpResponseDataSource, RecentResponseCounts};
+use payments::answer::DatabaseQueryOutcome;
+use payments::rates::{HttpResponseCountOrigin, RecentResponseCounts};
 use serde_json::{Value, json};
 
 use engine::responses::describe_recent_counts;
@@ -34,9 +34,9 @@ pub(super) const METRICS: [(&str, &str); 5] = [
 /// counting responses is turned off.
 fn recent_response_counts(snapshot: &Snapshot) -> Option<Result<RecentResponseCounts, &str>> {
     let rates = match &snapshot.rates {
-        Answer::Off { .. } => return None,
-        Answer::NotKnown { why } => return Some(Err(why)),
-        Answer::Known { value, .. } => value,
+        DatabaseQueryOutcome::Off { .. } => return None,
+        DatabaseQueryOutcome::NotKnown { why } => return Some(Err(why)),
+        DatabaseQueryOutcome::Known { value, .. } => value,
     };
     let Some(recent) = rates.recent_counts(snapshot.db_now) else {
         return Some(Err(
@@ -51,7 +51,7 @@ fn recent_response_counts(snapshot: &Snapshot) -> Option<Result<RecentResponseCo
     })
 }
 
-fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseDataSource> {
+fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseCountOrigin> {
     snapshot.rates.value()?.origin.as_ref()
 }
 
@@ -112,9 +112,8 @@ pub(super) fn response_counts_json(snapshot: &Snapshot) -> Value {
     })
 }
 
-/// Returns a sentence to append to the status line `line`, with the response counts from a log or from Prometheus. If
-/// the counts are not known and a worse alarm has displaced the reason from the status line, the sentence gives that
-/// reason.
+/// Returns a sentence with the HTTP response counts from an access log or Prometheus, to append to the status line
+/// `line`. If the counts are not known, the sentence gives the reason, unless the status line already does.
 pub(super) fn describe_http_response_counts(snapshot: &Snapshot, line: &str) -> Option<String> {
     if let Some(why) = snapshot.rates.not_known_reason() {
         let why = why.trim_end_matches('.');

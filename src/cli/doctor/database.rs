@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{CheckState, DoctorFinding};
+use super::{DoctorCheckOutcome, DoctorFinding};
 use config::settings::{Settings, SettingsError};
 use guard::server::{DatabaseServerInfo, QueryDisabledReason, revoke_from_public_sql};
 use mapping::MissingIndex;
 use mapping::own_rules::QueryFileOutcome;
 use mapping::readiness::{MappingProblem, MappingProblemSeverity};
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
 
@@ -153,11 +153,13 @@ fn check_environment_matches(facts: &DatabaseServerInfo, settings: &Settings) ->
 
 fn check_role_privileges(facts: &DatabaseServerInfo) -> DoctorFinding {
     match &facts.excess_rights {
-        Answer::Known { value, .. } if value.is_empty() => DoctorFinding::check_passed(format!(
-            "rights: role {} has only SELECT and EXECUTE privileges",
-            facts.role
-        )),
-        Answer::Known { value, .. } => DoctorFinding::check_failed(
+        DatabaseQueryOutcome::Known { value, .. } if value.is_empty() => {
+            DoctorFinding::check_passed(format!(
+                "rights: role {} has only SELECT and EXECUTE privileges",
+                facts.role
+            ))
+        }
+        DatabaseQueryOutcome::Known { value, .. } => DoctorFinding::check_failed(
             format!(
                 "rights: role {} has more privileges than it needs: {}",
                 facts.role,
@@ -165,10 +167,12 @@ fn check_role_privileges(facts: &DatabaseServerInfo) -> DoctorFinding {
             ),
             advice_to_drop_privileges(value, &facts.operator_role),
         ),
-        Answer::NotKnown { why } | Answer::Off { why } => DoctorFinding::not_known(
-            format!("rights: not known ({why})"),
-            "allow the role to read pg_catalog",
-        ),
+        DatabaseQueryOutcome::NotKnown { why } | DatabaseQueryOutcome::Off { why } => {
+            DoctorFinding::not_known(
+                format!("rights: not known ({why})"),
+                "allow the role to read pg_catalog",
+            )
+        }
     }
 }
 
@@ -220,16 +224,16 @@ pub fn check_installed_schema(differences: Result<Vec<String>, StoreError>) -> D
     }
 }
 
-/// Reports the table mapping's problems, which concern the time zone, the expiry and what the `[finish]` section does
-/// not cover.
+/// Converts the problems of the table mapping into findings of `unstuck doctor`. They concern the time zone, the expiry
+/// of idempotency records, and omissions in the `[finish]` section.
 pub fn report_mapping_problems(
     problems: Result<Vec<MappingProblem>, StoreError>,
 ) -> Vec<DoctorFinding> {
     let finding = |problem: MappingProblem| DoctorFinding {
         standing: match problem.severity {
-            MappingProblemSeverity::Warning => CheckState::Warning,
+            MappingProblemSeverity::Warning => DoctorCheckOutcome::Warning,
             MappingProblemSeverity::Wrong | MappingProblemSeverity::BlocksResumes => {
-                CheckState::Wrong
+                DoctorCheckOutcome::Wrong
             }
         },
         what: problem.what,
@@ -245,7 +249,7 @@ pub fn report_mapping_problems(
 }
 
 /// Reports whether a SQL file in the `--queries` folder replaces the built-in query, or why it is not used.
-pub fn report_query_file_use(replacement: &QueryFileOutcome) -> DoctorFinding {
+pub fn report_query_override_file(replacement: &QueryFileOutcome) -> DoctorFinding {
     match replacement {
         QueryFileOutcome::Used { file } => {
             DoctorFinding::check_passed(format!("query files: {file} replaces the built-in one"))
@@ -288,7 +292,7 @@ fn report_disabled_features(facts: &DatabaseServerInfo) -> Vec<DoctorFinding> {
         names.join(", "),
     ) {
         (QueryDisabledReason::Off, names) => DoctorFinding {
-            standing: CheckState::Off,
+            standing: DoctorCheckOutcome::Off,
             what: format!("off: {names}: {why}"),
             fix: None,
         },

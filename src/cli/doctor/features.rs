@@ -66,7 +66,7 @@ mod tests {
     use super::describe_feature;
 
     #[test]
-    fn every_query_has_a_plain_name() {
+    fn every_query_has_a_human_readable_feature_name() {
         for query in NamedQuery::all() {
             let name = describe_feature(query.as_str());
             assert!(!name.contains('_'), "{name}");
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn names_from_the_configuration_are_kept() {
+    fn feature_descriptions_keep_rule_ids_and_configured_names() {
         assert_eq!(describe_feature("I13"), "rule I13");
         assert_eq!(describe_feature("finish.adopt"), "finish.adopt");
         assert_eq!(describe_feature("Invoices"), "Invoices");

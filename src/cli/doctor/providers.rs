@@ -1,11 +1,11 @@
 //! The lines of `unstuck doctor` about providers. Real requests test what each API key may read,
 //! and whether paid payments are found.
 
-use super::{CheckState, DoctorFinding};
+use super::{DoctorCheckOutcome, DoctorFinding};
 use crate::cli::connect;
 use config::settings::Settings;
 use engine::calibration::calibrate_provider;
-use payments::calibration::{Calibration, ProviderCalibrationReport};
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::ids::ProviderName;
 use pgconnect::EnvVarReader;
 use provider::{Adapter, HttpProvider, KeyReadPermission, ProviderSetupError};
@@ -63,7 +63,7 @@ fn report_adapter_requests(adapter: &Adapter) -> Vec<DoctorFinding> {
         adapter.possible_requests().into_iter().map(line).collect();
     let warning = adapter.auth.as_ref().and_then(|auth| auth.warning.as_ref());
     findings.extend(warning.map(|warning| DoctorFinding {
-        standing: CheckState::Warning,
+        standing: DoctorCheckOutcome::Warning,
         what: format!("provider {name}: {warning} Guard it like your payment service's own key."),
         fix: None,
     }));
@@ -97,15 +97,15 @@ fn report_provider_lookup_test(
         report.found, report.sampled
     );
     let mut findings = vec![match &report.calibration {
-        Calibration::Confirmed => DoctorFinding::check_passed(counted),
-        Calibration::Failed { why } => DoctorFinding::check_failed(
+        LookUpCalibrationResult::Confirmed => DoctorFinding::check_passed(counted),
+        LookUpCalibrationResult::Failed { why } => DoctorFinding::check_failed(
             format!(
                 "{counted}, so a look-up that finds nothing is no proof that nothing was charged"
             ),
             why,
         ),
-        Calibration::NoPaidRows => DoctorFinding {
-            standing: CheckState::Off,
+        LookUpCalibrationResult::NoPaidRows => DoctorFinding {
+            standing: DoctorCheckOutcome::Off,
             what: format!(
                 "provider {name}: {mode}; there is no paid payment to test the account with, \
                  so verdicts have at most MEDIUM confidence"

@@ -2,11 +2,11 @@
 
 use guard::server::{DatabaseServerInfo, QueryDisabledReason};
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use pgconnect::EnvVarReader;
 use responses::HttpResponseCounts;
 
-use super::{CheckState, DoctorFinding};
+use super::{DoctorCheckOutcome, DoctorFinding};
 use engine::clock;
 use engine::responses::{
     HttpResponseCountFeed, ResponseCountSource, ResponseCountsConfig, ResponseCountsReport,
@@ -56,9 +56,9 @@ pub(super) async fn check_http_response_count_source(
 
 /// Reports that the rates of HTTP 409 and 422 are off and names the configuration key that turns them on, unless a
 /// table already provides them.
-pub(super) fn advice_to_enable_response_rates(snapshot: &Snapshot) -> Option<DoctorFinding> {
-    matches!(snapshot.rates, Answer::Off { .. }).then(|| DoctorFinding {
-        standing: CheckState::Off,
+pub(super) fn advice_to_enable_409_and_422_rates(snapshot: &Snapshot) -> Option<DoctorFinding> {
+    matches!(snapshot.rates, DatabaseQueryOutcome::Off { .. }).then(|| DoctorFinding {
+        standing: DoctorCheckOutcome::Off,
         what: "off: the rates of HTTP 409 and 422. To turn them on, add [responses] with file \
              = \"PATH\", the path of your access log"
             .to_owned(),
@@ -66,9 +66,9 @@ pub(super) fn advice_to_enable_response_rates(snapshot: &Snapshot) -> Option<Doc
     })
 }
 
-/// Removes the notes that the queries on a table of HTTP responses are off, because the response counts come from
-/// another source.
-pub(super) fn drop_response_table_off_notes(facts: &mut DatabaseServerInfo) {
+/// Removes the queries on the service's table of HTTP responses from the list of disabled queries. They need not be
+/// reported when the response counts come from another source.
+pub(super) fn hide_disabled_response_table_queries(facts: &mut DatabaseServerInfo) {
     const RESPONSE_TABLE_QUERIES: [&str; 3] = ["get_rates", "get_rates_start", "get_offenders"];
     facts.off.retain(|off| {
         off.lack != QueryDisabledReason::Off

@@ -6,7 +6,7 @@ use super::*;
 use crate::cli::args::CommonArgs;
 use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::time::{Now, Seconds};
 
@@ -33,7 +33,7 @@ fn healthy_server_facts() -> DatabaseServerInfo {
             name: "prod".into(),
             kind: EnvironmentKind::Production,
         }),
-        excess_rights: Answer::known(Vec::new(), clock::now().0),
+        excess_rights: DatabaseQueryOutcome::known(Vec::new(), clock::now().0),
         off: Vec::new(),
         sql: std::sync::Arc::default(),
         read_only: None,
@@ -42,13 +42,13 @@ fn healthy_server_facts() -> DatabaseServerInfo {
 }
 
 #[track_caller]
-fn state_of_matching_finding(findings: &[DoctorFinding], part: &str) -> CheckState {
+fn state_of_matching_finding(findings: &[DoctorFinding], part: &str) -> DoctorCheckOutcome {
     let found: Vec<&DoctorFinding> = findings
         .iter()
         .filter(|finding| finding.what.contains(part))
         .collect();
     assert_eq!(found.len(), 1, "{part} in {findings:?}");
-    let good = found[0].standing == CheckState::Good;
+    let good = found[0].standing == DoctorCheckOutcome::Good;
     assert_eq!(
         found[0].fix.is_none(),
         good,
@@ -66,7 +66,7 @@ fn healthy_database_passes_all_checks() {
     );
     assert!(
         all.iter()
-            .all(|finding| finding.standing == CheckState::Good),
+            .all(|finding| finding.standing == DoctorCheckOutcome::Good),
         "{all:?}"
     );
     assert_eq!(exit_code(&all), ExitCode::Ok);
@@ -75,7 +75,7 @@ fn healthy_database_passes_all_checks() {
 #[test]
 fn each_problem_gets_its_own_finding() {
     let mut odd = healthy_server_facts();
-    odd.excess_rights = Answer::known(
+    odd.excess_rights = DatabaseQueryOutcome::known(
         (0..9).map(|n| format!("INSERT on t{n}")).collect(),
         clock::now().0,
     );
@@ -96,43 +96,43 @@ fn each_problem_gets_its_own_finding() {
     let all = database::check_database_server_setup(&odd, &settings_from_toml(PRODUCTION_CONFIG));
     assert_eq!(
         state_of_matching_finding(&all, "and 4 more"),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
     assert_eq!(
         state_of_matching_finding(&all, "actions: not possible"),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
     assert_eq!(
         state_of_matching_finding(
             &all,
             "the database says prod (STAGING), but the configuration says prod (PROD)"
         ),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
     assert_eq!(
         state_of_matching_finding(&all, "failed for the audit log, stored look-ups: no right"),
-        CheckState::NotKnown
+        DoctorCheckOutcome::NotKnown
     );
     assert_eq!(
         exit_code(&all),
         ExitCode::Finding,
         "a failed check takes precedence"
     );
-    odd.excess_rights = Answer::not_known("permission denied");
+    odd.excess_rights = DatabaseQueryOutcome::not_known("permission denied");
     odd.environment = None;
     let all = database::check_database_server_setup(&odd, &settings_from_toml(""));
     assert_eq!(
         state_of_matching_finding(&all, "rights: not known"),
-        CheckState::NotKnown
+        DoctorCheckOutcome::NotKnown
     );
     assert_eq!(
         state_of_matching_finding(&all, "no environment name"),
-        CheckState::NotKnown
+        DoctorCheckOutcome::NotKnown
     );
 }
 
 #[test]
-fn what_could_not_be_determined_is_not_ok() {
+fn inconclusive_check_gives_not_known_exit_code() {
     assert_eq!(
         exit_code(&[
             DoctorFinding::check_passed("a"),
@@ -151,18 +151,18 @@ fn checks_clock_skew_and_indexes() {
     };
     assert_eq!(
         (apart(5), apart(600)),
-        (CheckState::Good, CheckState::Wrong)
+        (DoctorCheckOutcome::Good, DoctorCheckOutcome::Wrong)
     );
     assert_eq!(
         database::report_missing_indexes(Ok(Vec::new()))[0].standing,
-        CheckState::Good
+        DoctorCheckOutcome::Good
     );
     assert_eq!(
         database::report_missing_indexes(Err(StoreError::Unreachable {
             why: "gone".to_owned()
         }))[0]
             .standing,
-        CheckState::NotKnown
+        DoctorCheckOutcome::NotKnown
     );
 }
 
@@ -181,19 +181,19 @@ async fn reports_provider_setup_problems() {
     .await;
     assert_eq!(
         state_of_matching_finding(&found, "begins with sk_live_"),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
     assert_eq!(
         state_of_matching_finding(&found, "lab has no address"),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
     assert_eq!(
         state_of_matching_finding(&found, "provider x: supports look-ups"),
-        CheckState::Good
+        DoctorCheckOutcome::Good
     );
     assert_eq!(
         state_of_matching_finding(&found, "provider x: cannot list by time"),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
     assert!(!format!("{found:?}").contains("hunter2"));
     assert_eq!(
@@ -201,6 +201,6 @@ async fn reports_provider_setup_problems() {
             &providers::check_providers(&settings_from_toml(""), None, &|_| None).await,
             "none is configured"
         ),
-        CheckState::Wrong
+        DoctorCheckOutcome::Wrong
     );
 }

@@ -5,13 +5,16 @@ mod finish;
 mod recovery;
 
 pub use finish::{
-    ask_for_unknown_column_values, ask_for_worker_lifetime, ask_to_enable_resume_writes,
+    ask_for_unknown_column_values, ask_how_long_late_worker_may_run, ask_to_enable_resume_writes,
 };
 pub use recovery::ask_for_provider_key;
 
 use std::io::BufRead;
 
-use discover::{Certainty, Discovery, ProposedFieldMapping, ProposedTableMapping, STRIPE, Table};
+use discover::{
+    DiscoveredDatabase, MappingGuessCertainty, ProposedFieldMapping, ProposedTableMapping, STRIPE,
+    Table,
+};
 use mapping::ColumnRoleSource;
 
 use super::show::format_mapped_field_source;
@@ -21,13 +24,13 @@ use toml_edit::Value;
 
 /// The source of the user's answers. At the end of the input, the remaining proposals are kept as
 /// unconfirmed.
-pub struct AnswerReader<'a> {
+pub struct PromptInputReader<'a> {
     pub input: &'a mut dyn BufRead,
 }
 
-impl AnswerReader<'_> {
+impl PromptInputReader<'_> {
     /// Prints a question and reads the user's answer. An empty line accepts the default, which is shown in brackets.
-    pub(super) fn ask(
+    pub(super) fn prompt_user(
         &mut self,
         question: &str,
         proposed: &str,
@@ -61,7 +64,7 @@ impl AnswerReader<'_> {
         out: &mut Out<'_>,
     ) -> Option<String> {
         loop {
-            let reply = self.ask(question, proposed, out)?;
+            let reply = self.prompt_user(question, proposed, out)?;
             if reply == proposed || reply == USER_INPUT_FOR_NONE || known.contains(&reply.as_str())
             {
                 return Some(reply);
@@ -124,11 +127,11 @@ const PAYMENT_STATE_CHOICES: &[&str] = &[
 
 /// Asks the user about every uncertain guess in the proposed table mapping, and replaces the guess with the answer.
 pub fn ask_about_uncertain_guesses(
-    found: &mut Discovery,
-    answers: &mut AnswerReader<'_>,
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    let has_currency = found.currency_source().is_some();
+    let has_currency = found.currency_column_or_expression().is_some();
     let tables = &found.tables;
     if let Some(payments) = &mut found.proposal.payments {
         ask_for_uncertain_columns(payments, tables, answers, out);
@@ -138,15 +141,15 @@ pub fn ask_about_uncertain_guesses(
         ask_for_status_meanings(payments, answers, out);
     }
     if let Some(records) = &mut found.proposal.records
-        && records.certainty == Certainty::Unsure
+        && records.certainty == MappingGuessCertainty::Unsure
     {
         let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
         let question = format!(
             "Are idempotency keys stored in table {}, column {key}?",
             records.from
         );
-        match answers.ask(&question, "yes", out).as_deref() {
-            Some("yes" | "y") => records.certainty = Certainty::Sure,
+        match answers.prompt_user(&question, "yes", out).as_deref() {
+            Some("yes" | "y") => records.certainty = MappingGuessCertainty::Sure,
             Some(_) => {
                 found.proposal.remove_idempotency_link();
                 found.proposal.records = None;
@@ -163,15 +166,15 @@ pub fn ask_about_uncertain_guesses(
 /// Asks which table holds the payments, if that is uncertain. The caller must then propose the
 /// mapping again.
 pub fn ask_for_payments_table(
-    found: &mut Discovery,
-    answers: &mut AnswerReader<'_>,
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Option<String> {
     let payments = found
         .proposal
         .payments
         .as_ref()
-        .filter(|found| found.certainty == Certainty::Unsure)?;
+        .filter(|found| found.certainty == MappingGuessCertainty::Unsure)?;
     let known: Vec<&str> = found
         .tables
         .iter()
@@ -194,7 +197,7 @@ pub fn ask_for_payments_table(
 fn ask_for_uncertain_columns(
     relation: &mut ProposedTableMapping,
     tables: &[Table],
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     let table = tables.iter().find(|table| table.written == relation.from);
@@ -211,7 +214,7 @@ fn ask_for_uncertain_columns(
         else {
             continue;
         };
-        if entry.certainty == Certainty::Sure {
+        if entry.certainty == MappingGuessCertainty::Sure {
             continue;
         }
         let known = match *role {
@@ -229,12 +232,12 @@ fn ask_for_uncertain_columns(
                 relation.entries.retain(|entry| entry.role != *role);
             }
             Some(same) if same == format_mapped_field_source(&entry.source) => {
-                entry.certainty = Certainty::Sure;
+                entry.certainty = MappingGuessCertainty::Sure;
             }
             Some(column) => {
                 *entry = ProposedFieldMapping {
                     source: ColumnRoleSource::One(column),
-                    certainty: Certainty::Sure,
+                    certainty: MappingGuessCertainty::Sure,
                     ..entry.clone()
                 }
             }
@@ -243,19 +246,21 @@ fn ask_for_uncertain_columns(
     }
 }
 
-/// Asks for the currency if no column holds it. It then applies to every row.
+/// Asks the user for the currency if no column of the payments table holds it. The answer applies to every payment row.
 fn ask_for_currency(
     payments: &mut ProposedTableMapping,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    if payments.get("currency").is_some() || payments.get("amount").is_none() {
+    if payments.field_mapping_for_role("currency").is_some()
+        || payments.field_mapping_for_role("amount").is_none()
+    {
         return;
     }
     let question =
         "No column holds the currency. Which currency are the amounts in (for example, EUR)?";
     let reply = answers
-        .ask(question, USER_INPUT_FOR_NONE, out)
+        .prompt_user(question, USER_INPUT_FOR_NONE, out)
         .map(|code| code.to_uppercase());
     if let Some(code) =
         reply.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase()))
@@ -263,7 +268,7 @@ fn ask_for_currency(
         payments.entries.push(ProposedFieldMapping {
             role: "currency",
             source: ColumnRoleSource::Value(code),
-            certainty: Certainty::Sure,
+            certainty: MappingGuessCertainty::Sure,
         });
     }
 }
@@ -271,7 +276,7 @@ fn ask_for_currency(
 /// Asks for the meaning of each status value that was not recognised.
 fn ask_for_status_meanings(
     payments: &mut ProposedTableMapping,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     for word in std::mem::take(&mut payments.unnamed) {
@@ -299,7 +304,7 @@ fn ask_for_status_meanings(
             _ => payments.entries.push(ProposedFieldMapping {
                 role: state,
                 source: ColumnRoleSource::Many(vec![word]),
-                certainty: Certainty::Sure,
+                certainty: MappingGuessCertainty::Sure,
             }),
         }
     }
@@ -308,7 +313,7 @@ fn ask_for_status_meanings(
 /// Asks which kind of environment the database is.
 pub fn ask_for_environment_kind(
     proposed: Environment,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Environment {
     let question = "Is this database production, staging or development?";
@@ -322,7 +327,10 @@ pub fn ask_for_environment_kind(
 
 /// Offers to add Stripe as a provider, and returns its configuration section. An empty answer declines, because
 /// accepting sends requests.
-pub fn offer_to_add_stripe(answers: &mut AnswerReader<'_>, out: &mut Out<'_>) -> Option<String> {
+pub fn offer_to_add_stripe(
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) -> Option<String> {
     let question = "These payments seem to go to Stripe. Add it as a provider and look up five paid payments now? \
      This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
     let answer = answers.ask_choice(question, "no", &["yes", "y", "no", "n"], out)?;
@@ -332,7 +340,8 @@ pub fn offer_to_add_stripe(answers: &mut AnswerReader<'_>, out: &mut Out<'_>) ->
     let mut section = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n".to_owned();
     let usual = provider::built_in_adapter(STRIPE)?.address?;
     loop {
-        let address = answers.ask("What is the base URL of the Stripe API?", &usual, out)?;
+        let address =
+            answers.prompt_user("What is the base URL of the Stripe API?", &usual, out)?;
         match provider::check_address(&address) {
             Ok(_) if address == usual => return Some(section),
             Ok(_) => {

@@ -1,51 +1,53 @@
 //! The configuration that `init` would write, as it stands during the search.
 
-use super::setup::InitContext;
+use super::setup::InitCommandContext;
 use crate::cli::out::Failure;
 use crate::cli::rehearse;
 use discover::write::{self, MergedConfig, ResumeConfigText};
-use discover::{Certainty, Discovery, Proposal, STRIPE, provider_section};
-use engine::session::Session;
+use discover::{
+    DiscoveredDatabase, MappingGuessCertainty, ProposedDatabaseMapping, STRIPE, provider_section,
+};
+use engine::session::OperatorSession;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
-use payments::links::{ChargeLinkColumn, Links};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use provider::Adapter;
 
 #[derive(Clone)]
 pub struct ConfigDraft<'a> {
-    pub setup: &'a InitContext<'a>,
-    pub found: Discovery,
+    pub setup: &'a InitCommandContext<'a>,
+    pub found: DiscoveredDatabase,
     /// The existing text of the configuration file, with the sections that the user's answers have added.
     pub base: String,
     pub schema: String,
     pub providers: Vec<Adapter>,
     /// The name of the configured provider that the payments go to.
     pub provider: Option<String>,
-    pub links: Links,
+    pub links: ChargeFieldLinks,
     pub reference: Option<ChargeLinkColumn>,
 }
 
 impl ConfigDraft<'_> {
-    pub fn proposed_mapping(&self) -> Proposal {
+    pub fn proposed_mapping(&self) -> ProposedDatabaseMapping {
         let Self {
             found, providers, ..
         } = self;
         let future =
             (providers.is_empty() && provider_section::uses_stripe(found)).then_some(STRIPE);
         let name = self.provider.as_deref().or(future);
-        let mut mapping = found.final_table_mapping(name);
+        let mut mapping = found.table_mapping_for_config_file(name);
         found.assign_provider_section_names(&mut mapping, name, |kind, method| {
             provider_section::section_name_for_method(providers, kind, method)
         });
         // Only a single provider is implied for rows that do not name theirs.
         if let (Some(payments), Some(provider)) = (&mut mapping.payments, &self.provider)
             && providers.len() > 1
-            && payments.get("provider").is_none()
+            && payments.field_mapping_for_role("provider").is_none()
         {
-            payments.set(
+            payments.set_field_mapping(
                 "provider",
                 ColumnRoleSource::Value(provider.clone()),
-                Certainty::Unsure,
+                MappingGuessCertainty::Unsure,
             );
         }
         mapping
@@ -59,7 +61,7 @@ impl ConfigDraft<'_> {
             .providers
             .is_empty()
             .then(|| provider_section::commented_provider_sections(&self.found));
-        let addition = write::ConfigAddition {
+        let addition = write::ProposedConfigSections {
             schema: &self.schema,
             mapping: &self.proposed_mapping(),
             finish,
@@ -71,17 +73,17 @@ impl ConfigDraft<'_> {
             provider_comment: provider_comment.as_deref(),
         };
         write::merge_into_config(&self.base, &addition)
-            .map_err(|why| self.setup.nothing_changed_failure(&why))
+            .map_err(|why| self.setup.config_left_unchanged_failure(&why))
     }
 
-    /// Opens a rehearsal session with the draft configuration. It fails if the draft cannot be read back or does not
-    /// fit the database.
+    /// Opens a session for a dry run of resumes with the draft configuration. It fails if the draft cannot be parsed or
+    /// does not fit the database.
     pub async fn open_rehearsal_session(
         &self,
         finish: ResumeConfigText<'_>,
-    ) -> Result<Session, Failure> {
+    ) -> Result<OperatorSession, Failure> {
         let unusable = |why: &dyn std::fmt::Display| {
-            self.setup.nothing_changed_failure(&format!(
+            self.setup.config_left_unchanged_failure(&format!(
                 "the proposed configuration cannot be used: {why}"
             ))
         };

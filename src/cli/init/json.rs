@@ -2,13 +2,15 @@
 
 use serde_json::{Map, Value, json};
 
-use discover::{Certainty, Proposal, ProposedFieldMapping, ProposedTableMapping};
+use discover::{
+    MappingGuessCertainty, ProposedDatabaseMapping, ProposedFieldMapping, ProposedTableMapping,
+};
 use mapping::ColumnRoleSource;
 
-/// A list of JSON field names, each with the fields of the table mapping that it covers.
-type JsonToMappingFields = &'static [(&'static str, &'static [&'static str])];
+/// The fields of the JSON output of `init`, each paired with the column roles of the table mapping that it reports.
+type MappingFieldsByJsonField = &'static [(&'static str, &'static [&'static str])];
 
-const PAYMENT_JSON_FIELDS: JsonToMappingFields = &[
+const PAYMENT_JSON_FIELDS: MappingFieldsByJsonField = &[
     ("id", &["id"]),
     ("order", &["order_id"]),
     ("amount", &["amount"]),
@@ -24,7 +26,7 @@ const PAYMENT_JSON_FIELDS: JsonToMappingFields = &[
     ("record", &["record"]),
 ];
 
-const IDEMPOTENCY_RECORD_JSON_FIELDS: JsonToMappingFields = &[
+const IDEMPOTENCY_RECORD_JSON_FIELDS: MappingFieldsByJsonField = &[
     ("scope", &["scope"]),
     ("key", &["key"]),
     ("status", &["status"]),
@@ -46,10 +48,10 @@ const IDEMPOTENCY_RECORD_JSON_FIELDS: JsonToMappingFields = &[
 ];
 
 /// Returns the proposed table mapping as one JSON document. `unsure` lists the fields that the user should confirm.
-pub fn proposed_mapping_json(proposal: &Proposal) -> Value {
+pub fn proposed_mapping_json(proposal: &ProposedDatabaseMapping) -> Value {
     let mut unsure = Vec::new();
     let mut part =
-        |name: &str, relation: &Option<ProposedTableMapping>, names: JsonToMappingFields| {
+        |name: &str, relation: &Option<ProposedTableMapping>, names: MappingFieldsByJsonField| {
             relation.as_ref().map_or(Value::Null, |relation| {
                 mapped_table_json(name, relation, names, &mut unsure)
             })
@@ -62,20 +64,22 @@ pub fn proposed_mapping_json(proposal: &Proposal) -> Value {
 fn mapped_table_json(
     name: &str,
     relation: &ProposedTableMapping,
-    names: JsonToMappingFields,
+    names: MappingFieldsByJsonField,
     unsure: &mut Vec<String>,
 ) -> Value {
     let mut fields = Map::from_iter([("table".to_owned(), json!(relation.from))]);
-    if relation.certainty == Certainty::Unsure {
+    if relation.certainty == MappingGuessCertainty::Unsure {
         unsure.push(format!("{name}.table"));
     }
     for (field, roles) in names {
-        let found: Vec<&ProposedFieldMapping> =
-            roles.iter().filter_map(|role| relation.get(role)).collect();
+        let found: Vec<&ProposedFieldMapping> = roles
+            .iter()
+            .filter_map(|role| relation.field_mapping_for_role(role))
+            .collect();
         // A column is uncertain whenever its table is.
         if found
             .iter()
-            .any(|entry| entry.certainty.min(relation.certainty) == Certainty::Unsure)
+            .any(|entry| entry.certainty.min(relation.certainty) == MappingGuessCertainty::Unsure)
         {
             unsure.push(format!("{name}.{field}"));
         }

@@ -1,7 +1,7 @@
 //! Presets: the mappings of known applications, which `init` writes instead of guessing.
 
-use super::ask::{self, AnswerReader};
-use super::setup::InitContext;
+use super::ask::{self, PromptInputReader};
+use super::setup::InitCommandContext;
 use super::{environment_config_section, next_steps, print_open_payments_and_indexes};
 use crate::cli::connect;
 use crate::cli::out::{Failure, Out};
@@ -11,9 +11,9 @@ use discover::STRIPE;
 use discover::presets::{self, Preset, PresetMatch};
 use discover::{provider_section, write};
 use engine::calibration::calibrate_provider;
-use payments::calibration::{Calibration, ProviderCalibrationReport};
-use payments::evidence::Mode;
-use payments::links::Links;
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use payments::evidence::LiveOrTestMode;
+use payments::links::ChargeFieldLinks;
 use provider::Adapter;
 use store::postgres::PgStore;
 use toml_edit::DocumentMut;
@@ -26,7 +26,7 @@ pub enum PresetOutcome {
     NoPreset,
 }
 
-impl InitContext<'_> {
+impl InitCommandContext<'_> {
     /// Writes the built-in table mapping (preset) that fits the database. An existing mapping that came from no preset
     /// is left alone.
     pub async fn write_matching_preset(
@@ -53,9 +53,11 @@ impl InitContext<'_> {
         let mut input = std::io::BufReader::new(std::io::stdin());
         let mut answers = self
             .is_interactive()
-            .then_some(AnswerReader { input: &mut input });
+            .then_some(PromptInputReader { input: &mut input });
         self.add_stripe_section(&mut text, answers.as_mut(), out)?;
-        let mode = self.add_charge_field_links(&preset, &mut text, out).await?;
+        let mode = self
+            .add_charge_id_fields_to_config(&preset, &mut text, out)
+            .await?;
         let environment =
             environment_config_section(self, &text, &schema, mode, answers.as_mut(), out);
         if let Some(section) = Box::pin(environment).await? {
@@ -65,7 +67,8 @@ impl InitContext<'_> {
         Ok(PresetOutcome::Written)
     }
 
-    /// Appends the mapping of the first preset that is recognised and can be run, and returns that preset.
+    /// Finds the first preset (a ready-made table mapping for a known application) that matches the database and works
+    /// on it. Appends its mapping to the configuration text, and returns the preset.
     async fn append_preset_mapping(
         &self,
         presets: Vec<Preset>,
@@ -82,7 +85,10 @@ impl InitContext<'_> {
                 PresetMatch::Close(missing) => {
                     Err(format!("the database has no {}", missing.join(", ")))
                 }
-                PresetMatch::Exact => self.test_preset_mapping(&preset, settings, text).await,
+                PresetMatch::Exact => {
+                    self.add_and_verify_preset_mapping(&preset, settings, text)
+                        .await
+                }
             };
             let Preset { name, version, .. } = &preset;
             match draft {
@@ -106,7 +112,7 @@ impl InitContext<'_> {
 
     /// Returns the configuration text with the preset's table mapping, after testing it with one database poll. The
     /// error says why the preset does not fit.
-    async fn test_preset_mapping(
+    async fn add_and_verify_preset_mapping(
         &self,
         preset: &Preset,
         settings: &Settings,
@@ -137,7 +143,7 @@ impl InitContext<'_> {
     fn add_stripe_section(
         &self,
         text: &mut String,
-        answers: Option<&mut AnswerReader<'_>>,
+        answers: Option<&mut PromptInputReader<'_>>,
         out: &mut Out<'_>,
     ) -> Result<(), Failure> {
         if !self.parse_config(text)?.providers.is_empty() {
@@ -151,21 +157,21 @@ impl InitContext<'_> {
         Ok(())
     }
 
-    /// Adds the preset's links between a charge's fields and our columns, or the links that the charges really carry.
-    /// Returns the test or live mode that the provider reported.
-    async fn add_charge_field_links(
+    /// Adds the settings that say which charge fields hold our ids to the configuration text, taking them from the
+    /// preset or from what real charges carry. Returns the test or live mode that the provider reported.
+    async fn add_charge_id_fields_to_config(
         &self,
         preset: &Preset,
         text: &mut String,
         out: &mut Out<'_>,
-    ) -> Result<Option<Mode>, Failure> {
+    ) -> Result<Option<LiveOrTestMode>, Failure> {
         let settings = self.resolve_settings(text)?;
         let Some(adapter) = find_only_stripe_adapter(&settings.providers) else {
             return Ok(None);
         };
         let name = adapter.name.as_str();
         let linked = self.config_text_with_charge_links(text, name, &preset.links)?;
-        let mut report = match self.calibrate_stripe_lookups(&linked).await {
+        let mut report = match self.test_stripe_lookups_on_paid_payments(&linked).await {
             Ok(report) => report,
             Err(why) => {
                 out.print_line(&format!(
@@ -176,24 +182,26 @@ impl InitContext<'_> {
             }
         };
         let mut links = preset.links.clone();
-        if matches!(report.calibration, Calibration::Failed { .. })
-            && let Ok(learned) = self.calibrate_stripe_lookups(text).await
-            && learned.calibration == Calibration::Confirmed
+        if matches!(report.calibration, LookUpCalibrationResult::Failed { .. })
+            && let Ok(learned) = self.test_stripe_lookups_on_paid_payments(text).await
+            && learned.calibration == LookUpCalibrationResult::Confirmed
         {
             links = learned.links.clone();
             report = learned;
         }
         *text = self.config_text_with_charge_links(text, name, &links)?;
         out.print_line(&match &report.calibration {
-            Calibration::Confirmed => format!(
+            LookUpCalibrationResult::Confirmed => format!(
                 "{name} found {} of {} recent paid payments, with these links between \
                  charges and your rows: {}",
                 report.found, report.sampled, report.links
             ),
-            Calibration::NoPaidRows | Calibration::Failed { .. } => format!(
-                "The preset could not be confirmed with {name}: {}",
-                report.calibration.describe()
-            ),
+            LookUpCalibrationResult::NoPaidRows | LookUpCalibrationResult::Failed { .. } => {
+                format!(
+                    "The preset could not be confirmed with {name}: {}",
+                    report.calibration.describe()
+                )
+            }
         });
         Ok(report.mode)
     }
@@ -202,16 +210,16 @@ impl InitContext<'_> {
         &self,
         text: &str,
         provider: &str,
-        links: &Links,
+        links: &ChargeFieldLinks,
     ) -> Result<String, Failure> {
         let mut document: DocumentMut = text
             .parse()
-            .map_err(|why| self.nothing_changed_failure(&why))?;
+            .map_err(|why| self.config_left_unchanged_failure(&why))?;
         provider_section::add_charge_links_setting(&mut document, provider, links);
         Ok(document.to_string())
     }
 
-    async fn calibrate_stripe_lookups(
+    async fn test_stripe_lookups_on_paid_payments(
         &self,
         text: &str,
     ) -> Result<ProviderCalibrationReport, String> {
@@ -242,7 +250,7 @@ impl InitContext<'_> {
             return Ok(());
         }
         write::save_config_atomically(&self.place, text)
-            .map_err(|why| self.nothing_changed_failure(&why))?;
+            .map_err(|why| self.config_left_unchanged_failure(&why))?;
         if settings.providers.is_empty() {
             out.print_line(
                 "Payments cannot be looked up until you uncomment the provider section in the \

@@ -1,6 +1,6 @@
 //! Completes the draft by rehearsing it, and keeps only what passes.
 
-use super::ask::{self, AnswerReader};
+use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
@@ -8,16 +8,16 @@ use discover::ProposedResumeWrites;
 use discover::commented::{self, LateWorkerBehaviour};
 use discover::write::ResumeConfigText;
 use engine::rehearse::Rehearsal;
-use engine::session::Session;
-use payments::evidence::Observed;
+use engine::session::OperatorSession;
+use payments::evidence::ObservedCharge;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
-use rehearsal::history::{Outcome, RehearsedRecoveryStep};
+use rehearsal::history::{RehearsedRecoveryStep, SampledOperationOutcome};
 use rehearsal::look_up::RehearsalVerdict;
-use rehearsal::report::Report;
+use rehearsal::report::RehearsalReport;
 
 /// The number of paid payments that are looked up at the provider to test a guessed setting.
-const PAYMENTS_TO_TEST_A_GUESS: usize = 5;
+const GUESSED_SETTING_SAMPLE_SIZE: usize = 5;
 
 /// The ids, besides the payment id, that a service may send to the provider as its merchant reference.
 const REFERENCE_COLUMN_CANDIDATES: [ChargeLinkColumn; 4] = [
@@ -34,39 +34,40 @@ const COMMON_PROVIDER_KEY_TEMPLATES: [&str; 4] = ["{key}", "{scope}:{key}", "{pa
 /// How long a worker is assumed to keep running after its lease has ended, unless the user says otherwise.
 pub const DEFAULT_WORKER_LIFETIME: &str = "30m";
 
-/// The provider look-ups that test a draft configuration, and the session in which they were made.
-pub struct RehearsalLookups {
-    pub session: Session,
+/// The provider look-ups that `unstuck init` made to test a draft configuration, and the session that it used for them.
+pub struct DraftConfigTestLookups {
+    pub session: OperatorSession,
     pub rehearsal: Rehearsal,
 }
 
 /// The resume steps of a proposed `[finish]` section that pass the rehearsal on finished payments.
-pub struct VerifiedResumeSteps {
+pub struct ResumeStepsPassingRehearsal {
     pub steps: Vec<RehearsedRecoveryStep>,
-    /// The rehearsal report of the resume steps that passed, or of the whole proposal if none passed.
-    pub report: Report,
+    /// The report of the dry run for the resume steps that passed it, or for the whole proposed `[finish]` section if
+    /// none passed.
+    pub report: RehearsalReport,
     /// The rehearsal report of a resume step that was left out of the configuration.
-    pub left_out: Option<Report>,
+    pub left_out: Option<RehearsalReport>,
 }
 
-impl RehearsalLookups {
-    pub fn found_charges(&self) -> Vec<Option<&Observed>> {
+impl DraftConfigTestLookups {
+    pub fn found_charges(&self) -> Vec<Option<&ObservedCharge>> {
         let results = self.rehearsal.results.iter();
         results.map(|result| result.charge.as_ref()).collect()
     }
 
-    fn has_differences(&self) -> bool {
+    fn has_look_up_problems(&self) -> bool {
         let mut results = self.rehearsal.results.iter();
-        self.rehearsal.has_failed_calibration()
+        self.rehearsal.has_failed_provider_settings_check()
             || results.any(|result| matches!(result.verdict, RehearsalVerdict::Differs(_)))
     }
 
-    fn agrees_with_provider(&self) -> bool {
+    fn found_charges_without_differences(&self) -> bool {
         let mut results = self.rehearsal.results.iter();
-        !self.has_differences() && results.any(|result| result.charge.is_some())
+        !self.has_look_up_problems() && results.any(|result| result.charge.is_some())
     }
 
-    async fn begin_rehearsal(draft: &ConfigDraft<'_>) -> Result<Self, Failure> {
+    async fn start_for_draft_config(draft: &ConfigDraft<'_>) -> Result<Self, Failure> {
         let session = draft
             .open_rehearsal_session(ResumeConfigText::default())
             .await?;
@@ -79,7 +80,7 @@ impl RehearsalLookups {
 
     /// Returns the column that the service sends to the provider as its merchant reference, if calibration has found it
     /// and the draft configuration does not link a charge field to that column yet.
-    async fn detected_merchant_ref_column(
+    async fn detect_unlinked_merchant_ref_column(
         &self,
         draft: &ConfigDraft<'_>,
     ) -> Option<ChargeLinkColumn> {
@@ -98,11 +99,11 @@ impl RehearsalLookups {
             .then_some(column)
     }
 
-    /// Reduces the rehearsal's sample to a few paid payments.
-    fn keep_few_paid_payments(mut self) -> Self {
+    /// Reduces the sample of past payments to the few paid ones that are needed to test a guessed setting.
+    fn shrink_sample_to_few_paid_payments(mut self) -> Self {
         let operations = &mut self.rehearsal.history.operations;
-        operations.retain(|operation| operation.outcome == Outcome::Paid);
-        operations.truncate(PAYMENTS_TO_TEST_A_GUESS);
+        operations.retain(|operation| operation.outcome == SampledOperationOutcome::Paid);
+        operations.truncate(GUESSED_SETTING_SAMPLE_SIZE);
         self
     }
 
@@ -116,15 +117,17 @@ impl RehearsalLookups {
 /// look-ups that were made with the resulting configuration.
 pub async fn infer_provider_lookup_settings(
     draft: &mut ConfigDraft<'_>,
-    answers: Option<&mut AnswerReader<'_>>,
+    answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
-) -> Result<RehearsalLookups, Failure> {
-    let first = RehearsalLookups::begin_rehearsal(draft).await?;
-    draft.found.map_expiry_as_lease(&first.rehearsal.history);
+) -> Result<DraftConfigTestLookups, Failure> {
+    let first = DraftConfigTestLookups::start_for_draft_config(draft).await?;
+    draft
+        .found
+        .map_expiry_column_as_lease_end(&first.rehearsal.history);
     if !draft.providers.is_empty() {
-        let mut by_id = first.keep_few_paid_payments();
+        let mut by_id = first.shrink_sample_to_few_paid_payments();
         let crash = &mut by_id.rehearsal.history.crash;
-        *crash = crash.with_charge_id_surviving();
+        *crash = crash.with_charge_id_stored_before_crash();
         let by_id = by_id.look_up_payments(out).await?;
         if let Some(key) = draft
             .found
@@ -135,26 +138,26 @@ pub async fn infer_provider_lookup_settings(
             ));
         }
     }
-    let mut look_ups = RehearsalLookups::begin_rehearsal(draft)
+    let mut look_ups = DraftConfigTestLookups::start_for_draft_config(draft)
         .await?
         .look_up_payments(out)
         .await?;
-    if look_ups.has_differences()
-        && let Some(better) = Box::pin(find_working_config_variant(draft, out)).await
+    if look_ups.has_look_up_problems()
+        && let Some(better) = Box::pin(find_draft_that_finds_paid_payments(draft, out)).await
     {
         *draft = better;
-        look_ups = RehearsalLookups::begin_rehearsal(draft)
+        look_ups = DraftConfigTestLookups::start_for_draft_config(draft)
             .await?
             .look_up_payments(out)
             .await?;
     }
     if draft.reference.is_none() {
-        draft.reference = look_ups.detected_merchant_ref_column(draft).await;
+        draft.reference = look_ups.detect_unlinked_merchant_ref_column(draft).await;
     }
-    if let Some(answers) = answers.filter(|_| !look_ups.agrees_with_provider())
+    if let Some(answers) = answers.filter(|_| !look_ups.found_charges_without_differences())
         && ask::ask_for_provider_key(&mut draft.found.proposal, answers, out)
     {
-        look_ups = RehearsalLookups::begin_rehearsal(draft)
+        look_ups = DraftConfigTestLookups::start_for_draft_config(draft)
             .await?
             .look_up_payments(out)
             .await?;
@@ -163,7 +166,7 @@ pub async fn infer_provider_lookup_settings(
 }
 
 /// Returns the first variant of a draft configuration with which the provider finds a few paid payments.
-async fn find_working_config_variant<'a>(
+async fn find_draft_that_finds_paid_payments<'a>(
     draft: &ConfigDraft<'a>,
     out: &mut Out<'_>,
 ) -> Option<ConfigDraft<'a>> {
@@ -180,7 +183,7 @@ async fn find_working_config_variant<'a>(
     let placeholders = proposal.provider_key_placeholders();
     for template in COMMON_PROVIDER_KEY_TEMPLATES
         .into_iter()
-        .filter(|_| !proposal.has_provider_idempotency_key())
+        .filter(|_| !proposal.maps_provider_idempotency_key())
     {
         if template.split(':').all(|part| placeholders.contains(&part)) {
             let mut guess = draft.clone();
@@ -200,11 +203,11 @@ async fn find_working_config_variant<'a>(
         .text;
     for (guess, finding) in guesses {
         if guess.merged_config_text(ResumeConfigText::default()).is_ok_and(|merged| merged.text != unchanged)
-            && let Ok(trial) = RehearsalLookups::begin_rehearsal(&guess).await
-            && let Ok(trial) = trial.keep_few_paid_payments().look_up_payments(out).await
-            && trial.agrees_with_provider()
+            && let Ok(trial) = DraftConfigTestLookups::start_for_draft_config(&guess).await
+            && let Ok(trial) = trial.shrink_sample_to_few_paid_payments().look_up_payments(out).await
+            && trial.found_charges_without_differences()
             // The guess has to be what makes these payments agree.
-            && !RehearsalLookups::begin_rehearsal(draft).await.ok()?.keep_few_paid_payments().look_up_payments(out).await.ok()?.agrees_with_provider()
+            && !DraftConfigTestLookups::start_for_draft_config(draft).await.ok()?.shrink_sample_to_few_paid_payments().look_up_payments(out).await.ok()?.found_charges_without_differences()
         {
             out.print_line(&format!("  {finding}"));
             return Some(guess);
@@ -213,17 +216,22 @@ async fn find_working_config_variant<'a>(
     None
 }
 
-/// Rehearses the resume steps of the proposed `[finish]` section. Marking as failed is turned on only together with
-/// marking as paid. `kept` names the columns that the user has chosen to leave unchanged.
+/// Rehearses (dry-runs) the resume steps of the proposed `[finish]` section, and enables the step that marks payments
+/// as failed only together with the one that marks them as paid. `kept` names the columns that the user has chosen to
+/// leave unchanged.
 pub async fn rehearse_resume_steps(
     draft: &ConfigDraft<'_>,
     finish: &ProposedResumeWrites,
     kept: &[String],
-    look_ups: &RehearsalLookups,
-) -> Result<VerifiedResumeSteps, Failure> {
+    look_ups: &DraftConfigTestLookups,
+) -> Result<ResumeStepsPassingRehearsal, Failure> {
     let mut steps: Vec<RehearsedRecoveryStep> = RehearsedRecoveryStep::ALL
         .into_iter()
-        .take_while(|step| finish.writes_for_step(*step).is_complete())
+        .take_while(|step| {
+            finish
+                .writes_for_step(*step)
+                .has_example_and_all_column_values()
+        })
         .collect();
     let mut left_out = None;
     while !steps.is_empty() {
@@ -238,9 +246,9 @@ pub async fn rehearse_resume_steps(
             let report = Box::pin(look_ups.rehearsal.build_report(&session)).await?;
             if steps
                 .iter()
-                .all(|step| report.validates_step_ignoring_columns(*step, kept))
+                .all(|step| report.is_step_valid_except_for_columns(*step, kept))
             {
-                return Ok(VerifiedResumeSteps {
+                return Ok(ResumeStepsPassingRehearsal {
                     steps,
                     report,
                     left_out,
@@ -251,7 +259,7 @@ pub async fn rehearse_resume_steps(
         steps.pop();
     }
     let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
-    Ok(VerifiedResumeSteps {
+    Ok(ResumeStepsPassingRehearsal {
         steps,
         report,
         left_out,

@@ -9,7 +9,7 @@ use config::{Config, ConfigSearchLocations};
 use discover::write;
 use pgconnect::EnvVarReader;
 
-pub struct InitContext<'a> {
+pub struct InitCommandContext<'a> {
     pub args: &'a InitArgs,
     common: &'a CommonArgs,
     pub variable: EnvVarReader<'a>,
@@ -18,7 +18,7 @@ pub struct InitContext<'a> {
     pub before: Option<String>,
 }
 
-impl<'a> InitContext<'a> {
+impl<'a> InitCommandContext<'a> {
     pub fn new(
         args: &'a InitArgs,
         common: &'a CommonArgs,
@@ -66,7 +66,7 @@ impl<'a> InitContext<'a> {
         )?)
     }
 
-    pub fn nothing_changed_failure(&self, why: &dyn std::fmt::Display) -> Failure {
+    pub fn config_left_unchanged_failure(&self, why: &dyn std::fmt::Display) -> Failure {
         let place = self.place.display();
         Failure::problem_or_refusal(format!("{place}: nothing was changed: {why}"))
     }

@@ -1,6 +1,9 @@
 //! Formats the proposal as a table for the user.
 
-use discover::{Certainty, Discovery, PaidOrderCounts, Proposal, ProposedTableMapping, STRIPE};
+use discover::{
+    DiscoveredDatabase, MappingGuessCertainty, PaidOrderCounts, ProposedDatabaseMapping,
+    ProposedTableMapping, STRIPE,
+};
 use mapping::ColumnRoleSource;
 
 /// The fields of the payments table mapping that are shown to the user, each with its label.
@@ -25,7 +28,7 @@ const PAYMENT_STATE_MEANINGS: &[(&str, &str)] = &[
 ];
 
 /// Formats the proposed mapping as a table, and returns its lines.
-pub fn format_proposed_mapping_table(found: &Discovery) -> Vec<String> {
+pub fn format_proposed_mapping_table(found: &DiscoveredDatabase) -> Vec<String> {
     let proposal = &found.proposal;
     let mut lines = Vec::new();
     if let Some(payments) = &proposal.payments {
@@ -41,7 +44,7 @@ pub fn format_proposed_mapping_table(found: &Discovery) -> Vec<String> {
         lines.extend(payment_method_and_order_lines(found));
     }
     match &proposal.records {
-        Some(records) if proposal.is_key_on_payment_row() => {
+        Some(records) if proposal.is_idempotency_key_on_payment_row() => {
             let key = format!("on the payment: {}", records.column("key").unwrap_or("-"));
             lines.push(format_table_row(
                 "idempotency key",
@@ -52,7 +55,7 @@ pub fn format_proposed_mapping_table(found: &Discovery) -> Vec<String> {
         }
         Some(records) => {
             let source = records
-                .get("key")
+                .field_mapping_for_role("key")
                 .map(|entry| format_mapped_field_source(&entry.source));
             let key = format!("key = {}", source.as_deref().unwrap_or("-"));
             lines.push(format_table_row(
@@ -76,9 +79,11 @@ pub fn format_proposed_mapping_table(found: &Discovery) -> Vec<String> {
         ));
     }
     if let Some(outbox) = &proposal.outbox {
-        let unsent = outbox.get("unsent").map_or_else(String::new, |entry| {
-            format!("unsent = {}", format_mapped_field_source(&entry.source))
-        });
+        let unsent = outbox
+            .field_mapping_for_role("unsent")
+            .map_or_else(String::new, |entry| {
+                format!("unsent = {}", format_mapped_field_source(&entry.source))
+            });
         lines.push(format_table_row(
             "outbox",
             &outbox.from,
@@ -90,13 +95,13 @@ pub fn format_proposed_mapping_table(found: &Discovery) -> Vec<String> {
 }
 
 /// Returns the output lines that describe the other payment methods and the orders that were found.
-fn payment_method_and_order_lines(found: &Discovery) -> Vec<String> {
+fn payment_method_and_order_lines(found: &DiscoveredDatabase) -> Vec<String> {
     let related = &found.related;
     let mut lines = Vec::new();
     let others = related
         .methods
         .as_ref()
-        .map(|methods| methods.methods_outside_provider(STRIPE));
+        .map(|methods| methods.methods_not_handled_by_provider(STRIPE));
     if let Some(others) = others.filter(|others| related.has_stripe_ids && !others.is_empty()) {
         lines.push(format_table_row(
             "  other methods",
@@ -130,7 +135,10 @@ fn payment_method_and_order_lines(found: &Discovery) -> Vec<String> {
 }
 
 /// Returns the table rows for what a resume needs from an idempotency record.
-fn recovery_column_lines(proposal: &Proposal, records: &ProposedTableMapping) -> Vec<String> {
+fn recovery_column_lines(
+    proposal: &ProposedDatabaseMapping,
+    records: &ProposedTableMapping,
+) -> Vec<String> {
     let roles = [
         ("lease_until", "  lease until"),
         ("locked_at", "  locked at"),
@@ -140,7 +148,7 @@ fn recovery_column_lines(proposal: &Proposal, records: &ProposedTableMapping) ->
     let mut lines: Vec<String> = roles
         .into_iter()
         .filter_map(|(role, label)| {
-            let entry = records.get(role)?;
+            let entry = records.field_mapping_for_role(role)?;
             Some(format_table_row(
                 label,
                 &format_mapped_field_source(&entry.source),
@@ -151,7 +159,7 @@ fn recovery_column_lines(proposal: &Proposal, records: &ProposedTableMapping) ->
         .collect();
     if let Some(payments) = &proposal.payments {
         let certainty = payments
-            .get("record")
+            .field_mapping_for_role("record")
             .map(|entry| certainty_label(entry.certainty));
         let link = describe_record_payment_join(proposal)
             .unwrap_or_else(|| "no link was found".to_owned());
@@ -166,22 +174,28 @@ fn recovery_column_lines(proposal: &Proposal, records: &ProposedTableMapping) ->
 }
 
 /// Describes how an idempotency record joins to its payment, as equations with the record's side on the left.
-pub fn describe_record_payment_join(proposal: &Proposal) -> Option<String> {
+pub fn describe_record_payment_join(proposal: &ProposedDatabaseMapping) -> Option<String> {
     let records = proposal.records.as_ref()?;
-    let ColumnRoleSource::Parts(parts) = &proposal.payments.as_ref()?.get("record")?.source else {
+    let ColumnRoleSource::Parts(parts) = &proposal
+        .payments
+        .as_ref()?
+        .field_mapping_for_role("record")?
+        .source
+    else {
         return None;
     };
     let equations: Option<Vec<String>> = parts
         .iter()
         .map(|(role, columns)| {
-            let on_record = format_mapped_field_source(&records.get(role)?.source);
+            let on_record =
+                format_mapped_field_source(&records.field_mapping_for_role(role)?.source);
             if on_record.starts_with("(SELECT ") {
                 return Some("the order that the stored request names".to_owned());
             }
             let built = proposal
                 .payments
                 .as_ref()?
-                .get(discover::IDEMPOTENCY_KEY_SQL_FIELD);
+                .field_mapping_for_role(discover::IDEMPOTENCY_KEY_SQL_FIELD);
             if let Some(built) = built.filter(|_| role == "key") {
                 return Some(format!(
                     "{on_record} = {}",
@@ -198,14 +212,14 @@ pub fn describe_record_payment_join(proposal: &Proposal) -> Option<String> {
 }
 
 fn format_payment_field_line(
-    found: &Discovery,
+    found: &DiscoveredDatabase,
     payments: &ProposedTableMapping,
     role: &str,
     called: &str,
 ) -> Option<String> {
     let called = format!("  {called}");
-    let Some(entry) = payments.get(role) else {
-        return (role == "currency").then(|| match found.currency_source() {
+    let Some(entry) = payments.field_mapping_for_role(role) else {
+        return (role == "currency").then(|| match found.currency_column_or_expression() {
             Some(_) => format_table_row(&called, "in a related table", "", ""),
             None => format_table_row(
                 &called,
@@ -228,7 +242,7 @@ fn format_payment_field_line(
     ))
 }
 
-fn describe_amount_column(found: &Discovery, payments: &ProposedTableMapping) -> String {
+fn describe_amount_column(found: &DiscoveredDatabase, payments: &ProposedTableMapping) -> String {
     let column = found
         .table_for_mapping(payments)
         .and_then(|table| table.column(payments.column("amount")?));
@@ -247,7 +261,7 @@ fn describe_status_values(payments: &ProposedTableMapping) -> String {
     let named = PAYMENT_STATE_MEANINGS.iter().filter_map(|(role, means)| {
         Some(format!(
             "{} {means}",
-            format_mapped_field_source(&payments.get(role)?.source)
+            format_mapped_field_source(&payments.field_mapping_for_role(role)?.source)
         ))
     });
     let unnamed = (!payments.unnamed.is_empty())
@@ -299,10 +313,10 @@ fn format_with_thousands_commas(number: f64) -> String {
     groups.join(",")
 }
 
-fn certainty_label(certainty: Certainty) -> &'static str {
+fn certainty_label(certainty: MappingGuessCertainty) -> &'static str {
     match certainty {
-        Certainty::Sure => "",
-        Certainty::Unsure => "not sure",
+        MappingGuessCertainty::Sure => "",
+        MappingGuessCertainty::Unsure => "not sure",
     }
 }
 

@@ -14,7 +14,7 @@ use settlement::error::BadReport;
 use settlement::format::SettlementReportFormat;
 use settlement::line::{Line, PartialChargeKind};
 use settlement::options::Options;
-use settlement::report::{Report, Summary, file_sha256};
+use settlement::report::{SettlementReportFile, SettlementReportTotals, file_sha256};
 use store::postgres::PgStore;
 use store::settlement::{
     ReportLoadSession, ReportLoadStartOutcome, ReportLoadSummary, ReportStorageError,
@@ -113,7 +113,10 @@ impl SettlementReportLoader {
     ) -> Result<ReportLoadSummary, ReportLoadError> {
         let (path, format, options) = (file.to_owned(), self.format, self.options.clone());
         let open = move || {
-            Ok::<_, BadReport>((Report::open(&path, format, &options)?, file_sha256(&path)?))
+            Ok::<_, BadReport>((
+                SettlementReportFile::open(&path, format, &options)?,
+                file_sha256(&path)?,
+            ))
         };
         let (report, hash) = spawn_blocking(open).await??;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
@@ -145,9 +148,9 @@ impl SettlementReportLoader {
 }
 
 fn read_report_lines_in_batches(
-    report: &Report,
+    report: &SettlementReportFile,
     to: &mpsc::Sender<Vec<Value>>,
-) -> Result<Summary, BadReport> {
+) -> Result<SettlementReportTotals, BadReport> {
     let send = |batch| {
         to.blocking_send(batch).map_err(|_| {
             let why = "the database stopped accepting lines";

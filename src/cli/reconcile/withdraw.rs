@@ -32,17 +32,18 @@ pub(super) async fn run(
         reason: args.reason.as_deref().unwrap_or_default(),
         ticket: args.ticket.as_deref(),
     };
-    let store = connect::build_store_for_command(settings).map_err(Failure::result_undetermined)?;
+    let store =
+        connect::build_store_for_command(settings).map_err(Failure::for_undetermined_result)?;
     let mut settling = ReportLoadSession::open(&store, settings.operator.clone())
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let withdrawn = settling.withdraw_report(withdrawal).await;
     settling.close().await;
     let withdrawn = withdrawn.map_err(|why| match why {
         ReportStorageError::Refused(why) => {
             Failure::problem_or_refusal(format!("Nothing was changed. {why}"))
         }
-        ReportStorageError::Store(why) => Failure::result_undetermined(format!(
+        ReportStorageError::Store(why) => Failure::for_undetermined_result(format!(
             "{why}. Run the command again to find out whether the report was withdrawn."
         )),
     })?;

@@ -5,7 +5,8 @@ use payments::calibration::ProviderCalibrationReport;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
 
-/// Returns which of our ids the provider's merchant reference turned out to hold, if the configuration assumes another.
+/// Returns the column whose value calibration found in the provider's merchant reference field, if the configuration
+/// assumes that the field holds another of our ids.
 pub fn merchant_reference_correction(
     adapter: &Adapter,
     learned: &ProviderCalibrationReport,

@@ -14,7 +14,7 @@ use mapping::Mapping;
 use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
 use payments::time::format_timestamp;
 use pgconnect::EnvVarReader;
-use rehearsal::report::Report;
+use rehearsal::report::RehearsalReport;
 use rehearsal::summary::{self, LastRehearsalStatus, SavedRehearsalSummary};
 
 /// The saved result of the last `unstuck rehearse`, which tests the configuration on finished payments.
@@ -46,7 +46,8 @@ impl LastRehearsalResult {
         })
     }
 
-    /// Returns the last rehearsal's result as one line, with advice to rehearse again unless all payments agreed.
+    /// Returns the result of the last `unstuck rehearse` as one line. The line advises running it again unless the
+    /// rehearsal matched the service's own results for all payments.
     pub fn summary_line(&self) -> String {
         let advice = if self.standing == LastRehearsalStatus::Agreed {
             ""
@@ -76,14 +77,14 @@ impl LastRehearsalResult {
     }
 }
 
-pub fn summarise_rehearsal(report: &Report, settings: &Settings) -> SavedRehearsalSummary {
+pub fn summarise_rehearsal(report: &RehearsalReport, settings: &Settings) -> SavedRehearsalSummary {
     SavedRehearsalSummary::new(report, configuration_hash(settings), clock::now().0)
 }
 
 /// Saves the result of a rehearsal and returns it. If it cannot be saved, this only prints a warning, because the
 /// result is still valid.
 pub fn save_rehearsal_result(
-    report: &Report,
+    report: &RehearsalReport,
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,

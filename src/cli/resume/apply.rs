@@ -11,7 +11,7 @@ use config::settings::Settings;
 use console::world::WriteMode;
 use engine::clock;
 use engine::group::ApplyPlanJob;
-use engine::session::Session;
+use engine::session::OperatorSession;
 use guard::plan::{OperatorInput, count_alphanumerics, planned_external_command};
 use guard::saved_plan::{ConfirmedPlan, PlanId, PlanStepStatus};
 use payments::policy::Policy;
@@ -20,7 +20,7 @@ use pgconnect::EnvVarReader;
 /// The time that an interrupted `resume --apply` gets to log the end of its command and to print its results.
 const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(3);
 
-pub async fn run(
+pub async fn apply_saved_resume_plan(
     id: &PlanId,
     args: &ResumeArgs,
     settings: &Settings,
@@ -38,7 +38,7 @@ pub async fn run(
         ..OperatorInput::default()
     };
     validate_reason_and_ticket(&input, &settings.policy)?;
-    let plan = PlanFiles::locate(variable)?.load(id)?;
+    let plan = PlanFiles::locate(variable)?.load_saved_plan(id)?;
     let session = super::open_session(settings, variable, out).await?;
     let plan = plan.confirm_by_id(
         id.clone(),
@@ -54,7 +54,7 @@ pub async fn run(
         )));
     }
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
-        return Err(Failure::not_known(format!(
+        return Err(Failure::with_not_known_exit_code(format!(
             "Nothing was changed. {warning}"
         )));
     }
@@ -68,7 +68,7 @@ pub async fn run(
     }
     // The command has a process group of its own, so the terminal's Ctrl-C does not reach it.
     let mut ending = TerminationSignals::listen()
-        .map_err(|why| Failure::not_known(format!("Nothing was changed: {why}")))?;
+        .map_err(|why| Failure::with_not_known_exit_code(format!("Nothing was changed: {why}")))?;
     let interrupted = async {
         ending.recv().await;
         session.interrupt();
@@ -76,12 +76,12 @@ pub async fn run(
     };
     tokio::select! {
         result = work => result,
-        () = interrupted => Err(Failure::not_known("The run was interrupted. Run this command again to see its results and to continue.")),
+        () = interrupted => Err(Failure::with_not_known_exit_code("The run was interrupted. Run this command again to see its results and to continue.")),
     }
 }
 
 async fn apply_confirmed_plan(
-    session: &Session,
+    session: &OperatorSession,
     plan: &ConfirmedPlan,
     args: &ResumeArgs,
     out: &mut Out<'_>,
@@ -89,7 +89,7 @@ async fn apply_confirmed_plan(
     let id = plan.id();
     let mut run = ApplyPlanJob::start(session, plan)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let mut results = ResumeResultPrinter::new(args.json, plan.steps().len());
     let mut advance = progress::start_progress_bar("Applying", plan.steps().len(), out);
     let mut statuses = Vec::new();
@@ -124,7 +124,7 @@ async fn apply_confirmed_plan(
     } else if statuses.contains(&PlanStepStatus::NotAttempted) {
         results.set_advice("The run stopped early. When the cause is resolved, run this command again to continue.".to_owned());
     }
-    Ok(results.finish(&id.to_string(), out))
+    Ok(results.print_summary_and_get_exit_code(&id.to_string(), out))
 }
 
 /// Rejects a `--reason` or `--ticket` that the resume's safety checks would refuse, before anything is stored.

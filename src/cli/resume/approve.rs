@@ -10,8 +10,8 @@ use super::report::{self, ResumeResultPrinter};
 use crate::cli::out::{CommandResult, Failure, Out};
 use config::settings::Settings;
 use console::world::WriteMode;
-use engine::group::ApprovalJob;
-use engine::session::Session;
+use engine::group::BulkApprovalJob;
+use engine::session::OperatorSession;
 use guard::approval::ApprovalRequest;
 use guard::plan::OperatorInput;
 use guard::plan_line::PlanLine;
@@ -52,7 +52,10 @@ impl fmt::Display for ApprovalSelector {
 }
 
 impl ApprovalSelector {
-    async fn load_requests_to_review(&self, session: &Session) -> Result<ApprovalReview, Failure> {
+    async fn load_requests_to_review(
+        &self,
+        session: &OperatorSession,
+    ) -> Result<ApprovalReview, Failure> {
         let requests = match self {
             Self::OfPlan(id) => session.store.approval_requests_for_plan(id).await?,
             Self::One(number) => {
@@ -118,11 +121,11 @@ pub async fn run(
             let report = PlanStepReport {
                 id: request.id.clone(),
                 step: request.action.clone(),
-                result: ApprovalJob::current_request_result(request),
+                result: BulkApprovalJob::step_result_for_approval_state(request),
             };
             push(report, &mut results, out);
         }
-        return Ok(results.finish(&named.to_string(), out));
+        return Ok(results.print_summary_and_get_exit_code(&named.to_string(), out));
     }
     // The id that the approver typed takes the place of the phrase.
     let input = OperatorInput {
@@ -134,9 +137,9 @@ pub async fn run(
         ..OperatorInput::default()
     };
     let ruling = review
-        .decide(ApprovalVerdict::Approve, &input, &session.context)
+        .approve_refuse_or_withdraw(ApprovalVerdict::Approve, &input, &session.context)
         .map_err(|refused| Failure::problem_or_refusal(refused.to_string()))?;
-    let mut run = ApprovalJob::new(&session, &ruling);
+    let mut run = BulkApprovalJob::new(&session, &ruling);
     let mut advance = progress::start_progress_bar("Approving", requests.len(), out);
     while let Some(batch) = Box::pin(run.next_batch()).await {
         let count = batch.len();
@@ -145,7 +148,7 @@ pub async fn run(
         }
         advance(count, out);
     }
-    Ok(results.finish(&named.to_string(), out))
+    Ok(results.print_summary_and_get_exit_code(&named.to_string(), out))
 }
 
 fn describe_requester(request: &ApprovalRequest) -> String {

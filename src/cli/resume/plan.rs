@@ -12,21 +12,21 @@ use crate::cli::rehearse::last_result::LastRehearsalResult;
 use config::settings::Settings;
 use console::world::WriteMode;
 use engine::clock;
-use engine::executor::EvidenceStorage;
+use engine::executor::LookUpResultStorage;
 use engine::group::PlanningJob;
-use engine::session::{RecordError, Session};
+use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 use triage::search_term::SearchTerm;
 
-/// The word that replaces the scope when a payment is named by its id.
-const PAYMENT_SCOPE_KEYWORD: &str = "payment";
+/// The word that takes the place of the idempotency scope when the user names a payment by its id.
+const KEYWORD_BEFORE_PAYMENT_ID: &str = "payment";
 
 pub async fn run(
     args: &ResumeArgs,
@@ -36,9 +36,9 @@ pub async fn run(
 ) -> CommandResult {
     let session = super::open_session(settings, variable, out).await?;
     let keeping = if settings.acting == WriteMode::On && session.server.read_only.is_none() {
-        EvidenceStorage::Database
+        LookUpResultStorage::Database
     } else {
-        EvidenceStorage::Memory
+        LookUpResultStorage::Memory
     };
     let mut planner = ResumePlanner {
         session: &session,
@@ -96,7 +96,7 @@ pub async fn run(
         report::print_watch_results(&watched, out);
     }
     if !planner.gaps.is_empty() {
-        return Err(Failure::not_known(planner.gaps.join("\n")));
+        return Err(Failure::with_not_known_exit_code(planner.gaps.join("\n")));
     }
     let is_covered = |proposal: &ProposedRecoveryStep| match saved {
         PlanSaveOutcome::Plan { .. } if proposal.planned.is_some() => true,
@@ -123,7 +123,7 @@ fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&Record
 
 fn save_plan(
     proposals: &[ProposedRecoveryStep],
-    session: &Session,
+    session: &OperatorSession,
     variable: EnvVarReader<'_>,
 ) -> Result<PlanSaveOutcome, Failure> {
     if proposals.iter().all(|proposal| proposal.planned.is_none()) {
@@ -141,7 +141,7 @@ fn save_plan(
 }
 
 /// Stores the order from `--order` in the planned recovery step, and fails if the database rows name another order.
-fn attach_order_from_flag(
+fn apply_order_id_option(
     mut proposal: ProposedRecoveryStep,
     named: Option<&OrderId>,
 ) -> Result<ProposedRecoveryStep, Failure> {
@@ -160,10 +160,10 @@ fn attach_order_from_flag(
 }
 
 struct ResumePlanner<'a> {
-    session: &'a Session,
-    keeping: EvidenceStorage,
-    /// A message for each thing that could not be determined during planning. The recovery steps are still printed, and
-    /// the command exits with 3.
+    session: &'a OperatorSession,
+    keeping: LookUpResultStorage,
+    /// A message for each thing that could not be determined during planning. If there is any, the recovery steps are
+    /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
 }
 
@@ -178,18 +178,18 @@ impl ResumePlanner<'_> {
             self.session.store.remember_order_id(&id, order.clone());
         }
         match self.propose_recovery_step(&id).await {
-            Ok(proposal) => attach_order_from_flag(proposal, order),
-            Err(missing @ RecordError::NoRecord(_)) => {
+            Ok(proposal) => apply_order_id_option(proposal, order),
+            Err(missing @ RecordProcessingError::NoRecord(_)) => {
                 let warning = self.session.store.ensure_all_rows_visible().await;
-                warning.map_err(Failure::result_undetermined)?;
+                warning.map_err(Failure::for_undetermined_result)?;
                 Err(Failure::problem_or_refusal(missing.to_string()))
             }
-            Err(why) => Err(Failure::result_undetermined(why)),
+            Err(why) => Err(Failure::for_undetermined_result(why)),
         }
     }
 
-    /// Waits until the payment and the order of each of these records agree, and returns whether their rows are then
-    /// recorded as paid.
+    /// Waits up to `limit` until the payment of each of these idempotency records, and its order if that is tracked,
+    /// are recorded as paid. Returns the paid state that each record has after the wait.
     async fn wait_for_order_updates(
         &mut self,
         ids: &[&RecordId],
@@ -214,9 +214,10 @@ impl ResumePlanner<'_> {
         watched
     }
 
-    /// Resolves the arguments `payment ID` to the id of that payment's idempotency record, if it has one.
+    /// Converts the command-line arguments `payment ID` to the id of that payment's idempotency record, if the payment
+    /// has one. Any other record id is returned unchanged.
     async fn resolve_record_id(&self, typed: RecordId) -> Result<RecordId, Failure> {
-        if typed.scope.as_str() != PAYMENT_SCOPE_KEYWORD {
+        if typed.scope.as_str() != KEYWORD_BEFORE_PAYMENT_ID {
             return Ok(typed);
         }
         let store = &self.session.store;
@@ -253,14 +254,16 @@ impl ResumePlanner<'_> {
     /// Returns the id of every record that is stuck or has an unknown outcome, without duplicates.
     async fn backlog_record_ids(&mut self) -> Result<Vec<RecordId>, Failure> {
         let backlog = self.session.read_unresolved_payments().await;
-        let backlog = backlog.map_err(Failure::result_undetermined)?;
-        if let (Answer::Off { why }, Answer::Off { .. }) = (&backlog.stuck, &backlog.unknown) {
-            return Err(Failure::result_undetermined(why));
+        let backlog = backlog.map_err(Failure::for_undetermined_result)?;
+        if let (DatabaseQueryOutcome::Off { why }, DatabaseQueryOutcome::Off { .. }) =
+            (&backlog.stuck, &backlog.unknown)
+        {
+            return Err(Failure::for_undetermined_result(why));
         }
         let mut ids = Vec::new();
         for answer in [backlog.stuck, backlog.unknown] {
             match answer {
-                Answer::Known { value: list, .. } => {
+                DatabaseQueryOutcome::Known { value: list, .. } => {
                     self.gaps
                         .extend(fail_if_truncated(&list).err().map(|cut| cut.why));
                     let records = list
@@ -269,8 +272,10 @@ impl ResumePlanner<'_> {
                         .filter(|one| !self.session.is_offline_payment(one));
                     ids.extend(records.map(|record| record.id.clone()));
                 }
-                Answer::NotKnown { why } => return Err(Failure::result_undetermined(why)),
-                Answer::Off { .. } => {}
+                DatabaseQueryOutcome::NotKnown { why } => {
+                    return Err(Failure::for_undetermined_result(why));
+                }
+                DatabaseQueryOutcome::Off { .. } => {}
             }
         }
         let mut seen = BTreeSet::new();
@@ -282,14 +287,14 @@ impl ResumePlanner<'_> {
     async fn propose_recovery_step(
         &mut self,
         id: &RecordId,
-    ) -> Result<ProposedRecoveryStep, RecordError> {
+    ) -> Result<ProposedRecoveryStep, RecordProcessingError> {
         let mut planning = PlanningJob::new(self.session, std::slice::from_ref(id), self.keeping);
         let results = Box::pin(planning.next_batch()).await.unwrap_or_default();
-        let (proposal, gaps) = planning.into_single_proposal();
+        let (proposal, gaps) = planning.into_proposed_step_for_one_payment();
         self.gaps.extend(gaps);
         proposal.ok_or_else(|| {
             let error = results.into_iter().find_map(|(_, result)| result.err());
-            error.unwrap_or_else(|| RecordError::NoRecord(id.clone()))
+            error.unwrap_or_else(|| RecordProcessingError::NoRecord(id.clone()))
         })
     }
 }

@@ -60,7 +60,7 @@ impl PlanFiles {
         Ok(id)
     }
 
-    pub fn load(&self, id: &PlanId) -> Result<SavedPlan, PlanStorageError> {
+    pub fn load_saved_plan(&self, id: &PlanId) -> Result<SavedPlan, PlanStorageError> {
         let path = self.plan_path(id);
         let text = read_if_present(&path)?
             .ok_or_else(|| PlanStorageError::NoSuchPlan(id.clone(), self.0.clone()))?;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use crate::cli::out::Out;
 use engine::clock;
-use guard::saved_plan::Progress;
+use guard::saved_plan::BulkTaskProgress;
 
-/// Up to this many payments are each printed, and need no progress bar.
+/// The maximum number of payments that are printed one by one. A larger group gets a progress bar instead.
 pub const MAX_PAYMENTS_PRINTED_SINGLY: usize = 25;
 
 /// Starts a progress bar, and returns a function to call after each batch with the number of payments in that batch.
@@ -15,10 +15,10 @@ pub fn start_progress_bar(
     all: usize,
     out: &mut Out<'_>,
 ) -> impl FnMut(usize, &mut Out<'_>) + use<> {
-    let mut progress = Progress::start(all);
+    let mut progress = BulkTaskProgress::with_total(all);
     let elapsed = clock::stopwatch();
     let mut before = Duration::ZERO;
-    let show = move |progress: Progress, out: &mut Out<'_>| {
+    let show = move |progress: BulkTaskProgress, out: &mut Out<'_>| {
         if all > MAX_PAYMENTS_PRINTED_SINGLY {
             out.print_progress(&format!("{doing} {progress}"));
         }
@@ -26,7 +26,7 @@ pub fn start_progress_bar(
     show(progress, out);
     move |count, out| {
         let now = elapsed();
-        progress.advance(
+        progress.record_completed_batch(
             count,
             now.saturating_sub(std::mem::replace(&mut before, now)),
         );

@@ -8,7 +8,7 @@ use super::progress::MAX_PAYMENTS_PRINTED_SINGLY;
 use crate::cli::out::{ExitCode, Out};
 use crate::shell::report::money_json;
 use config::settings::Settings;
-use guard::approval::ApprovalNeed;
+use guard::approval::ApprovalRequirement;
 use guard::saved_plan::{
     ApprovalReview, PlanId, PlanStepReport, PlanStepResult, PlanStepStatus, PlanSummary,
     ProposedRecoveryStep, Subtotal,
@@ -23,7 +23,8 @@ use payments::time::{self, Instant, Seconds};
 /// The width at which the indented explanation of a recovery step is wrapped.
 const EXPLANATION_WRAP_WIDTH: usize = 76;
 
-/// The released name of the recovery step that marks a payment as paid.
+/// The name that output and JSON use for the recovery step that marks a payment as paid. It is part of the released
+/// interface.
 pub const MARK_AS_PAID_STEP_NAME: &str = "adopt";
 
 /// Explains [`MARK_AS_PAID_STEP_NAME`]. Text output that shows the name prints this once.
@@ -65,7 +66,7 @@ pub fn plan_json(
             "key": record.id.key,
             "step": proposal.step,
             "planned": id.is_some() && proposal.planned.is_some(),
-            "needs_approval": proposal.approval != ApprovalNeed::No,
+            "needs_approval": proposal.approval != ApprovalRequirement::No,
             "payment": record.payment,
             "order": record.order,
             "order_code": proposal.order_code,
@@ -99,8 +100,8 @@ fn application_instruction_json(instruction: &FinishViaAppInstruction) -> Value 
         words.collect::<Vec<_>>()
     });
     json!({
-        "text": instruction.full_text(),
-        "event": event.and_then(|event| event.found_id()),
+        "text": instruction.text_including_command(),
+        "event": event.and_then(|event| event.event_id_if_found()),
         "event_type": event.map(|event| &event.kind),
         "command": command,
     })
@@ -152,7 +153,7 @@ pub fn print_plan(
             let text = step.sentences.join(" ");
             print_indented(&format!("{}: {text}", step.heading()), out);
         }
-        if let (ApprovalNeed::Yes(why), Some(_)) = (&proposal.approval, &proposal.planned) {
+        if let (ApprovalRequirement::Yes(why), Some(_)) = (&proposal.approval, &proposal.planned) {
             print_indented(&format!("Needs approval. {why}"), out);
         }
     }
@@ -234,7 +235,8 @@ fn print_payments_left_out_of_plan(summary: &PlanSummary, out: &mut Out<'_>) {
     }
 }
 
-/// Prints what an approver decides on, with the totals and the left-out payments that the resume plan's author saw.
+/// Prints the resume plan that an approver has to decide on, including the totals and the excluded payments that the
+/// plan's author saw.
 pub fn print_approval_review(review: &ApprovalReview, out: &mut Out<'_>) {
     if let Some(stated) = review.requester_summary() {
         out.print_line("The whole plan, as its author saw it:");
@@ -275,7 +277,8 @@ pub struct ResumeResultPrinter {
     json: Option<Vec<Value>>,
     /// The resume plan's totals and left-out payments that an approver is shown, as JSON.
     review: Option<Value>,
-    /// The number of recovery steps in the run. In a large run, the text shows only those that need attention.
+    /// The total number of recovery steps in this run. If there are many, the text output shows only the steps that
+    /// need attention.
     all: usize,
     counts: BTreeMap<PlanStepStatus, usize>,
     advice: Option<String>,
@@ -364,7 +367,7 @@ impl ResumeResultPrinter {
         self.advice = Some(advice);
     }
 
-    pub fn finish(self, plan: &str, out: &mut Out<'_>) -> ExitCode {
+    pub fn print_summary_and_get_exit_code(self, plan: &str, out: &mut Out<'_>) -> ExitCode {
         if let Some(steps) = self.json {
             out.print_json(&json!({ "plan": plan, "steps": steps, "next": self.advice, "review": self.review }));
         } else {

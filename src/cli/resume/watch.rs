@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use engine::clock;
-use engine::session::Session;
+use engine::session::OperatorSession;
 use guard::record_facts::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Seconds;
@@ -14,7 +14,7 @@ const RECORD_POLL_INTERVAL: Duration = Duration::from_secs(1);
 ///
 /// A read that fails is tried again, so the caller reads the records once more to learn how they ended.
 pub async fn poll_records_until_done(
-    session: &Session,
+    session: &OperatorSession,
     ids: &[&RecordId],
     limit: Seconds,
     is_over: impl Fn(&RecordWithHistory) -> bool,
@@ -36,5 +36,5 @@ pub async fn poll_records_until_done(
 }
 
 pub fn has_no_pending_resume_decision(facts: &RecordWithHistory) -> bool {
-    facts.decision_awaiting_service().is_none()
+    facts.resume_request_awaiting_service().is_none()
 }

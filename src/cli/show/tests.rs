@@ -2,13 +2,13 @@
 
 use super::*;
 use guard::samples::sample_record_with_look_ups;
-use payments::answer::Answer;
-use payments::evidence::Class;
+use payments::answer::DatabaseQueryOutcome;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::{Holder, OrderId};
 use payments::policy::Policy;
 use payments::recovery;
 use payments::samples::{
-    charge_of_sample_payment, lookup_with_charges, sample_now, sample_provider_guarantees,
+    charge_of_sample_payment, sample_lookup_with_charges, sample_now, sample_provider_guarantees,
     stuck_record_detail,
 };
 
@@ -34,9 +34,12 @@ fn render_record_text(record_facts: &RecordWithHistory) -> String {
 fn next_step_is_printed_last() {
     let message = render_record_text(&sample_record_with_look_ups(
         stuck_record_detail(),
-        vec![lookup_with_charges(
+        vec![sample_lookup_with_charges(
             5,
-            vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded,
+            )],
         )],
     ));
     let last = message.lines().last().unwrap();
@@ -55,14 +58,14 @@ fn next_step_is_printed_last() {
 }
 
 #[test]
-fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
+fn unknown_values_show_as_dash_or_null_never_zero() {
     let mut detail = stuck_record_detail();
     detail.record.order = None;
     detail.record.attempt = None;
     detail.record.money = None;
     detail.response_code = None;
     let mut without = sample_record_with_look_ups(detail, Vec::new());
-    without.timeline = Answer::not_known("this schema keeps no history");
+    without.timeline = DatabaseQueryOutcome::not_known("this schema keeps no history");
     let message = render_record_text(&without);
     for part in [
         "attempt -",

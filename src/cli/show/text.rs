@@ -3,13 +3,14 @@
 use crate::cli::format_timestamp;
 use guard::action;
 use guard::record_facts::RecordWithHistory;
-use payments::calibration::Calibration;
+use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{
-    Absence, ChargeOwner, Class, DisputeState, LookupOutcome, Observed, RefundState,
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge,
+    RefundState,
 };
 use payments::money::Money;
 use payments::record::{Lease, RecordDetail};
-use payments::recovery::{Decision, Step};
+use payments::recovery::{Decision, RecoveryStep};
 use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
@@ -108,7 +109,7 @@ pub fn build_record_details_page(
     }
     add_provider_lookups_section(record_facts, &mut page);
     add_timeline_section(record_facts, &mut page);
-    let next = record_facts.decision_awaiting_service().map_or_else(
+    let next = record_facts.resume_request_awaiting_service().map_or_else(
         || describe_next_step(&decision.step),
         |waiting| {
             format!(
@@ -183,8 +184,8 @@ fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Exp
         }
         page.add_labelled_value(&at, message);
         if let Some(calibration) = one
-            .calibration()
-            .filter(|state| *state != Calibration::Confirmed)
+            .provider_calibration_result()
+            .filter(|state| *state != LookUpCalibrationResult::Confirmed)
         {
             page.add_labelled_value(
                 "",
@@ -204,13 +205,13 @@ fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Exp
                 }
             }
             LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 why,
             } => {
                 page.add_labelled_value("", format!("reliable result: {why}"));
             }
             LookupOutcome::NotFound {
-                absence: Absence::MayHaveMissed,
+                absence: AbsenceCertainty::MayHaveMissed,
                 why,
             } => {
                 page.add_labelled_value(
@@ -223,7 +224,7 @@ fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Exp
     }
 }
 
-fn describe_found_charge(charge: &Observed) -> String {
+fn describe_found_charge(charge: &ObservedCharge) -> String {
     format!(
         "{} {} ({}) {}, key {}, our reference {}",
         charge.provider_ref,
@@ -236,13 +237,13 @@ fn describe_found_charge(charge: &Observed) -> String {
 }
 
 /// Returns further details of a charge, one per line.
-fn charge_detail_lines(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
+fn charge_detail_lines(charge: &ObservedCharge, detail: &RecordDetail) -> Vec<String> {
     let details = &charge.details;
     let mut lines = details.caveats.clone();
-    if charge.owning_payment_or_order(detail) == ChargeOwner::Unnamed {
+    if charge.determine_charge_owner(detail) == ChargeOwner::Unnamed {
         lines.push("unattributed: no id links this charge to this payment".to_owned());
     }
-    if let (Class::Authorised, Some(expiry)) = (charge.class, details.hold_expires_at) {
+    if let (ChargeStatusClass::Authorised, Some(expiry)) = (charge.class, details.hold_expires_at) {
         lines.push(format!(
             "the authorisation hold expires at {}",
             format_timestamp(expiry)
@@ -313,37 +314,37 @@ fn add_timeline_section(record_facts: &RecordWithHistory, page: &mut ExportDocum
 }
 
 /// Describes the next recovery step in a sentence.
-pub fn describe_next_step(step: &Step) -> String {
+pub fn describe_next_step(step: &RecoveryStep) -> String {
     let title = action::recovery_step_title(step);
     match step {
-        Step::Refuse(refusal) => format!("{title}. {} {}", refusal.why, refusal.way_out),
-        Step::NothingToDo => format!("{title}."),
-        Step::LookUpFirst { why } => format!("{title}. {why}"),
-        Step::Wait { why, look_again } => {
+        RecoveryStep::Refuse(refusal) => format!("{title}. {} {}", refusal.why, refusal.way_out),
+        RecoveryStep::NothingToDo => format!("{title}."),
+        RecoveryStep::LookUpFirst { why } => format!("{title}. {why}"),
+        RecoveryStep::Wait { why, look_again } => {
             format!(
                 "{title}. {why} Look it up again at {}.",
                 time::format_time_of_day(*look_again)
             )
         }
-        Step::Adopt { charge } => {
+        RecoveryStep::Adopt { charge } => {
             format!("{title}: {} {}.", charge.provider_ref, charge.money())
         }
-        Step::FinishAsFailed { charge, reason } => {
+        RecoveryStep::FinishAsFailed { charge, reason } => {
             format!(
                 "{title}: the provider says {reason} ({}).",
                 charge.provider_ref
             )
         }
-        Step::FinishAsReversed { charge } => {
+        RecoveryStep::FinishAsReversed { charge } => {
             format!("{title}: {} was refunded.", charge.provider_ref)
         }
-        Step::LetRetry => {
+        RecoveryStep::LetRetry => {
             format!(
                 "{title}: the service may charge the customer, using the same provider key. \
              Needs approval."
             )
         }
-        Step::FinishAsNotCharged => {
+        RecoveryStep::FinishAsNotCharged => {
             format!("{title}: the provider never made a charge. Needs approval.")
         }
     }

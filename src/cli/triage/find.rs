@@ -17,11 +17,13 @@ pub const MAX_ORDERS_PER_VERDICT: usize = 10;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum TriageSearchError {
     Nothing(String),
-    /// Nothing matches as it was typed, and other spellings could not be searched for.
+    /// No record matches the search text exactly as it was typed, and the search for other spellings could not be
+    /// completed.
     NoExactMatch(String),
     /// Several records match, so the user must choose. The second list has the search terms that were not used.
     Several(Vec<PaymentSearchMatch>, Vec<String>),
-    /// The search could not be completed.
+    /// The search could not be completed, so it is not known whether a matching payment exists. The text gives the
+    /// reason.
     NotKnown(String),
 }
 
@@ -47,7 +49,7 @@ impl TriageSearchError {
         }
     }
 
-    /// Returns the possible matches.
+    /// Returns the payments that may match the search if it found several, and otherwise an empty list.
     pub(super) fn candidates(&self) -> &[PaymentSearchMatch] {
         match self {
             Self::Several(candidates, _) => candidates,
@@ -81,7 +83,9 @@ impl TriageSearchError {
         }
         match self {
             Self::Nothing(_) | Self::Several(..) => Failure::problem_or_refusal(message.join("\n")),
-            Self::NoExactMatch(_) | Self::NotKnown(_) => Failure::not_known(message.join("\n")),
+            Self::NoExactMatch(_) | Self::NotKnown(_) => {
+                Failure::with_not_known_exit_code(message.join("\n"))
+            }
         }
     }
 }
@@ -171,7 +175,7 @@ async fn search_candidates(
         if page.iter().any(is_chosen) {
             page.retain(is_chosen);
         }
-        for one in trail.filter_results(page) {
+        for one in trail.filter_and_flag_uncertain_matches(page) {
             let wanted = scope.is_none_or(|scope| one.id.scope.as_str() == scope);
             // Two words of one sentence may name the same purchase.
             if wanted && !found.iter().any(|known| known.id == one.id) {

@@ -8,15 +8,15 @@ use super::find::{TriageSearchError, choose_records_for_charge, find_matching_re
 use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::account::Account;
+use engine::account::ProviderAccountContext;
 use engine::inquiry::{SupportCaseData, look_up_support_case_payments};
 use payments::ids::RecordId;
 use payments::mask::SensitiveDataMasker;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use pgconnect::EnvVarReader;
 use store::postgres::PgStore;
-use triage::case::{Case, ProviderLookupSummary};
-use triage::inquiry::{KeyRecordAndLookups, summarise_provider_lookups};
+use triage::case::{ProviderLookupSummary, SupportCase};
+use triage::inquiry::{IdempotencyKeyEvidence, summarise_provider_lookups};
 use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 
 /// A support case with its triage verdict, and the database and provider connections that it came from.
@@ -24,11 +24,11 @@ pub(super) struct TriagedSupportCase {
     pub id: RecordId,
     /// The command that reproduces this verdict.
     command: String,
-    pub case: Case,
+    pub case: SupportCase,
     pub triage: SupportCaseVerdict,
     pub store: Arc<PgStore>,
-    pub providers: Vec<Arc<Account>>,
-    pub context: Context,
+    pub providers: Vec<Arc<ProviderAccountContext>>,
+    pub context: OperatorContext,
     /// A message for each provider look-up that failed or proved nothing.
     pub unanswered: Vec<String>,
     /// The terms of the search text that were not used to find the case.
@@ -58,9 +58,9 @@ pub(super) fn quote_shell_argument(text: &str) -> String {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TriageSearchExtent {
     Database,
-    /// The provider is also asked about an id that no database row stores.
+    /// The search covers our database, and also asks the provider about an id that no database row stores.
     Provider,
-    /// A provider charge that matches no database row also gets a verdict.
+    /// The search also covers the provider's charges, so a charge that matches no database row gets a verdict too.
     AnyCharge,
 }
 
@@ -107,7 +107,10 @@ pub(super) async fn find_and_triage_case(
                 });
             }
             let ids = choose_records_for_charge(&found.candidates, what, scope)?;
-            (ids, Some(provider_id::convert_found_charge(&found)))
+            (
+                ids,
+                Some(provider_id::provider_charge_to_case_charge(&found)),
+            )
         }
         ids => (ids?, None),
     };
@@ -153,7 +156,7 @@ pub(super) async fn find_and_triage_case(
     })
 }
 
-/// Reads the triage case of the given records, and returns it with the id of the first record.
+/// Loads the support case that covers the given idempotency records, and returns it with the id of the first record.
 async fn read_support_case_for_records(
     store: &PgStore,
     ids: &[RecordId],
@@ -175,10 +178,10 @@ async fn read_support_case_for_records(
 /// Summarises the provider look-ups that were just made. Stored ones are left out.
 fn summarise_new_lookups(
     inquiry: &SupportCaseData,
-    case: &Case,
-    context: &Context,
+    case: &SupportCase,
+    context: &OperatorContext,
 ) -> ProviderLookupSummary {
-    let keys = inquiry.keys.iter().map(|key| KeyRecordAndLookups {
+    let keys = inquiry.keys.iter().map(|key| IdempotencyKeyEvidence {
         id: &key.id,
         detail: key.facts.as_ref().map(|facts| &facts.detail),
         evidence: &key.asked,

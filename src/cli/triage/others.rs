@@ -10,7 +10,7 @@ use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use payments::money::Totals;
 use payments::time::Instant;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
-use triage::verdict::{Cause, Verdict};
+use triage::verdict::{DoubleChargeCause, DoubleChargeVerdict};
 
 /// Returns the record's id, or the provider id of a charge that is not in our database.
 fn record_or_charge_id(other: &AffectedPurchase) -> String {
@@ -25,13 +25,13 @@ fn record_or_charge_id(other: &AffectedPurchase) -> String {
 
 /// All orders affected by one cause since a given time.
 struct AffectedOrders {
-    cause: Cause,
+    cause: DoubleChargeCause,
     since: Instant,
     others: Vec<AffectedPurchase>,
     now: Instant,
 }
 
-pub(super) fn verdict_has_no_cause_failure(verdict: Verdict) -> Failure {
+pub(super) fn no_cause_to_search_by_error(verdict: DoubleChargeVerdict) -> Failure {
     Failure::problem_or_refusal(format!(
         "The verdict is {}, so there is no cause by which to search for other affected \
          orders.",
@@ -39,34 +39,38 @@ pub(super) fn verdict_has_no_cause_failure(verdict: Verdict) -> Failure {
     ))
 }
 
-pub(super) fn database_time(gathered: &TriagedSupportCase) -> Result<Instant, Failure> {
+pub(super) fn database_time_of_support_case(
+    gathered: &TriagedSupportCase,
+) -> Result<Instant, Failure> {
     let now = gathered.case.now;
-    now.ok_or_else(|| Failure::result_undetermined("the database did not report its current time."))
+    now.ok_or_else(|| {
+        Failure::for_undetermined_result("the database did not report its current time.")
+    })
 }
 
 /// Finds the other orders that are affected by the same cause as this verdict, or returns why that is not possible.
-async fn find_affected_orders(
+async fn find_other_orders_with_same_cause(
     args: &TriageArgs,
     gathered: &TriagedSupportCase,
 ) -> Result<AffectedOrders, Failure> {
     let is = &gathered.triage;
     let cause = is
         .cause
-        .ok_or_else(|| verdict_has_no_cause_failure(is.verdict))?;
-    if cause == Cause::Unknown {
-        return Err(Failure::result_undetermined(
+        .ok_or_else(|| no_cause_to_search_by_error(is.verdict))?;
+    if cause == DoubleChargeCause::Unknown {
+        return Err(Failure::for_undetermined_result(
             "other double charges cannot be searched for, because the cause of this double \
              charge is not known. --refunds FILE lists the charges to refund for this order \
              alone.",
         ));
     }
-    let now = database_time(gathered)?;
+    let now = database_time_of_support_case(gathered)?;
     let since = args.since.resolve_start_time(now);
     let others = gathered
         .store
         .find_orders_with_same_cause(cause, since)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     Ok(AffectedOrders {
         cause,
         since,
@@ -86,7 +90,7 @@ pub(super) async fn list_affected_orders(
         since,
         others,
         now,
-    } = find_affected_orders(args, gathered).await?;
+    } = find_other_orders_with_same_cause(args, gathered).await?;
     let at_risk: Totals = others
         .iter()
         .filter_map(|other| other.at_risk.clone())

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use super::find::TriageSearchError;
-use engine::account::Account;
+use engine::account::ProviderAccountContext;
 use engine::find_charge::{FoundCharge, find_charge};
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 use store::postgres::PgStore;
-use triage::case::{Case, Charge, ProviderLookupResult, ProviderLookupSummary};
+use triage::case::{Charge, ProviderLookupResult, ProviderLookupSummary, SupportCase};
 use triage::search_term::extract_provider_ids;
 
 /// Returns the first charge in the text that a provider knows.
 pub(super) async fn find_charge_named_in_text(
     store: &PgStore,
-    providers: &[Arc<Account>],
+    providers: &[Arc<ProviderAccountContext>],
     what: &str,
 ) -> Result<Option<FoundCharge>, TriageSearchError> {
     for id in extract_provider_ids(what) {
@@ -28,7 +28,7 @@ pub(super) async fn find_charge_named_in_text(
 }
 
 /// Converts a charge that was found at the provider into a charge of a support case.
-pub(super) fn convert_found_charge(found: &FoundCharge) -> Charge {
+pub(super) fn provider_charge_to_case_charge(found: &FoundCharge) -> Charge {
     Charge {
         asked_at: Some(found.asked_at),
         ..Charge::from(&found.charge)
@@ -36,8 +36,8 @@ pub(super) fn convert_found_charge(found: &FoundCharge) -> Charge {
 }
 
 /// Builds the support case for a provider charge that matches no row in our database.
-pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Case {
-    let mut case = Case {
+pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> SupportCase {
+    let mut case = SupportCase {
         asked: Some(what.to_owned()),
         now: Some(found.asked_at),
         payments: Some(Vec::new()),
@@ -47,20 +47,21 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Case
             outcome: ProviderLookupResult::Found,
             counts_as_proof: false,
         }),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let charge = &found.charge;
-    let is_kept =
-        charge.class == Class::Succeeded && charge.money.refunded.is_none_or(|back| back == 0);
+    let is_kept = charge.class == ChargeStatusClass::Succeeded
+        && charge.money.refunded.is_none_or(|back| back == 0);
     if is_kept && charge.order.is_some() {
         let warning =
             "no payment row has this order, so the charge may belong to another application";
         case.charges = Some(vec![Charge {
             warning: Some(warning.to_owned()),
-            ..convert_found_charge(found)
+            ..provider_charge_to_case_charge(found)
         }]);
     } else {
-        case.unattributed.push(convert_found_charge(found));
+        case.unattributed
+            .push(provider_charge_to_case_charge(found));
     }
     case
 }

@@ -9,12 +9,12 @@ use super::write_new_file;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::shell::refund_sheet;
-use engine::refunds::{self, AffectedCustomerSearch};
+use engine::refunds::{self, AffectedCustomerSearchResult};
 use triage::refunds::RefundExclusionReason;
-use triage::verdict::Verdict;
+use triage::verdict::DoubleChargeVerdict;
 
 /// The most orders that are listed among those that need no action.
-const MAX_LISTED_NO_ACTION_ORDERS: usize = 10;
+const MAX_LISTED_ORDERS_NEEDING_NO_ACTION: usize = 10;
 
 /// Refuses a file name that cannot be used. Asking the provider can take minutes, so this comes first.
 pub(super) fn check_output_file_name(file: &Path) -> Result<(), Failure> {
@@ -26,7 +26,7 @@ pub(super) fn check_output_file_name(file: &Path) -> Result<(), Failure> {
             "{} was not written. Choose a new file name in a folder that exists.",
             file.display()
         );
-        return Err(Failure::not_known(why));
+        return Err(Failure::with_not_known_exit_code(why));
     }
     Ok(())
 }
@@ -41,17 +41,19 @@ pub(super) async fn write_refunds_file(
     let cause = gathered.triage.cause;
     let needs_no_refund = matches!(
         verdict,
-        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
+        DoubleChargeVerdict::ChargedOnce
+            | DoubleChargeVerdict::NotCharged
+            | DoubleChargeVerdict::TwoOrders
     );
     if cause.is_none() && needs_no_refund {
-        return Err(others::verdict_has_no_cause_failure(verdict));
+        return Err(others::no_cause_to_search_by_error(verdict));
     }
     let since = args
         .since
-        .resolve_start_time(others::database_time(gathered)?);
-    let covered = AffectedCustomerSearch::search(&gathered.store, cause, since)
+        .resolve_start_time(others::database_time_of_support_case(gathered)?);
+    let covered = AffectedCustomerSearchResult::search(&gathered.store, cause, since)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     let others = covered.affected_customers();
     if others.len() > 1 {
         out.print_error(&format!(
@@ -68,21 +70,21 @@ pub(super) async fn write_refunds_file(
     } = gathered;
     let found = refunds::find_due_refunds(store, providers, context, others, id)
         .await
-        .map_err(Failure::result_undetermined)?;
+        .map_err(Failure::for_undetermined_result)?;
     write_new_file(
         file,
         &refund_sheet::build_refund_export_table(&found).masked_csv(),
     )?;
     out.print_line(&refund_sheet::refund_summary_sentence(&found, &covered));
     let covers = match (cause, &covered) {
-        (Some(cause), AffectedCustomerSearch::Searched(_)) => {
+        (Some(cause), AffectedCustomerSearchResult::Searched(_)) => {
             format!(
                 "{}, since {}",
                 cause.as_str(),
                 since.format("%Y-%m-%d %H:%MZ")
             )
         }
-        (None, _) | (_, AffectedCustomerSearch::NotSearched(_)) => {
+        (None, _) | (_, AffectedCustomerSearchResult::NotSearched(_)) => {
             "only the order that you searched for".to_owned()
         }
     };
@@ -91,7 +93,7 @@ pub(super) async fn write_refunds_file(
         (
             RefundExclusionReason::NotTwice,
             "charged once or already refunded",
-            MAX_LISTED_NO_ACTION_ORDERS,
+            MAX_LISTED_ORDERS_NEEDING_NO_ACTION,
         ),
         (
             RefundExclusionReason::InDoubt,
@@ -110,7 +112,7 @@ pub(super) async fn write_refunds_file(
         }
     }
     Ok(
-        if matches!(covered, AffectedCustomerSearch::NotSearched(_)) {
+        if matches!(covered, AffectedCustomerSearchResult::NotSearched(_)) {
             ExitCode::NotKnown
         } else if found
             .excluded_orders(RefundExclusionReason::InDoubt)

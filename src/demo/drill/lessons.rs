@@ -7,7 +7,7 @@ use console::world::lesson::{DrillGoal, IncidentDetectionRule};
 pub struct DrillDefinition {
     /// The task that the user has to complete in the training drill.
     pub job: DrillGoal,
-    /// The rules that detect the incident, or the most common mistake in handling it.
+    /// The monitoring rules that would detect the incident, or would detect the most common mistake in handling it.
     pub caught_by: Vec<IncidentDetectionRule>,
 }
 

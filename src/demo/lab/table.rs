@@ -26,7 +26,7 @@ pub(super) fn header_lines() -> Vec<String> {
 }
 
 /// Returns the table lines that show one scenario's expected and observed results for both services.
-pub(super) fn scenario_lines(
+pub(super) fn scenario_result_table_lines(
     row: &ComparisonScenario,
     naive: &ScenarioResult,
     correct: &ScenarioResult,
@@ -124,7 +124,7 @@ mod tests {
     use demo::verify::{ALL_SCENARIOS, ScenarioObservations};
 
     #[test]
-    fn everything_fits_eighty_columns_whatever_was_seen() {
+    fn result_table_fits_eighty_columns_with_long_results() {
         let long = ScenarioResult::Differs(ScenarioObservations(vec![
             "x".repeat(300),
             "500, then 200 with an empty body".to_owned(),
@@ -133,8 +133,8 @@ mod tests {
         let mut lines: Vec<String> = INTRODUCTION_TEXT.lines().map(str::to_owned).collect();
         lines.extend(header_lines());
         for one in ALL_SCENARIOS {
-            lines.extend(scenario_lines(one, &long, &failed));
-            lines.extend(scenario_lines(
+            lines.extend(scenario_result_table_lines(one, &long, &failed));
+            lines.extend(scenario_result_table_lines(
                 one,
                 &ScenarioResult::NotInTable,
                 &ScenarioResult::AsExpected(ScenarioObservations(vec!["1 charge".to_owned()])),
@@ -146,8 +146,8 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_stands_out() {
-        let row = scenario_lines(
+    fn unexpected_scenario_result_is_marked_as_differs() {
+        let row = scenario_result_table_lines(
             ALL_SCENARIOS[2],
             &ScenarioResult::Differs(ScenarioObservations(vec!["2 charges".to_owned()])),
             &ScenarioResult::NotInTable,
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_kept_whole_where_they_can_be() {
+    fn wrapping_splits_only_words_longer_than_the_line() {
         assert_eq!(wrap_text("one two three", 10), ["one two", "three"]);
         assert_eq!(wrap_text("abcdefghijkl m", 7), ["abcde", "fghij", "kl m"]);
         assert_eq!(wrap_text("", 7), [""]);

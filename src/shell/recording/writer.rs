@@ -150,7 +150,7 @@ impl RecordingWriter {
     /// Passes a message that the console is about to handle to the masked copy of the console that is recorded.
     pub fn mirror_console_message(&mut self, model: &Model, msg: &Msg, now: Now) {
         if self.lines.is_some() {
-            self.masked.mirror_message(model, msg, now);
+            self.masked.apply_masked_copy_of_message(model, msg, now);
         }
     }
 

@@ -75,7 +75,7 @@ fn steps_by_frame_and_by_text_change() {
 }
 
 #[test]
-fn a_hostile_recording_draws_letters_and_nothing_else() {
+fn replay_does_not_emit_control_sequences_from_malicious_recording() {
     let text = "\u{1b}]52;c;aGFja2Vk\u{7}\u{1b}]0;title\u{7}\u{1b}[?1049h\u{202e}x\u{1b}[999999;999999Hy\u{1b}[99999999@";
     let pieces = vec![
         (Duration::ZERO, RecordingEvent::Output(text.to_owned())),

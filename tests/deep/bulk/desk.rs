@@ -11,13 +11,13 @@ use console::{ConsoleSettings, Model, Msg, WriteMode, update};
 use engine::clock;
 use guard::saved_plan::PlanStepStatus;
 use payments::ids::{Operator, ProviderName};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::Seconds;
 use sqlx::postgres::PgConnectOptions;
 use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::demo::demo_policy;
-use unstuck::shell::act::{EffectRunner, EvidenceStorage};
+use unstuck::shell::act::{EffectRunner, LookUpResultStorage};
 use unstuck::shell::poll;
 
 use crate::support::PATIENCE;
@@ -40,7 +40,7 @@ impl Desk {
         let store = Arc::new(PgStore::new(Scene::store_options(server)));
         let (output, answers) = mpsc::channel(256);
         let adapter = scene.adapter();
-        let context = Context {
+        let context = OperatorContext {
             environment: demo(),
             operator: Operator::new(operator),
             role: String::new(),
@@ -57,9 +57,9 @@ impl Desk {
             "demo",
             store.clone(),
         );
-        let provider = engine::account::Account::new(in_memory);
+        let provider = engine::account::ProviderAccountContext::new(in_memory);
         let polling = poll::start_polling(
-            engine::observer::Observer::without_sources(store),
+            engine::observer::Observer::for_database_only(store),
             Seconds(1),
             output.clone(),
         );
@@ -71,7 +71,7 @@ impl Desk {
             look: look("dark"),
             poll_every: Seconds(1),
             normals: std::collections::BTreeMap::new(),
-            second: console::world::DemoApproverConsole::None,
+            second: console::world::ApproverConsoleAvailability::None,
             practice: console::world::lesson::PracticeDrillCatalogue::default(),
             team: console::world::team::TeamSettings::default(),
         };
@@ -90,7 +90,8 @@ impl Desk {
     fn take(&mut self, msg: Msg) {
         let now = clock::now();
         for effect in update(&mut self.model, msg, now) {
-            self.hands.start_effect(effect, EvidenceStorage::Database);
+            self.hands
+                .start_effect(effect, LookUpResultStorage::Database);
         }
         update(&mut self.model, Msg::Drawn, now);
     }
@@ -142,7 +143,7 @@ impl Desk {
     async fn until_phase(&mut self, phase: DialogPhase) {
         self.until(&format!("{phase:?}"), |model| {
             model
-                .plan_dialog()
+                .plan_dialog_if_open()
                 .is_some_and(|plan| plan.steps.phase == phase)
         })
         .await;
@@ -201,7 +202,7 @@ impl Desk {
         self.press(&[Key::Enter]).await;
         let phrase = self
             .model
-            .plan_dialog()
+            .plan_dialog_if_open()
             .and_then(PlanDialog::confirmation_phrase)
             .expect("a phrase")
             .display_text()
@@ -215,7 +216,7 @@ impl Desk {
         self.until_phase(DialogPhase::Result).await;
         let group = self
             .model
-            .plan_dialog()
+            .plan_dialog_if_open()
             .and_then(PlanDialog::bulk_plan_dialog);
         group
             .expect("a group plan")

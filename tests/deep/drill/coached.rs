@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
+use console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 use regex::Regex;
 
 use crate::support::demo::{Place, wait_for_console};
@@ -55,7 +55,7 @@ fn go_through_dialog(pty: &mut Pty, screen: &str) {
     if screen.contains(PHRASE_INCOMPLETE_HINT) {
         let phrase = captured(r"│ +(demo [^│]*[^ │]) +│", screen).expect("a phrase");
         pty.type_text(&phrase);
-        step(pty, PHRASE_MATCHES_HINT);
+        step(pty, CONFIRMATION_PHRASE_MATCHES_HINT);
     } else if screen.contains("0 letters (at least") && screen.contains(" 0/200") {
         let is_escalation = screen.contains("Escalate to");
         if is_escalation {

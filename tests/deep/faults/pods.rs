@@ -54,7 +54,7 @@ async fn ended(scene: &mut Scene, pod: usize, records: &[(Stuck, InjectedHangPoi
         .expect("a client");
     let url = format!("{}/payments", scene.service.pod(pod).expect("a pod").url());
     for (record, point) in records {
-        stalls.set_hang_point(&record.order, *point);
+        stalls.hang_next_request_for_order(&record.order, *point);
         let body = json!({"order_id": record.order, "amount": record.amount, "currency": "EUR", "customer_id": "cus_1"});
         let request = client
             .post(&url)

@@ -7,12 +7,12 @@ use ::provider::{HttpProvider, ProviderRequestLimits};
 use console::effect::BulkPaymentTask;
 use console::msg::BulkTaskResponse;
 use demo::service::DEMO_PROVIDER_NAME;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::approval;
 use guard::log::Outcome;
 use guard::plan::{OperatorInput, StepRefusal};
 use guard::saved_plan::{PlanStepResult, SavedPlan};
-use payments::calibration::{Calibration, ProviderCalibrationReport};
+use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::ids::{LogId, ProviderName, RecordId};
 use payments::time::Seconds;
 use serde::{Deserialize, Serialize};
@@ -101,11 +101,11 @@ pub async fn open(seat: &Seat) -> Console {
         adapter.apply_calibration(ProviderCalibrationReport {
             database: database.to_owned(),
             at: engine::clock::now().0,
-            calibration: Calibration::Confirmed,
+            calibration: LookUpCalibrationResult::Confirmed,
             mode: None,
             sampled: 1,
             found: 1,
-            links: adapter.merchant_id_field_mappings(),
+            links: adapter.charge_fields_holding_our_ids(),
             misleading_fields: [].into(),
             objects: [].into(),
             locations: [].into(),
@@ -200,12 +200,12 @@ async fn carry_out(console: &mut Console, deed: Deed, id: RecordId) -> Ended {
 /// Goes the whole way of a person: read, plan, read again, arm, send.
 pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Outcome, StepRefusal> {
     let request = match deed {
-        Deed::LookUp => Request::LookUp,
-        Deed::Resume => Request::Resume,
-        Deed::Hold => Request::Hold,
-        Deed::Release => Request::Release,
-        Deed::Note => Request::Note,
-        Deed::Escalate => Request::Escalate,
+        Deed::LookUp => RequestedAction::LookUp,
+        Deed::Resume => RequestedAction::Resume,
+        Deed::Hold => RequestedAction::Hold,
+        Deed::Release => RequestedAction::Release,
+        Deed::Note => RequestedAction::Note,
+        Deed::Escalate => RequestedAction::Escalate,
         Deed::Ask
         | Deed::Approve
         | Deed::Refuse

@@ -2,9 +2,9 @@
 
 use demo::incident::ActualChargeOutcome;
 use demo::world::DemoEnvironment;
-use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, ChargeOwner, ChargeStatusClass, LookupOutcome};
 use payments::ids::{Operator, ProviderName, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -37,7 +37,7 @@ pub async fn a_look_up_finds_out_the_truth_and_only_gets(world: &DemoEnvironment
             .unwrap()
             .expect("the record is there")
             .detail;
-        let query = Query::for_record(&detail, Operator::new("dana"));
+        let query = ProviderLookUpQuery::for_idempotency_record(&detail, Operator::new("dana"));
         let evidence = provider.lookup(&query).await;
         let class = match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {
@@ -45,7 +45,7 @@ pub async fn a_look_up_finds_out_the_truth_and_only_gets(world: &DemoEnvironment
                     panic!("{observed:?}")
                 };
                 assert_eq!(
-                    hit.owning_payment_or_order(&detail),
+                    hit.determine_charge_owner(&detail),
                     ChargeOwner::ThisPayment
                 );
                 assert_eq!(
@@ -55,18 +55,18 @@ pub async fn a_look_up_finds_out_the_truth_and_only_gets(world: &DemoEnvironment
                 Some(hit.class)
             }
             LookupOutcome::NotFound { absence, .. } => {
-                assert_eq!(*absence, Absence::Consistent);
+                assert_eq!(*absence, AbsenceCertainty::Consistent);
                 None
             }
             LookupOutcome::Unreachable { why, .. } => panic!("{why}"),
         };
-        let expected: &[Option<Class>] = match stuck.truth {
-            ActualChargeOutcome::Charged => &[Some(Class::Succeeded)],
-            ActualChargeOutcome::Declined => &[Some(Class::Failed)],
+        let expected: &[Option<ChargeStatusClass>] = match stuck.truth {
+            ActualChargeOutcome::Charged => &[Some(ChargeStatusClass::Succeeded)],
+            ActualChargeOutcome::Declined => &[Some(ChargeStatusClass::Failed)],
             ActualChargeOutcome::Open => &[
-                Some(Class::Pending),
-                Some(Class::Open),
-                Some(Class::Authorised),
+                Some(ChargeStatusClass::Pending),
+                Some(ChargeStatusClass::Open),
+                Some(ChargeStatusClass::Authorised),
             ],
             ActualChargeOutcome::Absent => &[None],
             ActualChargeOutcome::ChargedTwice => &[],

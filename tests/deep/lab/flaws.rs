@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use demo::service::BackgroundJob;
-use demo::service::{Flaw, ServiceFlawSet, ServiceOptions};
+use demo::service::{ServiceFlaw, ServiceFlawSet, ServiceOptions};
 use serde_json::json;
 
 use super::shop::{Shop, by_hand};
 
 /// A service with these flaws; it waits for its provider as long as the tests let it.
-async fn shop(flaws: &'static [Flaw]) -> Shop {
+async fn shop(flaws: &'static [ServiceFlaw]) -> Shop {
     open("a flawed service", patient(ServiceFlawSet(flaws))).await
 }
 
@@ -30,7 +30,7 @@ const SUCCEEDED: &str = "SELECT count(*) FROM payments WHERE status = 'succeeded
 
 #[tokio::test]
 async fn without_a_fingerprint_another_amount_gets_the_old_answer() {
-    let shop = shop(&[Flaw::NoFingerprint]).await;
+    let shop = shop(&[ServiceFlaw::NoFingerprint]).await;
     shop.pay(0, "K", "ord", 100).await.unwrap();
     let other = shop.pay(1, "K", "ord", 250).await.unwrap();
     assert_eq!(
@@ -41,7 +41,7 @@ async fn without_a_fingerprint_another_amount_gets_the_old_answer() {
 
 #[tokio::test]
 async fn a_fingerprint_over_the_time_refuses_an_honest_retry() {
-    let shop = shop(&[Flaw::TightFingerprint]).await;
+    let shop = shop(&[ServiceFlaw::TightFingerprint]).await;
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 422);
     // So the client makes a new key, and nothing remembers the first.
@@ -52,7 +52,7 @@ async fn a_fingerprint_over_the_time_refuses_an_honest_retry() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_lease_nobody_ever_goes_on() {
-    let mut shop = shop(&[Flaw::NoLease]).await;
+    let mut shop = shop(&[ServiceFlaw::NoLease]).await;
     shop.dies_after_the_charge("K", "ord", 100).await;
     shop.an_hour_passes().await;
     for _ in 0..3 {
@@ -64,7 +64,7 @@ async fn without_a_lease_nobody_ever_goes_on() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_short_lease_puts_two_workers_on_one_charge() {
-    let shop = shop(&[Flaw::ShortLease]).await;
+    let shop = shop(&[ServiceFlaw::ShortLease]).await;
     shop.desk().block_charge_requests("ord");
     let both = async {
         assert!(
@@ -87,7 +87,7 @@ async fn a_short_lease_puts_two_workers_on_one_charge() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_provider_key_a_dead_pod_is_a_second_charge() {
-    let mut shop = shop(&[Flaw::NoProviderKey]).await;
+    let mut shop = shop(&[ServiceFlaw::NoProviderKey]).await;
     shop.dies_after_the_charge("K", "ord", 100).await;
     shop.an_hour_passes().await;
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
@@ -101,7 +101,7 @@ async fn without_a_provider_key_a_dead_pod_is_a_second_charge() {
 
 #[tokio::test]
 async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
-    let conduct = ServiceFlawSet(&[Flaw::TimeoutAsFailed]);
+    let conduct = ServiceFlawSet(&[ServiceFlaw::TimeoutAsFailed]);
     let shop = open(
         "timeout",
         ServiceOptions {
@@ -138,7 +138,7 @@ async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
 
 #[tokio::test]
 async fn a_global_key_answers_one_tenant_with_anothers_payment() {
-    let shop = shop(&[Flaw::GlobalKey]).await;
+    let shop = shop(&[ServiceFlaw::GlobalKey]).await;
     let theirs = shop
         .pay_as("shop-jp", 0, "1001", "1001", 100)
         .await
@@ -158,7 +158,7 @@ async fn a_global_key_answers_one_tenant_with_anothers_payment() {
 
 #[tokio::test]
 async fn a_record_that_expires_too_early_is_a_second_charge() {
-    let shop = shop(&[Flaw::ShortTtl]).await;
+    let shop = shop(&[ServiceFlaw::ShortTtl]).await;
     shop.pay(0, "K", "ord", 100).await.unwrap();
     shop.an_hour_passes().await;
     shop.service
@@ -181,9 +181,13 @@ async fn a_record_that_expires_too_early_is_a_second_charge() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
     for (flaws, code, charges) in [
-        (&[Flaw::CronDeletesKeys, Flaw::NoProviderKey][..], 201, 2),
+        (
+            &[ServiceFlaw::CronDeletesKeys, ServiceFlaw::NoProviderKey][..],
+            201,
+            2,
+        ),
         // The same key with another payment's reference: the provider refuses, and the payment stays UNKNOWN.
-        (&[Flaw::CronDeletesKeys], 503, 1),
+        (&[ServiceFlaw::CronDeletesKeys], 503, 1),
     ] {
         let mut shop = shop(flaws).await;
         shop.dies_after_the_charge("K", "ord", 100).await;
@@ -215,7 +219,7 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
 
 #[tokio::test]
 async fn a_key_per_attempt_is_a_second_charge_at_the_best_service() {
-    let conduct = ServiceFlawSet(&[Flaw::KeyPerAttempt]);
+    let conduct = ServiceFlawSet(&[ServiceFlaw::KeyPerAttempt]);
     let shop = open(
         "client",
         ServiceOptions {
@@ -247,8 +251,11 @@ async fn a_key_per_attempt_is_a_second_charge_at_the_best_service() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_record_stored_after_the_charge_lets_everybody_charge() {
-    let options = patient(ServiceFlawSet(&[Flaw::NoProviderKey, Flaw::StoredAfter]));
-    options.meetings.set_barrier("ord", 2);
+    let options = patient(ServiceFlawSet(&[
+        ServiceFlaw::NoProviderKey,
+        ServiceFlaw::StoredAfter,
+    ]));
+    options.meetings.pause_requests_until_all_arrive("ord", 2);
     let shop = open("stored after", options).await;
     let (one, two) = tokio::join!(shop.pay(0, "K", "ord", 100), shop.pay(1, "K", "ord", 100));
     assert_eq!((one.unwrap().code, two.unwrap().code), (201, 201));

@@ -8,14 +8,14 @@ use std::time::Duration;
 use demo::incident;
 use demo::traffic::TrafficRate;
 use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
-use engine::account::{Account, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use futures_util::StreamExt as _;
 use payments::ids::ProviderName;
-use payments::live::{Finding, FindingKind, LiveReconciliationStatus};
+use payments::live::{FindingKind, LiveReconciliationStatus, ReconciliationFinding};
 use payments::policy::Policy;
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::Seconds;
 use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
@@ -41,8 +41,8 @@ async fn compared(
     name: &str,
     seed: u64,
     limit: Duration,
-    done: impl Fn(&[Finding]) -> bool,
-) -> Vec<Finding> {
+    done: impl Fn(&[ReconciliationFinding]) -> bool,
+) -> Vec<ReconciliationFinding> {
     let traffic = TrafficRate::PerSecond(2);
     let options = DemoEnvironmentOptions {
         seed,
@@ -72,7 +72,7 @@ async fn compared(
     )
     .unwrap();
     let mut reconciler = Reconciler::new(
-        Account::new(ProviderAccountSetup {
+        ProviderAccountContext::new(ProviderAccountSetup {
             provider: Arc::new(provider),
             other_providers: Vec::new(),
             policy: Policy {
@@ -87,7 +87,10 @@ async fn compared(
     );
     let began = tokio::time::Instant::now();
     let found = loop {
-        let summary = reconciler.update_results(clock::now().0).await.remove(0);
+        let summary = reconciler
+            .reconcile_if_due_and_summarise(clock::now().0)
+            .await
+            .remove(0);
         assert!(
             !matches!(summary.status, LiveReconciliationStatus::NotKnown { .. }),
             "{summary:?}"
@@ -102,16 +105,16 @@ async fn compared(
     found
 }
 
-fn has(found: &[Finding], kind: FindingKind) -> bool {
+fn has(found: &[ReconciliationFinding], kind: FindingKind) -> bool {
     found.iter().any(|finding| finding.kind == kind)
 }
 
-async fn on_all_seeds(name: &'static str, done: fn(&[Finding]) -> bool) {
+async fn on_all_seeds(name: &'static str, done: fn(&[ReconciliationFinding]) -> bool) {
     // One guard for all: reading the log blocks the task, and other worlds' transactions would time out.
     let _log = LogGuard::over(shared().await);
     let worlds = seeds()
         .map(|seed| async move { (seed, Box::pin(compared(name, seed, LIMIT, done)).await) });
-    let all: Vec<(u64, Vec<Finding>)> = futures_util::stream::iter(worlds)
+    let all: Vec<(u64, Vec<ReconciliationFinding>)> = futures_util::stream::iter(worlds)
         .buffer_unordered(WORLDS)
         .collect()
         .await;
@@ -158,7 +161,7 @@ async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
     lab.test_control_handle()
         .create_orphan_charge("ord_1", 100, "EUR");
     let (provider, now) = (adapter_at(&lab.url()), clock::now().0);
-    let around = Window {
+    let around = TimeWindow {
         from: Seconds(60).before(now),
         to: Seconds(60).after(now),
     };
@@ -172,7 +175,7 @@ async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
     let from = made + chrono::TimeDelta::nanoseconds(1);
     assert_eq!(
         provider
-            .list_next_charge_pages(Window { from, ..around }.into())
+            .list_next_charge_pages(TimeWindow { from, ..around }.into())
             .await
             .map(|listed| listed.charges.len()),
         Ok(1)

@@ -25,7 +25,7 @@ async fn a_pod_that_slept_past_its_lease_sends_nothing() {
     scene
         .service
         .hang_injection_handle()
-        .set_hang_point(&stuck.order, InjectedHangPoint::BeforeCall);
+        .hang_next_request_for_order(&stuck.order, InjectedHangPoint::BeforeCall);
     let waking = async {
         assert!(
             scene

@@ -122,7 +122,7 @@ impl Shop {
     /// Sends a payment to pod 1, which is killed when the provider has charged and nothing is saved.
     pub async fn dies_after_the_charge(&mut self, key: &str, order: &str, amount: i64) {
         let stalls = self.service.hang_injection_handle();
-        stalls.set_hang_point(order, InjectedHangPoint::BeforeSaving);
+        stalls.hang_next_request_for_order(order, InjectedHangPoint::BeforeSaving);
         let asking = self.pay(1, key, order, amount);
         tokio::select! {
             reported = asking => panic!("answered: {:?}", reported.map(|reported| reported.code)),

@@ -2,7 +2,7 @@
 //! its charges to one address, the consoles ask at another.
 
 use demo::service::{DEMO_PROVIDER_NAME, DemoPaymentService, RecoveryWorkerMode, ServiceOptions};
-use guard::action::{Change, Request};
+use guard::action::{GuardedChange, RequestedAction};
 use guard::log::Outcome;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
@@ -216,7 +216,7 @@ async fn what_was_never_sent_is_released_for_retry_and_charged_once() {
         .await;
     let over = two
         .kim
-        .plan(Request::Resume, &stuck)
+        .plan(RequestedAction::Resume, &stuck)
         .await
         .expect_err("there is nothing left to do");
     assert!(
@@ -244,7 +244,7 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
     two.kim.look_up(&stuck).await;
     let first = two
         .kim
-        .plan(Request::Resume, &stuck)
+        .plan(RequestedAction::Resume, &stuck)
         .await
         .expect_err("the customer may still pay")
         .to_string();
@@ -257,13 +257,13 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
     two.kim.look_up(&stuck).await;
     let plan = two
         .kim
-        .plan(Request::Resume, &stuck)
+        .plan(RequestedAction::Resume, &stuck)
         .await
         .unwrap_or_else(|no| panic!("{no}"));
     assert!(
-        matches!(plan.change(), Change::Fail { .. }),
+        matches!(plan.planned_change(), GuardedChange::Fail { .. }),
         "{:?}",
-        plan.change()
+        plan.planned_change()
     );
     let armed = two
         .kim

@@ -115,7 +115,7 @@ impl Town {
 
     /// One pass of a job that dies at `point`, while it works on `order`.
     pub async fn run_and_kill(&self, job: BackgroundJob, order: &str, point: InjectedHangPoint) {
-        self.stalls.set_hang_point(order, point);
+        self.stalls.hang_next_request_for_order(order, point);
         let jobs = self.service.background_jobs();
         let pass = tokio::spawn(async move { jobs.run_once(job).await });
         assert!(

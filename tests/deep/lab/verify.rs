@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use demo::service::ServiceFlawSet;
 use demo::verify::{
-    ALL_SCENARIOS, ComparisonDatabases, ComparisonScenario, NaiveOrCorrectService,
+    ALL_SCENARIOS, ComparisonScenario, CorrectAndFlawedDatabases, NaiveOrCorrectService,
     ScenarioExpectation, ScenarioResult,
 };
 
@@ -22,7 +22,7 @@ fn row(name: &str) -> &'static ComparisonScenario {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_cell_of_the_table_is_as_the_seeds_measured_it() {
-    let bench = ComparisonDatabases::create_databases(shared().await)
+    let bench = CorrectAndFlawedDatabases::create_databases(shared().await)
         .await
         .unwrap();
     let mut seen = Vec::new();
@@ -44,7 +44,7 @@ async fn every_cell_of_the_table_is_as_the_seeds_measured_it() {
 /// A table that is always "as expected" measures nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_of_another_conduct_is_found_out() {
-    let bench = ComparisonDatabases::create_databases(shared().await)
+    let bench = CorrectAndFlawedDatabases::create_databases(shared().await)
         .await
         .unwrap();
     for (name, conduct) in [
@@ -87,7 +87,7 @@ async fn a_service_of_another_conduct_is_found_out() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cell_that_differs_says_what_was_seen() {
-    let bench = ComparisonDatabases::create_databases(shared().await)
+    let bench = CorrectAndFlawedDatabases::create_databases(shared().await)
         .await
         .unwrap();
     let measured = row("same key");

@@ -398,7 +398,7 @@ async fn a_pod_that_dies_while_it_applies_leaves_it_to_the_next() {
     lost(&town, "ord_1", MockChargeBehaviour::default()).await;
     town.much_later().await;
     town.stalls
-        .set_hang_point("ord_1", InjectedHangPoint::BeforeFinish);
+        .hang_next_request_for_order("ord_1", InjectedHangPoint::BeforeFinish);
     town.desk()
         .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened);
     assert!(town.stalls.wait_until_request_hangs("ord_1", LIMIT).await);

@@ -14,7 +14,7 @@ use super::shop::Shop;
 use crate::support::command::Ran;
 use crate::support::keys::Key;
 use crate::support::pty::{Ended, Pty};
-use console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
+use console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 
 const FAST_PROVIDER: &str = "[providers.acquirer]\nrequests_per_second = 1000";
 
@@ -217,7 +217,7 @@ fn type_phrase(console: &mut Pty) {
     read_step(console, PHRASE_INCOMPLETE_HINT);
     let phrase = console.wait_for(r"(?:approve )?(?:staging|production) [^\n│|]*EUR [0-9,.]+");
     console.type_text(&phrase);
-    read_step(console, PHRASE_MATCHES_HINT);
+    read_step(console, CONFIRMATION_PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 }
 

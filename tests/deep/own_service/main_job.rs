@@ -3,7 +3,9 @@
 use std::thread;
 use std::time::Duration;
 
-use ::console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT, WILL_NOT_HAPPEN_HEADING};
+use ::console::texts::{
+    CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT, WILL_NOT_HAPPEN_HEADING,
+};
 use serde_json::json;
 use tokio::task::block_in_place;
 
@@ -49,7 +51,7 @@ fn resume_in_console(operator: &Operator) {
     read_step(&mut console, PHRASE_INCOMPLETE_HINT);
     let phrase = console.wait_for(r"staging acme \w+ EUR 42\.50");
     console.type_text(&phrase);
-    read_step(&mut console, PHRASE_MATCHES_HINT);
+    read_step(&mut console, CONFIRMATION_PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 
     read_step(&mut console, "ok DONE +Resume");

@@ -1,7 +1,7 @@
 //! The provider changes its word between the look-up and the phrase, which no lock of the database can see.
 
 use demo::provider::{DefaultProviderBehaviour, EndpointAvailability, MockChargeBehaviour};
-use guard::action::Request;
+use guard::action::RequestedAction;
 
 use super::requested_retry::opened;
 use super::{every_intent_ended, is_done, is_no, paid_once};
@@ -48,7 +48,7 @@ async fn what_the_provider_no_longer_says_is_not_written() {
                 .as_str(),
             received
         );
-        kim.plan(Request::Resume, stuck).await.unwrap_err();
+        kim.plan(RequestedAction::Resume, stuck).await.unwrap_err();
     }
     scene
         .desk()

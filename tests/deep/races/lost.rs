@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 
 use super::{every_intent_ended, is_done, paid_once};
@@ -73,7 +73,7 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
             .is_none_or(|calls| calls == 1)
     );
     let refused = kim
-        .plan(Request::Resume, &stuck)
+        .plan(RequestedAction::Resume, &stuck)
         .await
         .unwrap_err()
         .to_string();
@@ -125,7 +125,7 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
     let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("evidence lost")).await else {
         return;
     };
-    let armed = kim.armed(Request::LookUp, &stuck).await.unwrap();
+    let armed = kim.armed(RequestedAction::LookUp, &stuck).await.unwrap();
     wire.cut(Cut::BeforeArriving);
     let acted = kim.act(armed).await;
     let Outcome::Unknown {
@@ -146,7 +146,7 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
         Some("not done")
     );
     let refused = kim
-        .plan(Request::Resume, &stuck)
+        .plan(RequestedAction::Resume, &stuck)
         .await
         .unwrap_err()
         .to_string();

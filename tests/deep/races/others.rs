@@ -1,9 +1,9 @@
 //! Holds, and plans that somebody overtook.
 
 use engine::clock;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
-use guard::plan::{OperatorInput, make_plan};
+use guard::plan::{OperatorInput, plan_requested_action};
 use serde_json::json;
 
 use super::{is_done, paid_once};
@@ -16,7 +16,7 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
     let (kims, lees) = (scene.login("kim").await, scene.login("lee").await);
     let mut kim = scene.console("kim", &kims).await;
     let mut lee = scene.console("lee", &lees).await;
-    let armed = kim.armed(Request::Hold, &stuck).await.unwrap();
+    let armed = kim.armed(RequestedAction::Hold, &stuck).await.unwrap();
     assert!(is_done(&kim.act(armed).await.outcome));
     assert_eq!(
         scene.pay(1, &stuck).await,
@@ -26,7 +26,7 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
     // Another person sees who holds it, and the function says the same to whoever asks it straight.
     lee.look_up(&stuck).await;
     let refused = lee
-        .plan(Request::Resume, &stuck)
+        .plan(RequestedAction::Resume, &stuck)
         .await
         .unwrap_err()
         .to_string();
@@ -34,7 +34,7 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
         refused.contains("operator:kim holds the lease until"),
         "{refused}"
     );
-    assert!(lee.plan(Request::Hold, &stuck).await.is_err());
+    assert!(lee.plan(RequestedAction::Hold, &stuck).await.is_err());
     let record_facts = lee.read(&stuck).await;
     let mut raw = scene.raw(&lees).await;
     let order = |operator: &str, evidence: &payments::ids::EvidenceId| {
@@ -73,9 +73,9 @@ async fn anybody_may_end_a_hold_and_the_log_says_who() {
     let (kims, lees) = (scene.login("kim").await, scene.login("lee").await);
     let mut kim = scene.console("kim", &kims).await;
     let mut lee = scene.console("lee", &lees).await;
-    let armed = kim.armed(Request::Hold, &stuck).await.unwrap();
+    let armed = kim.armed(RequestedAction::Hold, &stuck).await.unwrap();
     assert!(is_done(&kim.act(armed).await.outcome));
-    let armed = lee.armed(Request::Release, &stuck).await.unwrap();
+    let armed = lee.armed(RequestedAction::Release, &stuck).await.unwrap();
     assert!(is_done(&lee.act(armed).await.outcome));
     assert!(is_done(&lee.resume(&stuck).await));
     let who = "SELECT string_agg(concat_ws(' ', action, operator), ', ' ORDER BY id) FROM unstuck.action_log WHERE entry = 'outcome' AND result = 'done'";
@@ -106,7 +106,7 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     // Between plan and phrase the client's retry finishes it.
     let stuck = records.remove(0);
     kim.look_up(&stuck).await;
-    let plan = kim.plan(Request::Resume, &stuck).await.unwrap();
+    let plan = kim.plan(RequestedAction::Resume, &stuck).await.unwrap();
     assert_eq!(scene.pay(1, &stuck).await, Some(201));
     let refused = kim.arm(plan, &stuck).await.unwrap_err().to_string();
     for output in [
@@ -120,7 +120,7 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     // Between the last reading and the call somebody else holds it: the function looks under lock.
     let stuck = records.remove(0);
     let armed = kim.ready(&stuck).await;
-    let hold = lee.armed(Request::Hold, &stuck).await.unwrap();
+    let hold = lee.armed(RequestedAction::Hold, &stuck).await.unwrap();
     assert!(is_done(&lee.act(hold).await.outcome));
     let outcome = kim.act(armed).await.outcome;
     let Outcome::Conflict { why } = &outcome else {
@@ -132,7 +132,13 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     let stuck = records.remove(0);
     kim.look_up(&stuck).await;
     let record_facts = kim.read(&stuck).await;
-    let plan = make_plan(Request::Resume, &record_facts, &kim.context, clock::now()).unwrap();
+    let plan = plan_requested_action(
+        RequestedAction::Resume,
+        &record_facts,
+        &kim.context,
+        clock::now(),
+    )
+    .unwrap();
     let input = OperatorInput {
         reason: "the worker died after the charge".to_owned(),
         ticket: "INC-1".to_owned(),

@@ -154,7 +154,7 @@ async fn past_its_time_nothing_is_charged() {
     scene
         .service
         .hang_injection_handle()
-        .set_hang_point(&records[0].order, InjectedHangPoint::BeforeCall);
+        .hang_next_request_for_order(&records[0].order, InjectedHangPoint::BeforeCall);
     let taken = two.retry_request(&records[0]).await;
     assert!(
         scene
@@ -220,7 +220,7 @@ async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
         scene
             .service
             .hang_injection_handle()
-            .set_hang_point(&record.order, point);
+            .hang_next_request_for_order(&record.order, point);
         ids.push(two.retry_request(record).await);
         assert!(
             scene
@@ -319,7 +319,7 @@ async fn when_it_is_down_nobody_answers() {
     );
     scene.until(&unanswered, 1).await;
     let state = two.kim.read(&records[0]).await.resumes[0].state;
-    assert_eq!(state, guard::approval::ResumeState::Unanswered);
+    assert_eq!(state, guard::approval::ResumeRequestState::Unanswered);
     assert_eq!(events(&scene, id).await, "");
     two.withdraw(&records[0]).await;
     scene.close().await;

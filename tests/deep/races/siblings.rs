@@ -1,7 +1,7 @@
 //! One charge pays for one payment: another payment's charge is never adopted, whatever is asked or claimed.
 
 use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use serde_json::{Value, json};
 
 use super::is_done;
@@ -43,7 +43,7 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
     let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
     assert!(seen.contains(&charge), "{seen}");
     let refused = kim
-        .plan(Request::Resume, &other)
+        .plan(RequestedAction::Resume, &other)
         .await
         .unwrap_err()
         .to_string();
@@ -57,7 +57,7 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
     // And still not the other one, which now has a paid sibling.
     kim.look_up(&other).await;
     let refused = kim
-        .plan(Request::Resume, &other)
+        .plan(RequestedAction::Resume, &other)
         .await
         .unwrap_err()
         .to_string();

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use demo::service::RecoveryAttemptResult;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::Armed;
 
@@ -189,7 +189,7 @@ async fn requested_retry(
     lee: &mut Console,
 ) -> bool {
     let hold = lee
-        .armed(Request::Hold, stuck)
+        .armed(RequestedAction::Hold, stuck)
         .await
         .unwrap_or_else(|no| panic!("{no}"));
     // Once the hand back is there, once the hold is on its way, once all together.
@@ -215,7 +215,7 @@ async fn requested_retry(
     }
     if is_done(&held.outcome) {
         let release = lee
-            .armed(Request::Release, stuck)
+            .armed(RequestedAction::Release, stuck)
             .await
             .unwrap_or_else(|no| panic!("{no}"));
         let released = lee.act(release).await.outcome;

@@ -137,7 +137,7 @@ pub(super) fn adapter_file_keys() -> Vec<TomlKeySpec> {
             "The forms of a usable response. Any other response with status 200 is an error.",
         )
         .with_default_description("every response with status 200"),
-        describe_key("limits", Table(limitation_note_keys()), "What the provider cannot show."),
+        describe_key("limits", Table(provider_caveat_keys()), "What the provider cannot show."),
         describe_key(
             "account_header",
             Text,
@@ -278,7 +278,7 @@ fn success_condition_keys() -> Vec<TomlKeySpec> {
     ]
 }
 
-fn limitation_note_keys() -> Vec<TomlKeySpec> {
+fn provider_caveat_keys() -> Vec<TomlKeySpec> {
     vec![
         describe_key(
             "paid",
@@ -355,7 +355,7 @@ fn follow_up_request_keys() -> Vec<TomlKeySpec> {
         ),
         describe_key(
             "entry",
-            Table(item_detail_request_keys()),
+            Table(refund_or_dispute_request_keys()),
             "The request for the whole of each item, if the list has them in short.",
         ),
         describe_key(
@@ -373,14 +373,14 @@ fn follow_up_request_keys() -> Vec<TomlKeySpec> {
     ]
 }
 
-fn item_detail_request_keys() -> Vec<TomlKeySpec> {
+fn refund_or_dispute_request_keys() -> Vec<TomlKeySpec> {
     vec![
         describe_key("id", Pointer, "The id of an item.").required(),
         describe_key("path", Text, "The path, with `{provider_ref}` for that id.").required(),
     ]
 }
 
-fn checkout_payments_keys() -> Vec<TomlKeySpec> {
+fn checkout_payment_list_toml_keys() -> Vec<TomlKeySpec> {
     vec![
         describe_key(
             "path",
@@ -429,14 +429,14 @@ fn parent_object_keys() -> Vec<TomlKeySpec> {
         .required(),
         describe_key(
             "list",
-            Table(parent_list_keys()),
+            Table(parent_object_list_toml_keys()),
             "The list of the parents by time, which saves live reconciliation a request for each \
              charge.",
         ),
     ]
 }
 
-fn parent_list_keys() -> Vec<TomlKeySpec> {
+fn parent_object_list_toml_keys() -> Vec<TomlKeySpec> {
     vec![
         describe_key(
             "path",
@@ -480,8 +480,9 @@ fn refund_list_keys() -> Vec<TomlKeySpec> {
     ]
 }
 
-/// Returns the adapter file keys that the main provider object, at the top of the file, shares with `[objects.NAME]`.
-/// `unless_wrapper` marks the fields that only a wrapper object, which refers to a charge, may lack.
+/// Returns the adapter file keys that are valid both at the top level, for the main provider object, and in
+/// `[objects.NAME]`. `unless_wrapper` is applied to the fields that may be missing only from a wrapper object, which is
+/// an object that refers to a charge.
 fn common_provider_object_keys(unless_wrapper: fn(TomlKeySpec) -> TomlKeySpec) -> Vec<TomlKeySpec> {
     vec![
         describe_key(
@@ -559,7 +560,7 @@ fn objects_section_keys() -> Vec<TomlKeySpec> {
         ),
         describe_key(
             "payments",
-            OneOrMore(checkout_payments_keys()),
+            OneOrMore(checkout_payment_list_toml_keys()),
             "The way from a wrapper, such as an order or a payment link, to its payments. Of \
              several ways, the first that gives a usable response is taken. A wrapper that a \
              `[[state]]` calls `unrecognised` is not followed.",
@@ -1072,14 +1073,14 @@ fn event_list_keys() -> Vec<TomlKeySpec> {
         ),
         describe_key(
             "paid",
-            Tables(paid_event_keys()),
+            Tables(paid_event_type_keys()),
             "The event types that announce a paid charge.",
         )
         .required(),
     ]
 }
 
-fn paid_event_keys() -> Vec<TomlKeySpec> {
+fn paid_event_type_keys() -> Vec<TomlKeySpec> {
     vec![
         describe_key("type", Text, "The type of the event.").required(),
         describe_key(

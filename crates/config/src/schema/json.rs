@@ -1,11 +1,11 @@
 //! Writes the descriptions of keys as a JSON Schema.
 
-use mapping::{ColumnRoleKind, PAYMENTS_TABLE_MARKER};
+use mapping::{ColumnRoleKind, KEYS_IN_PAYMENTS_TABLE_MARKER};
 use serde_json::{Map, Value, json};
 
 use super::{KeyDefault, TomlKeySpec, ValueType};
 
-/// Schemas that many keys share, by name.
+/// The JSON Schema definitions that many configuration keys share, keyed by the definition's name.
 type SharedSchemaDefinitions = Map<String, Value>;
 
 pub(super) fn root_schema(title: &str, keys: &[TomlKeySpec]) -> Value {
@@ -158,7 +158,7 @@ fn value_schema(shape: &ValueType, definitions: &mut SharedSchemaDefinitions) ->
         ValueType::Relation(keys) => {
             let mut schema = table_schema(keys, definitions);
             let is_same_row =
-                json!({ "properties": { "from": { "const": PAYMENTS_TABLE_MARKER } } });
+                json!({ "properties": { "from": { "const": KEYS_IN_PAYMENTS_TABLE_MARKER } } });
             set_json_schema_keyword(&mut schema, "required", ["from"]);
             set_json_schema_keyword(&mut schema, "if", is_same_row);
             set_json_schema_keyword(
@@ -179,7 +179,8 @@ fn value_schema(shape: &ValueType, definitions: &mut SharedSchemaDefinitions) ->
     }
 }
 
-/// Refers to a definition. The `allOf` is needed because draft 7 ignores keywords beside `$ref`.
+/// Adds `schema` to the shared JSON Schema definitions under `name`, and returns a `$ref` to it. The `allOf` is needed
+/// because draft 7 ignores keywords beside `$ref`.
 fn shared_definition_ref(
     name: &str,
     schema: Value,

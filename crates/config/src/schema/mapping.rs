@@ -139,35 +139,35 @@ describe_key(
         .with_default("30s"),
         describe_key(
             "adopt",
-            Step(resume_write_keys()),
+            Step(resume_step_toml_keys()),
             "The writes that mark a payment as paid when the provider has the money. It \
              cannot be combined with `event`, `step` or `command`.",
         )
         .with_default_description("the decision waits for your service"),
         describe_key(
             "fail",
-            Step(resume_write_keys()),
+            Step(resume_step_toml_keys()),
             "The writes for a charge that was declined, was refunded as the order's second \
              charge, or is proven not to exist.",
         )
         .with_default_description("the decision waits for your service"),
         describe_key(
             "hold",
-            Step(resume_write_keys()),
+            Step(resume_step_toml_keys()),
             "The writes for an operator's hold. Even an empty section makes a hold take the \
              lease, which blocks your workers.",
         )
         .with_default_description("a hold is advisory"),
         describe_key(
             "release",
-            Step(resume_write_keys()),
+            Step(resume_step_toml_keys()),
             "The writes for the release of a hold.",
         )
         .with_default_description("only the lease is ended"),
     ]
 }
 
-fn resume_write_keys() -> Vec<TomlKeySpec> {
+fn resume_step_toml_keys() -> Vec<TomlKeySpec> {
     vec![
         describe_key("idempotency_keys", Row, "The columns to set on the record."),
         describe_key(

@@ -7,7 +7,7 @@ use crate::settings::{
 };
 use crate::{Config, parse_config};
 use console::world::WriteMode;
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use payments::text::glyphs::Charset;
 
 fn parse_test_config(text: &str) -> Config {
@@ -58,7 +58,7 @@ fn each_environment_has_own_settings() {
     );
     assert_eq!(
         (prod.policy.mode, prod.providers.len()),
-        (Some(Mode::Live), 1)
+        (Some(LiveOrTestMode::Live), 1)
     );
     assert_eq!(prod.operator.as_str(), "ada");
     assert_eq!(prod.acting, WriteMode::Off);

@@ -8,10 +8,10 @@ use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
 use crate::out::UiRequests;
 use crate::ui::widgets::panel::draw_dialog_box;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use guard::acknowledgement::{self, FindingToAcknowledge};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use payments::time::Now;
 
 const ACKNOWLEDGE_FORM_FIELDS: &[LabelledField] = &[
@@ -31,7 +31,7 @@ pub struct AcknowledgeDialog {
 /// Returns the reason why no finding can be acknowledged now. Like adding a note, it requires `--act`, fresh data and
 /// an operator's database user.
 pub fn why_cannot_acknowledge(world: &ConsoleData, now: Now) -> Option<String> {
-    world.action_planning_blocked_reason(Request::Note, now)
+    world.action_planning_blocked_reason(RequestedAction::Note, now)
 }
 
 impl AcknowledgeDialog {
@@ -51,7 +51,7 @@ impl AcknowledgeDialog {
         match command {
             Command::Row(RowCommand::Back) => {
                 return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
-                    .with_dialog_closed();
+                    .with_close_dialog_request();
             }
             Command::Row(RowCommand::Enter)
                 if self.form.focused_field_name() == Some(FieldName::Ticket) =>
@@ -68,7 +68,7 @@ impl AcknowledgeDialog {
 
     fn submit_acknowledgement(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
         if let Some(why) = why_cannot_acknowledge(world, now) {
-            return UiRequests::caution_notice(why, now);
+            return UiRequests::show_caution_notice(why, now);
         }
         let Some(facts) = &world.facts else {
             return UiRequests::none();
@@ -81,7 +81,7 @@ impl AcknowledgeDialog {
             context,
         ) {
             Ok(checked) => {
-                UiRequests::from(Effect::Acknowledge(Box::new(checked))).with_dialog_closed()
+                UiRequests::from(Effect::Acknowledge(Box::new(checked))).with_close_dialog_request()
             }
             Err(refused) => {
                 self.form.apply_validation_result(Err(refused), context);
@@ -91,17 +91,17 @@ impl AcknowledgeDialog {
     }
 
     pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
-        let title = Line::new(Role::Heading, "Acknowledge a finding");
+        let title = Line::new(StyleRole::Heading, "Acknowledge a finding");
         let mut lines = vec![
             Line::plain(self.subject.description.clone()),
             Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 "This finding will no longer raise an alarm. No payment changes and no money \
                  moves.",
             ),
             Line::empty(),
         ];
         lines.extend(self.form.lines(&world.setup.context));
-        draw_dialog_box(canvas, area, &title, Role::Dialog, &lines, 0);
+        draw_dialog_box(canvas, area, &title, StyleRole::Dialog, &lines, 0);
     }
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::keys::field::TextInputField;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use guard::plan::{OperatorInput, StepRefusal, count_alphanumerics};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 
 /// The maximum length in characters of a reason or confirmation phrase (`MAX_REASON_CHARS`) and of other fields
 /// (`MAX_SHORT_FIELD_CHARS`).
@@ -17,15 +17,15 @@ pub enum FieldName {
     /// The person to whom a record is escalated.
     Owner,
     Reason,
-    /// A reason that may be empty.
+    /// An optional reason, such as the reason for refusing or withdrawing an approval request.
     Remark,
     Ticket,
-    /// The incident that justifies acting without approval.
+    /// The id of the incident that justifies running a plan without approval (break-glass).
     Incident,
     Phrase,
 }
 
-/// A field and its label.
+/// A form field and the label that is shown for it.
 pub type LabelledField = (FieldName, &'static str);
 
 pub const REASON_FIELD: LabelledField =
@@ -37,14 +37,14 @@ pub struct Form {
     /// The form fields that are shown when the dialog asks for a reason, top to bottom.
     asked: &'static [LabelledField],
     typed: BTreeMap<FieldName, TextInputField>,
-    /// The index in `asked` of the field that has the focus.
+    /// The index of the focused field in `asked`, the list of the form's visible fields.
     at: usize,
     /// The reason why the input was last rejected.
     trouble: Option<StepRefusal>,
 }
 
 impl Form {
-    /// Shows these fields. Text that was typed earlier is kept.
+    /// Makes the form show the given input fields. Text that the operator typed into them earlier is kept.
     pub fn show_fields(&mut self, asked: &'static [LabelledField]) {
         (self.asked, self.at, self.trouble) = (asked, 0, None);
     }
@@ -75,7 +75,7 @@ impl Form {
         self.typed.get(&name).map_or("", TextInputField::text)
     }
 
-    /// The text of a field with its cursor.
+    /// Returns the text that was typed into a form field, with the cursor drawn in it.
     pub fn field_text_with_cursor(&self, name: FieldName) -> String {
         self.typed.get(&name).map_or_else(
             || TextInputField::default().text_with_cursor(),
@@ -117,7 +117,7 @@ impl Form {
     pub fn apply_validation_result(
         &mut self,
         verdict: Result<(), StepRefusal>,
-        context: &Context,
+        context: &OperatorContext,
     ) -> bool {
         let is_wrong = |(name, _): &LabelledField| match name {
             FieldName::Reason => {
@@ -134,7 +134,7 @@ impl Form {
         self.trouble.is_none()
     }
 
-    pub fn lines(&self, context: &Context) -> Vec<Line> {
+    pub fn lines(&self, context: &OperatorContext) -> Vec<Line> {
         let mut lines = Vec::new();
         for (place, (name, says)) in self.asked.iter().enumerate() {
             let text = self.field_text(*name);
@@ -144,8 +144,8 @@ impl Form {
                 ("  ", format!("{text:<1}"))
             };
             lines.extend([
-                Line::new(Role::Heading, *says),
-                Line::new(Role::Key, mark).append_styled(Role::Field, shown),
+                Line::new(StyleRole::Heading, *says),
+                Line::new(StyleRole::Key, mark).append_styled(StyleRole::Field, shown),
             ]);
             if *name == FieldName::Reason {
                 let (letters, least, count) = (
@@ -154,7 +154,7 @@ impl Form {
                     text.chars().count(),
                 );
                 lines.push(Line::new(
-                    Role::Dim,
+                    StyleRole::Dim,
                     format!(
                         "   {letters} letters (at least {least} needed); {count}/{MAX_REASON_CHARS} \
                      characters"
@@ -166,12 +166,12 @@ impl Form {
         lines.extend(
             self.trouble
                 .iter()
-                .map(|trouble| Line::new(Role::Caution, format!(" ! {trouble}"))),
+                .map(|trouble| Line::new(StyleRole::Caution, format!(" ! {trouble}"))),
         );
-        let Context { operator, role, .. } = context;
+        let OperatorContext { operator, role, .. } = context;
         let who =
             format!("You: {operator} (database role {role}). This text is logged permanently.");
-        lines.push(Line::new(Role::Dim, who));
+        lines.push(Line::new(StyleRole::Dim, who));
         lines
     }
 }

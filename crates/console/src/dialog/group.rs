@@ -12,12 +12,12 @@ use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand, Su
 use crate::msg::BulkTaskResponse;
 use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::world::ConsoleData;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::approval::ApprovalRequest;
 use guard::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
 use guard::saved_plan::{
-    ApprovalReview, ApprovalReviewDecision, ApprovalVerdict, PlanId, PlanStepReport,
-    PlanStepStatus, Progress, SavedPlan,
+    ApprovalReview, ApprovalReviewDecision, ApprovalVerdict, BulkTaskProgress, PlanId,
+    PlanStepReport, PlanStepStatus, SavedPlan,
 };
 use payments::ids::RecordId;
 use payments::time::{Instant, Now, Seconds};
@@ -32,7 +32,7 @@ pub struct BulkPlanDialog {
     job: BulkDialogPurpose,
     /// The confirmation phrase, if there is anything to confirm.
     phrase: Option<ConfirmationPhrase>,
-    progress: Progress,
+    progress: BulkTaskProgress,
     results: Vec<PlanStepReport>,
     /// The reason why the bulk run ended before every payment had a result.
     failure: Option<String>,
@@ -83,7 +83,7 @@ impl BulkPlanDialog {
         Self {
             job,
             phrase: None,
-            progress: Progress::start(all),
+            progress: BulkTaskProgress::with_total(all),
             results: Vec::new(),
             failure: None,
             awaiting: None,
@@ -167,7 +167,7 @@ impl BulkPlanDialog {
         Some(match (command, &steps.phase) {
             (Command::Row(RowCommand::Back), DialogPhase::Preparing) => {
                 UiRequests::info_notice("Cancelled. No payment was changed.", now)
-                    .with_dialog_closed()
+                    .with_close_dialog_request()
                     .with_effects([stop])
             }
             (Command::Row(RowCommand::Back), DialogPhase::Acting)
@@ -177,7 +177,7 @@ impl BulkPlanDialog {
                 stop.into()
             }
             (Command::Row(RowCommand::Back), _) if steps.has_ended() => {
-                UiRequests::from(Effect::PollNow).with_dialog_closed()
+                UiRequests::from(Effect::PollNow).with_close_dialog_request()
             }
             (Command::Row(RowCommand::Back), DialogPhase::Awaiting) => {
                 self.withdraw_pending_approvals(steps, world, now)
@@ -186,7 +186,7 @@ impl BulkPlanDialog {
                 "The request stays open. Once it is approved, press F on tab 1 to run the plan.",
                 now,
             )
-            .with_dialog_closed(),
+            .with_close_dialog_request(),
             (Command::App(AppCommand::Copy), DialogPhase::Awaiting) => {
                 Effect::Copy(self.message_for_approver(world)?).into()
             }
@@ -266,8 +266,11 @@ impl BulkPlanDialog {
             ApprovalVerdict::Withdraw => (!first.is_from_current_operator(context))
                 .then(|| format!("Only {} can withdraw this request.", first.operator)),
         };
-        if let Some(why) = world.action_blocked_reason(Request::Resume, now).or(own) {
-            return UiRequests::caution_notice(why, now);
+        if let Some(why) = world
+            .action_blocked_reason(RequestedAction::Resume, now)
+            .or(own)
+        {
+            return UiRequests::show_caution_notice(why, now);
         }
         *verdict = chosen;
         match chosen {
@@ -331,7 +334,7 @@ impl BulkPlanDialog {
         steps: &mut DialogWizardState,
         task: BulkPaymentTask,
     ) -> UiRequests {
-        self.progress = Progress::start(match &task {
+        self.progress = BulkTaskProgress::with_total(match &task {
             BulkPaymentTask::Decide(ruling) => ruling.requests().len(),
             _ => self.plan().map_or(0, |plan| plan.steps().len()),
         });
@@ -348,7 +351,7 @@ impl BulkPlanDialog {
         world: &ConsoleData,
         now: Now,
     ) -> Result<BulkPaymentTask, StepRefusal> {
-        if let Some(why) = world.action_blocked_reason(Request::Resume, now) {
+        if let Some(why) = world.action_blocked_reason(RequestedAction::Resume, now) {
             return Err(StepRefusal::new(why, "Nothing was sent."));
         }
         let (words, context) = (steps.form.operator_input(), &world.setup.context);
@@ -366,7 +369,9 @@ impl BulkPlanDialog {
                 verdict,
                 ..
             } => {
-                let ruling = review.clone().decide(*verdict, &words, context)?;
+                let ruling = review
+                    .clone()
+                    .approve_refuse_or_withdraw(*verdict, &words, context)?;
                 Ok(BulkPaymentTask::Decide(Box::new(ruling)))
             }
             _ => Err(refusal_needing_new_plan("There is no plan.")),
@@ -387,12 +392,16 @@ impl BulkPlanDialog {
             );
         };
         let no_reason = OperatorInput::default();
-        match review.decide(ApprovalVerdict::Withdraw, &no_reason, &world.setup.context) {
+        match review.approve_refuse_or_withdraw(
+            ApprovalVerdict::Withdraw,
+            &no_reason,
+            &world.setup.context,
+        ) {
             Ok(ruling) => {
                 self.awaiting = None;
                 self.start_bulk_task(steps, BulkPaymentTask::Decide(Box::new(ruling)))
             }
-            Err(refused) => UiRequests::caution_notice(refused.to_string(), now),
+            Err(refused) => UiRequests::show_caution_notice(refused.to_string(), now),
         }
     }
 
@@ -424,7 +433,9 @@ impl BulkPlanDialog {
         };
         match awaiting.next_action(world.latest_poll.estimated_database_time(now)) {
             ApprovalWaitAction::Run
-                if world.action_blocked_reason(Request::Resume, now).is_none() =>
+                if world
+                    .action_blocked_reason(RequestedAction::Resume, now)
+                    .is_none() =>
             {
                 let (plan, input) = (SavedPlan::clone(plan), awaiting.input.clone());
                 awaiting.mark_approvals_as_started();
@@ -541,7 +552,7 @@ impl BulkPlanDialog {
                 if let Some(awaiting) = &mut self.awaiting {
                     awaiting.read_at = None;
                 }
-                return UiRequests::caution_notice(why, now);
+                return UiRequests::show_caution_notice(why, now);
             }
             _ => {}
         }
@@ -572,7 +583,7 @@ impl BulkPlanDialog {
 fn expects_more_approval_requests(review: &ApprovalReview, now: Instant) -> bool {
     const MAX_BATCH_DURATION: Seconds = Seconds(30);
     let newest = review.requests.iter().map(|one| one.at).max();
-    review.missing_request_count().is_some()
+    review.unsent_approval_request_count().is_some()
         && newest.is_some_and(|at| MAX_BATCH_DURATION.after(at) > now)
 }
 

@@ -6,19 +6,19 @@
 use ratatui::layout::Rect;
 
 use crate::decision;
-use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, key_label};
+use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
 use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::screen::record::next_recovery_step_lines;
 use crate::texts::NOTHING_SENT_NOTICE;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::table::selection_marker;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::marks::{MarkedRecord, MarkedRecordState};
-use guard::action::{Request, recovery_step_title};
-use guard::approval::ApprovalNeed;
-use guard::plan::make_plan;
+use guard::action::{RequestedAction, recovery_step_title};
+use guard::approval::ApprovalRequirement;
+use guard::plan::plan_requested_action;
 use payments::ids::RecordId;
 use payments::terms::OperatorHoldKind;
 use payments::time::Now;
@@ -32,18 +32,22 @@ pub struct ActionMenu {
 }
 
 impl ActionMenu {
-    fn listed_actions(&self, world: &ConsoleData) -> Vec<Request> {
+    fn listed_actions(&self, world: &ConsoleData) -> Vec<RequestedAction> {
         let was_retry_requested = |id| {
             world
                 .records
                 .get(id)
                 .is_some_and(|facts| !facts.resumes.is_empty())
         };
-        let is_listed = |request: &Request| match &self.id {
-            Some(id) => *request != Request::Withdraw || was_retry_requested(id),
-            None => matches!(request, Request::LookUp | Request::Resume),
+        let is_listed = |request: &RequestedAction| match &self.id {
+            Some(id) => *request != RequestedAction::Withdraw || was_retry_requested(id),
+            None => matches!(request, RequestedAction::LookUp | RequestedAction::Resume),
         };
-        Request::ALL.iter().copied().filter(is_listed).collect()
+        RequestedAction::ALL
+            .iter()
+            .copied()
+            .filter(is_listed)
+            .collect()
     }
 
     pub fn on_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
@@ -58,13 +62,17 @@ impl ActionMenu {
                 self.on_command(world, Command::Ask(*request))
             }
             (Command::Ask(request), Some(id)) => DialogToOpen::Plan(request, id).into(),
-            (Command::Ask(Request::LookUp), None) => DialogToOpen::LookUp(world.marks.ids()).into(),
-            (Command::Ask(Request::Resume), None) => DialogToOpen::Group(world.marks.ids()).into(),
+            (Command::Ask(RequestedAction::LookUp), None) => {
+                DialogToOpen::LookUp(world.marks.ids()).into()
+            }
+            (Command::Ask(RequestedAction::Resume), None) => {
+                DialogToOpen::Group(world.marks.ids()).into()
+            }
             (Command::Row(RowCommand::Unmark), _) => UiRequests {
                 mark: Some(RecordSelectionChange::Clear),
                 ..UiRequests::none()
             }
-            .with_dialog_closed(),
+            .with_close_dialog_request(),
             (Command::Row(RowCommand::Back), id) => id
                 .map_or(DialogToOpen::Nothing, DialogToOpen::Before)
                 .into(),
@@ -75,21 +83,21 @@ impl ActionMenu {
 
     pub fn draw_menu(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (whose, mut lines) = if let Some(id) = &self.id {
-            let head = Line::new(Role::Dim, "   RECORD  ").append_plain(id.to_string());
+            let head = Line::new(StyleRole::Dim, "   RECORD  ").append_plain(id.to_string());
             (
                 world.payment_display_label(id),
                 [vec![head], next_recovery_step_lines(world, id, now)].concat(),
             )
         } else {
-            let head = Line::new(Role::Dim, "   MARKED  ")
-                .append_styled(Role::Heading, world.marks.count_and_total_label());
+            let head = Line::new(StyleRole::Dim, "   MARKED  ")
+                .append_styled(StyleRole::Heading, world.marks.count_and_total_label());
             let changed = world
                 .marks
                 .describe_changed_records(&world.latest_poll)
                 .into_iter();
             let changed = changed.map(|message| {
                 Line::new(
-                    Role::Caution,
+                    StyleRole::Caution,
                     format!(" ! {message}. A plan reads every record again."),
                 )
             });
@@ -102,20 +110,20 @@ impl ActionMenu {
         lines.extend(self.action_list_lines(world, now));
         lines.push(Line::empty());
         let never = Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             " -  Deleting, editing an amount, setting a state by hand: ",
         );
-        lines.push(never.append_styled(Role::Heading, "not possible."));
-        let del = key_label(Scope::Menu, Command::App(AppCommand::NoDelete));
+        lines.push(never.append_styled(StyleRole::Heading, "not possible."));
+        let del = key_label(KeyBindingScope::Menu, Command::App(AppCommand::NoDelete));
         lines.push(
             Line::plain("    Press ")
-                .append_styled(Role::Key, del)
+                .append_styled(StyleRole::Key, del)
                 .append_plain(" to see why, and what to do instead."),
         );
         lines.extend([
             Line::empty(),
             Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 format!("{NOTHING_SENT_NOTICE}. Esc closes this menu."),
             ),
         ]);
@@ -132,8 +140,8 @@ impl ActionMenu {
         draw_dialog_box(
             canvas,
             area,
-            &Line::new(Role::Heading, title),
-            Role::Dialog,
+            &Line::new(StyleRole::Heading, title),
+            StyleRole::Dialog,
             &lines,
             self.at * 2,
         );
@@ -143,15 +151,15 @@ impl ActionMenu {
         let (mut lines, mut off, mut off_because, mut message) =
             (Vec::new(), Vec::new(), None, None);
         for (place, request) in self.listed_actions(world).into_iter().enumerate() {
-            let key = key_label(Scope::Menu, Command::Ask(request));
+            let key = key_label(KeyBindingScope::Menu, Command::Ask(request));
             let title = match &self.id {
                 Some(id) => decision::operator_action_title(world, id, request),
-                None if request == Request::LookUp => "Look up every marked record",
+                None if request == RequestedAction::LookUp => "Look up every marked record",
                 None => "Resume marked records",
             };
             let line = selection_marker(place == self.at)
-                .append_styled(Role::Key, format!("{key}  "))
-                .append_styled(Role::Heading, title);
+                .append_styled(StyleRole::Key, format!("{key}  "))
+                .append_styled(StyleRole::Heading, title);
             match (
                 world.action_planning_blocked_reason(request, now),
                 self.describe_action(world, request, now),
@@ -160,7 +168,7 @@ impl ActionMenu {
                 (Some(why), _) => {
                     off.push(key);
                     off_because = Some(why);
-                    lines.push(line.append_styled(Role::Caution, "  off"));
+                    lines.push(line.append_styled(StyleRole::Caution, "  off"));
                 }
                 (None, Ok(does)) => lines.push(line.append_plain(format!("  {does}"))),
                 (None, Err(why)) => {
@@ -169,15 +177,18 @@ impl ActionMenu {
                     } else {
                         &why
                     };
-                    lines.push(line.append_styled(Role::Caution, "  not possible now"));
-                    lines.push(Line::new(Role::Dim, format!("      because: {because}")));
+                    lines.push(line.append_styled(StyleRole::Caution, "  not possible now"));
+                    lines.push(Line::new(
+                        StyleRole::Dim,
+                        format!("      because: {because}"),
+                    ));
                     message = Some(why);
                 }
             }
         }
         lines.extend(off_because.map(|why| {
             Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 format!(" ! Turned off ({}): ", off.join(", ")),
             )
             .append_plain(why)
@@ -185,30 +196,34 @@ impl ActionMenu {
         lines
     }
 
-    /// Describes what an operator action would do, or why the guard would refuse it.
+    /// Describes what an operator's action would do, or why the safety checks would refuse it.
     fn describe_action(
         &self,
         world: &ConsoleData,
-        request: Request,
+        request: RequestedAction,
         now: Now,
     ) -> Result<String, String> {
         let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
-            (Request::LookUp, None) => "no charge, no change of state.",
+            (RequestedAction::LookUp, None) => "no charge, no change of state.",
             (_, None) => "one plan marks them as paid or failed. No new charge.",
-            (Request::Resume, Some(id)) if let Some(step) = world.next_recovery_step(id, now) => {
+            (RequestedAction::Resume, Some(id))
+                if let Some(step) = world.next_recovery_step(id, now) =>
+            {
                 recovery_step_title(&step)
             }
-            (Request::Hold, Some(id)) if hold_of(id) != Some(OperatorHoldKind::Lease) => {
+            (RequestedAction::Hold, Some(id)) if hold_of(id) != Some(OperatorHoldKind::Lease) => {
                 match hold_of(id) {
                     Some(_) => "advisory: blocks other operators, but not your workers.",
                     None => "blocks other operators for a while.",
                 }
             }
-            (Request::Release, Some(id)) if hold_of(id) != Some(OperatorHoldKind::Lease) => {
+            (RequestedAction::Release, Some(id))
+                if hold_of(id) != Some(OperatorHoldKind::Lease) =>
+            {
                 "lets other operators act again."
             }
-            (Request::Withdraw, Some(id))
+            (RequestedAction::Withdraw, Some(id))
                 if decision::newest_resume_decision(world, id).is_some() =>
             {
                 "your service can no longer carry it out."
@@ -216,9 +231,9 @@ impl ActionMenu {
             (_, Some(_)) => request.menu_description(),
         };
         let facts = self.id.as_ref().and_then(|id| world.records.get(id));
-        match facts.map(|facts| make_plan(request, facts, &world.setup.context, now)) {
+        match facts.map(|facts| plan_requested_action(request, facts, &world.setup.context, now)) {
             Some(Err(refused)) => Err(refused.to_string()),
-            Some(Ok(plan)) if *plan.approval_need() != ApprovalNeed::No => {
+            Some(Ok(plan)) if *plan.approval_requirement() != ApprovalRequirement::No => {
                 Ok(format!("{does}; needs approval"))
             }
             Some(Ok(_)) | None => Ok(does.to_owned()),
@@ -232,11 +247,13 @@ fn marked_record_line(world: &ConsoleData, mark: &MarkedRecord) -> Line {
         .as_ref()
         .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
     let line = Line::plain(format!("   {}", mark.target.id))
-        .append_styled(Role::Heading, format!("  {money}"));
+        .append_styled(StyleRole::Heading, format!("  {money}"));
     match mark.state_in_latest_poll(&world.latest_poll) {
         MarkedRecordState::Same => line,
-        MarkedRecordState::Changed => line.append_styled(Role::Caution, "  changed since marked"),
-        MarkedRecordState::Gone => line.append_styled(Role::Caution, "  no longer listed"),
-        MarkedRecordState::NotKnown => line.append_styled(Role::Unknown, "  NOT KNOWN"),
+        MarkedRecordState::Changed => {
+            line.append_styled(StyleRole::Caution, "  changed since marked")
+        }
+        MarkedRecordState::Gone => line.append_styled(StyleRole::Caution, "  no longer listed"),
+        MarkedRecordState::NotKnown => line.append_styled(StyleRole::Unknown, "  NOT KNOWN"),
     }
 }

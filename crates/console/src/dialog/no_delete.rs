@@ -6,17 +6,17 @@
 use ratatui::layout::Rect;
 
 use crate::effect::Effect;
-use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, key_label};
+use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
 use crate::out::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// The command-line words that open the card that explains why nothing can be deleted.
+/// The commands, such as `rm`, that open the dialog which explains why nothing can be deleted.
 pub const DELETE_COMMANDS: &[&str] = &[
     "delete", "del", "rm", "remove", "drop", "purge", "kill", "truncate",
 ];
@@ -36,7 +36,7 @@ impl DeleteRefusalDialog {
                 "Select a record first. Tabs 2 and 3 list the records.",
                 now,
             )
-            .with_dialog_closed(),
+            .with_close_dialog_request(),
             (Command::Row(RowCommand::Back), _) => DialogToOpen::Nothing.into(),
             (Command::App(AppCommand::Copy), on) => Effect::Copy(Line::join_as_plain_text(
                 &delete_refusal_lines(world, on.as_ref()),
@@ -51,12 +51,12 @@ impl DeleteRefusalDialog {
     }
 
     pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
-        let title = Line::new(Role::Heading, "Deleting is not possible here");
+        let title = Line::new(StyleRole::Heading, "Deleting is not possible here");
         draw_dialog_box(
             canvas,
             area,
             &title,
-            Role::Dialog,
+            StyleRole::Dialog,
             &delete_refusal_lines(world, self.on.as_ref()),
             self.from,
         );
@@ -69,9 +69,12 @@ fn delete_refusal_lines(world: &ConsoleData, on: Option<&RecordId>) -> Vec<Line>
         |id| format!("You asked to delete {id}."),
     );
     let mut lines = vec![
-        Line::plain(what).append_styled(Role::Heading, " Nothing happened and nothing was sent."),
+        Line::plain(what).append_styled(
+            StyleRole::Heading,
+            " Nothing happened and nothing was sent.",
+        ),
         Line::empty(),
-        Line::new(Role::Heading, "Why: ").append_plain(
+        Line::new(StyleRole::Heading, "Why: ").append_plain(
             "the idempotency record prevents a second charge. Without it, the client's next \
              retry can charge the customer again.",
         ),
@@ -84,38 +87,38 @@ fn delete_refusal_lines(world: &ConsoleData, on: Option<&RecordId>) -> Vec<Line>
                 "Its database role has neither DELETE nor TRUNCATE (checked at startup).",
             ),
             Some(_) => Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 " ! Its database role has more privileges than it needs, but the console has \
                  no such command.",
             ),
             None => Line::new(
-                Role::Unknown,
+                StyleRole::Unknown,
                 " ? It is NOT KNOWN whether this database user may delete records. The console has \
                  no delete command.",
             ),
         });
     }
     lines.push(Line::empty());
-    lines.push(Line::new(Role::Heading, "What you can do instead:"));
+    lines.push(Line::new(StyleRole::Heading, "What you can do instead:"));
     for (request, says) in [
-        (Request::LookUp, "find out what really happened"),
+        (RequestedAction::LookUp, "find out what really happened"),
         (
-            Request::Resume,
+            RequestedAction::Resume,
             "finish the payment from its last safe point",
         ),
-        (Request::Note, "leave a note on the record"),
-        (Request::Escalate, "ask a colleague to take over"),
+        (RequestedAction::Note, "leave a note on the record"),
+        (RequestedAction::Escalate, "ask a colleague to take over"),
     ] {
-        let key = key_label(Scope::NoDelete, Command::Ask(request));
+        let key = key_label(KeyBindingScope::NoDelete, Command::Ask(request));
         lines.push(
-            Line::new(Role::Key, format!(" {key}  "))
-                .append_styled(Role::Heading, format!("{:<23} ", request.title()))
+            Line::new(StyleRole::Key, format!(" {key}  "))
+                .append_styled(StyleRole::Heading, format!("{:<23} ", request.title()))
                 .append_plain(says),
         );
     }
     lines.push(Line::empty());
     lines.push(Line::new(
-        Role::Dim,
+        StyleRole::Dim,
         "Only your service's retention job removes old records. See :retention",
     ));
     lines

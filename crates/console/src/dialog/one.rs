@@ -1,21 +1,21 @@
 //! The plan dialog for one record. It shows the operator's own plan or an approval request.
 
 use super::form::{FieldName, LabelledField, REASON_FIELD, TICKET_FIELD};
-use super::second::{self, DialogApprovalState, PlanDialogIntent};
+use super::second::{self, DialogApprovalState, PlanDialogOperatorChoice};
 use super::steps::{DialogPhase, DialogWizardState, FinishedAction, refusal_needing_new_plan};
 use crate::effect::Effect;
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
-use crate::msg::ActionResult;
+use crate::msg::OperatorActionResult;
 use crate::out::{DialogToOpen, UiRequests};
 use crate::world::ConsoleData;
-use guard::action::{ConfirmationLevel, Request};
+use guard::action::{ConfirmationLevel, RequestedAction};
 use guard::approval::{ApprovalProgress, ApprovalState, newest_own_approval_request};
 use guard::log::Outcome;
-use guard::plan::{ConfirmationPhrase, Plan, StepRefusal, make_plan};
-use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::plan::{ConfirmationPhrase, Plan, StepRefusal, plan_requested_action};
+use guard::plan_line::{PlanEffectVerification, PlanLine};
 use guard::record_facts::RecordWithHistory;
 use payments::ids::{ApprovalId, RecordId, ResumeId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{Now, Seconds, age};
 
 mod approval_view;
@@ -36,9 +36,9 @@ pub struct SubmittedRetryRequest {
 #[derive(Debug)]
 pub struct SingleRecordDialog {
     pub id: RecordId,
-    /// The approval request that is shown, or `None` for the operator's own plan.
+    /// The id of the approval request that the dialog shows, or `None` if it shows the operator's own plan.
     pub(super) answers: Option<ApprovalId>,
-    way: PlanDialogIntent,
+    way: PlanDialogOperatorChoice,
     pub(super) second: DialogApprovalState,
     /// The plan. It is kept until the final check turns it into an action.
     pub(super) plan: Option<Plan>,
@@ -52,7 +52,7 @@ impl SingleRecordDialog {
         Self {
             id,
             answers,
-            way: PlanDialogIntent::Act,
+            way: PlanDialogOperatorChoice::Act,
             second: DialogApprovalState::Nobody,
             plan: None,
             promises: vec![],
@@ -75,7 +75,7 @@ impl SingleRecordDialog {
     }
 
     /// Returns the record whose retry request the result page tracks.
-    pub fn record_with_tracked_retry(&self) -> Option<&RecordId> {
+    pub fn record_id_of_submitted_retry(&self) -> Option<&RecordId> {
         self.submitted_retry_request(&self.finished.as_ref()?.outcome)
             .map(|_| &self.id)
     }
@@ -90,10 +90,10 @@ impl SingleRecordDialog {
     /// Whether this dialog can change a payment. Requesting, giving or awaiting approval cannot.
     pub(super) fn can_change_payment(&self, steps: &DialogWizardState) -> bool {
         let waits = steps.phase == DialogPhase::Plan
-            && self.second.intent_of_enter_key() != Some(PlanDialogIntent::Act);
+            && self.second.intent_of_enter_key() != Some(PlanDialogOperatorChoice::Act);
         matches!(
             self.way,
-            PlanDialogIntent::Act | PlanDialogIntent::BreakGlass
+            PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass
         ) && !waits
     }
 
@@ -101,12 +101,17 @@ impl SingleRecordDialog {
         self.plan
             .as_ref()
             .map_or(ConfirmationLevel::Phrase, |plan| {
-                plan.change().required_confirmation()
+                plan.planned_change().required_confirmation_level()
             })
     }
 
-    /// Sets the operator's goal, such as approving or refusing, and goes to the first step of that goal.
-    fn start_form_for_goal(&mut self, steps: &mut DialogWizardState, way: PlanDialogIntent) {
+    /// Sets what the operator wants to do with the plan, such as approve or refuse it, and opens the first dialog page
+    /// for that choice.
+    fn show_reason_form_for_intent(
+        &mut self,
+        steps: &mut DialogWizardState,
+        way: PlanDialogOperatorChoice,
+    ) {
         const INCIDENT_FIELD: LabelledField = (
             FieldName::Incident,
             "Incident that cannot wait for approval:",
@@ -114,28 +119,30 @@ impl SingleRecordDialog {
         self.way = way;
         steps.show_reason_form(
             match (way, steps.request, self.required_confirmation_level()) {
-                (PlanDialogIntent::Approve, ..) => &[],
-                (PlanDialogIntent::BreakGlass, ..) => &[INCIDENT_FIELD, REASON_FIELD, TICKET_FIELD],
-                (PlanDialogIntent::Refuse, ..) => &[(
+                (PlanDialogOperatorChoice::Approve, ..) => &[],
+                (PlanDialogOperatorChoice::BreakGlass, ..) => {
+                    &[INCIDENT_FIELD, REASON_FIELD, TICKET_FIELD]
+                }
+                (PlanDialogOperatorChoice::Refuse, ..) => &[(
                     FieldName::Remark,
                     "Reason for refusing (optional; the requester sees it):",
                 )],
-                (PlanDialogIntent::TakeBack, ..) => {
+                (PlanDialogOperatorChoice::TakeBack, ..) => {
                     &[(FieldName::Remark, "Reason for withdrawing (optional):")]
                 }
-                (_, Request::Escalate, _) => &[
+                (_, RequestedAction::Escalate, _) => &[
                     (
                         FieldName::Owner,
                         "Escalate to (leave empty to let anyone claim it):",
                     ),
                     REASON_FIELD,
                 ],
-                (_, Request::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
+                (_, RequestedAction::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
                 (.., ConfirmationLevel::Phrase) => &[REASON_FIELD, TICKET_FIELD],
                 (.., ConfirmationLevel::Reason | ConfirmationLevel::PlanLine) => &[REASON_FIELD],
             },
         );
-        if way == PlanDialogIntent::Approve {
+        if way == PlanDialogOperatorChoice::Approve {
             steps.go_to_phase(DialogPhase::Phrase);
         }
     }
@@ -154,7 +161,7 @@ impl SingleRecordDialog {
                 DialogToOpen::Nothing.into()
             }
             (Command::Row(RowCommand::Back), Some(_)) if steps.has_ended() => {
-                UiRequests::from(Effect::Open(id)).with_dialog_closed()
+                UiRequests::from(Effect::Open(id)).with_close_dialog_request()
             }
             (Command::Row(RowCommand::Back), None) if steps.has_ended() => {
                 UiRequests::from(DialogToOpen::Before(id.clone())).with_effects([Effect::Open(id)])
@@ -166,7 +173,7 @@ impl SingleRecordDialog {
                 DialogToOpen::Plan(steps.request, id).into()
             }
             (Command::Guard(PlanDialogCommand::PreviousField), _)
-                if self.way == PlanDialogIntent::Approve =>
+                if self.way == PlanDialogOperatorChoice::Approve =>
             {
                 steps.go_to_phase(DialogPhase::Plan);
                 UiRequests::none()
@@ -183,8 +190,8 @@ impl SingleRecordDialog {
         })
     }
 
-    /// Handles a key that changes the operator's goal, such as withdrawing a request or acting without approval. It
-    /// opens a page and sends nothing.
+    /// Handles a key with which the operator chooses what to do about an approval request, such as withdraw it or act
+    /// without approval. The key only opens a dialog page, and sends nothing.
     fn on_approval_choice_key(
         &mut self,
         steps: &mut DialogWizardState,
@@ -206,25 +213,30 @@ impl SingleRecordDialog {
                 Some(plan),
             ) => plan
                 .check_break_glass_allowed(request, world.latest_poll.estimated_database_time(now))
-                .map(|()| PlanDialogIntent::BreakGlass),
+                .map(|()| PlanDialogOperatorChoice::BreakGlass),
             (DialogApprovalState::Reading(can), PlanDialogCommand::Approve, _) => {
-                can.yes.clone().map(|_| PlanDialogIntent::Approve)
+                can.yes.clone().map(|_| PlanDialogOperatorChoice::Approve)
             }
-            (DialogApprovalState::Reading(can), PlanDialogCommand::Refuse, _) => {
-                can.no.clone().map_or(Ok(PlanDialogIntent::Refuse), Err)
-            }
-            (DialogApprovalState::Reading(can), PlanDialogCommand::TakeBack, _) => {
-                can.back.clone().map_or(Ok(PlanDialogIntent::TakeBack), Err)
-            }
+            (DialogApprovalState::Reading(can), PlanDialogCommand::Refuse, _) => can
+                .no
+                .clone()
+                .map_or(Ok(PlanDialogOperatorChoice::Refuse), Err),
+            (DialogApprovalState::Reading(can), PlanDialogCommand::TakeBack, _) => can
+                .back
+                .clone()
+                .map_or(Ok(PlanDialogOperatorChoice::TakeBack), Err),
             _ => Err(StepRefusal::new(
                 "This plan has no pending approval request.",
                 "Press Enter for the next step.",
             )),
         };
-        match (to, world.action_blocked_reason(Request::Resume, now)) {
-            (Err(refused), _) => return UiRequests::caution_notice(refused.to_string(), now),
-            (Ok(_), Some(why)) => return UiRequests::caution_notice(why, now),
-            (Ok(way), None) => self.start_form_for_goal(steps, way),
+        match (
+            to,
+            world.action_blocked_reason(RequestedAction::Resume, now),
+        ) {
+            (Err(refused), _) => return UiRequests::show_caution_notice(refused.to_string(), now),
+            (Ok(_), Some(why)) => return UiRequests::show_caution_notice(why, now),
+            (Ok(way), None) => self.show_reason_form_for_intent(steps, way),
         }
         UiRequests::none()
     }
@@ -247,26 +259,28 @@ impl SingleRecordDialog {
         match (&steps.phase, self.way, self.required_confirmation_level()) {
             (DialogPhase::Plan, _, ConfirmationLevel::Reason | ConfirmationLevel::Phrase) => {
                 match self.second.intent_of_enter_key() {
-                    Some(way) => self.start_form_for_goal(steps, way),
+                    Some(way) => self.show_reason_form_for_intent(steps, way),
                     None => {
                         return UiRequests::info_notice(
                             "This plan is waiting for approval (see tab 8). Nothing was sent.",
                             now,
                         )
-                        .with_dialog_closed();
+                        .with_close_dialog_request();
                     }
                 }
             }
-            (DialogPhase::Reason, PlanDialogIntent::Ask, _) => steps.go_to_phase(DialogPhase::Send),
+            (DialogPhase::Reason, PlanDialogOperatorChoice::Ask, _) => {
+                steps.go_to_phase(DialogPhase::Send);
+            }
             (
                 DialogPhase::Reason,
-                PlanDialogIntent::Act | PlanDialogIntent::BreakGlass,
+                PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass,
                 ConfirmationLevel::Phrase,
             ) => {
                 steps.go_to_phase(DialogPhase::Phrase);
             }
             _ if steps.on_screen.is_visible_long_enough(now) => {
-                return self.reread_record_before_sending(steps, world, now);
+                return self.start_final_record_reread(steps, world, now);
             }
             _ => {}
         }
@@ -276,10 +290,10 @@ impl SingleRecordDialog {
     fn validate_form_input(
         &self,
         steps: &DialogWizardState,
-        Context { policy, .. }: &Context,
+        OperatorContext { policy, .. }: &OperatorContext,
     ) -> Result<(), StepRefusal> {
         let input = steps.form.operator_input();
-        if self.way == PlanDialogIntent::BreakGlass
+        if self.way == PlanDialogOperatorChoice::BreakGlass
             && !policy.ticket_pattern.accepts(input.incident.trim())
         {
             return Err(StepRefusal::new(
@@ -293,15 +307,15 @@ impl SingleRecordDialog {
             .try_for_each(|plan| plan.check_reason_and_ticket(&input, policy))
     }
 
-    /// Rereads the record. This is the last step before anything is sent.
-    fn reread_record_before_sending(
+    /// Rereads the idempotency record. This is the last step before the planned action is sent to the database.
+    fn start_final_record_reread(
         &self,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         if let Some(why) = world.action_blocked_reason(steps.request, now) {
-            return UiRequests::caution_notice(why, now);
+            return UiRequests::show_caution_notice(why, now);
         }
         steps.go_to_phase(DialogPhase::Checking);
         Effect::Check(steps.run, self.id.clone()).into()
@@ -338,12 +352,12 @@ impl SingleRecordDialog {
             )?));
             return Ok(());
         }
-        if let Some(last) =
-            newest_own_approval_request(facts, context).filter(|_| steps.request == Request::Resume)
+        if let Some(last) = newest_own_approval_request(facts, context)
+            .filter(|_| steps.request == RequestedAction::Resume)
         {
             self.second = DialogApprovalState::Last(Box::new(last.clone()));
         }
-        let plan = make_plan(steps.request, facts, context, now)?;
+        let plan = plan_requested_action(steps.request, facts, context, now)?;
         let progress = plan.approval_status(facts, context);
         if let ApprovalProgress::Approved(request) = &progress {
             // Prefill the approved reason and ticket. They can still be edited.
@@ -363,7 +377,7 @@ impl SingleRecordDialog {
         Ok(())
     }
 
-    pub(super) fn on_reread_before_sending(
+    pub(super) fn on_final_record_reread(
         &mut self,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
@@ -385,7 +399,7 @@ impl SingleRecordDialog {
         &mut self,
         steps: &DialogWizardState,
         facts: &RecordWithHistory,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<Effect, StepRefusal> {
         let input = &steps.form.operator_input();
@@ -397,11 +411,11 @@ impl SingleRecordDialog {
                 action
             }
             (None, None) => return Err(refusal_needing_new_plan("There is no plan.")),
-            (None, Some(plan)) if self.way == PlanDialogIntent::Ask => {
-                self.promises = plan.approval_request_effects(facts);
+            (None, Some(plan)) if self.way == PlanDialogOperatorChoice::Ask => {
+                self.promises = plan.effects_of_requesting_approval(facts);
                 plan.request_approval(facts, input, context, now)?
             }
-            (None, Some(plan)) if steps.request == Request::Withdraw => {
+            (None, Some(plan)) if steps.request == RequestedAction::Withdraw => {
                 plan.into_retry_withdrawal(facts, input, context, now)?
             }
             (None, Some(plan)) => {
@@ -417,11 +431,11 @@ impl SingleRecordDialog {
     pub(super) fn on_action_result(
         &mut self,
         steps: &mut DialogWizardState,
-        acted: ActionResult,
+        acted: OperatorActionResult,
     ) -> UiRequests {
         let describe = |promise: &PlanLine| match &acted.after {
             Ok(Some(after)) => promise.verify_effect(after),
-            Ok(None) | Err(_) => EffectCheckResult::NotKnown("not verified".to_owned()),
+            Ok(None) | Err(_) => PlanEffectVerification::NotKnown("not verified".to_owned()),
         };
         let read_back = self
             .promises
@@ -471,7 +485,7 @@ impl SingleRecordDialog {
                     why.clone(),
                     "Nothing was sent. Press n to reload the request.",
                 ));
-                UiRequests::caution_notice(why, now)
+                UiRequests::show_caution_notice(why, now)
             }
             _ => UiRequests::none(),
         }

@@ -12,13 +12,13 @@ use super::steps::{
     DialogPhase, DialogWizardState, FinishedAction, StopRequest, refusal_needing_new_plan,
 };
 use crate::effect::{DialogRunNumber, Effect};
-use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand, Scope};
+use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, PlanDialogCommand, RowCommand};
 use crate::list::position_after_motion;
 use crate::msg::{PlanDialogResponse, RecordReadResult};
 use crate::out::UiRequests;
 use crate::ui::layout::split_top;
 use crate::ui::widgets::panel::draw_dialog_box;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use guard::log::Outcome;
 use guard::plan::{ConfirmationPhrase, Plan, StepRefusal};
@@ -42,34 +42,36 @@ pub enum SingleOrBulkDialog {
 }
 
 impl PlanDialog {
-    pub fn key_binding_scope(&self) -> Scope {
+    pub fn key_binding_scope(&self) -> KeyBindingScope {
         match (&self.steps.phase, &self.subject) {
             (DialogPhase::Plan, SingleOrBulkDialog::One(one)) if one.answers.is_some() => {
-                Scope::Asked
+                KeyBindingScope::Asked
             }
             (DialogPhase::Plan, SingleOrBulkDialog::Group(group)) if group.is_approval_review() => {
-                Scope::PlanAsked
+                KeyBindingScope::PlanAsked
             }
-            (DialogPhase::Plan, _) => Scope::Plan,
-            (DialogPhase::Send, _) => Scope::Send,
+            (DialogPhase::Plan, _) => KeyBindingScope::Plan,
+            (DialogPhase::Send, _) => KeyBindingScope::Send,
             (DialogPhase::Reason, _)
                 if self.steps.focused_field_name() == Some(FieldName::Remark) =>
             {
-                Scope::Answer
+                KeyBindingScope::Answer
             }
-            (DialogPhase::Reason, _) => Scope::Reason,
-            (DialogPhase::Phrase, _) => Scope::Phrase,
-            (DialogPhase::Acting, _) if self.steps.wish == StopRequest::Leave => Scope::Leaving,
-            (DialogPhase::Acting, SingleOrBulkDialog::Group(_)) => Scope::Batches,
-            (DialogPhase::Awaiting, _) => Scope::Awaiting,
+            (DialogPhase::Reason, _) => KeyBindingScope::Reason,
+            (DialogPhase::Phrase, _) => KeyBindingScope::Phrase,
+            (DialogPhase::Acting, _) if self.steps.wish == StopRequest::Leave => {
+                KeyBindingScope::Leaving
+            }
+            (DialogPhase::Acting, SingleOrBulkDialog::Group(_)) => KeyBindingScope::Batches,
+            (DialogPhase::Awaiting, _) => KeyBindingScope::Awaiting,
             (DialogPhase::Preparing | DialogPhase::Checking | DialogPhase::Acting, _) => {
-                Scope::Waiting
+                KeyBindingScope::Waiting
             }
             (DialogPhase::Result | DialogPhase::Refused(_), SingleOrBulkDialog::Group(_)) => {
-                Scope::PlanResult
+                KeyBindingScope::PlanResult
             }
             (DialogPhase::Result | DialogPhase::Refused(_), SingleOrBulkDialog::One(_)) => {
-                Scope::Result
+                KeyBindingScope::Result
             }
         }
     }
@@ -114,7 +116,7 @@ impl PlanDialog {
     }
 
     /// Returns the record whose action was sent and has no response yet.
-    pub fn record_in_flight(&self) -> Option<&RecordId> {
+    pub fn record_awaiting_action_result(&self) -> Option<&RecordId> {
         match &self.subject {
             _ if self.steps.phase != DialogPhase::Acting => None,
             SingleOrBulkDialog::One(one) => Some(&one.id),
@@ -176,7 +178,7 @@ impl PlanDialog {
             }
             (Command::Row(RowCommand::Back), _) => {
                 return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
-                    .with_dialog_closed();
+                    .with_close_dialog_request();
             }
             (Command::Row(RowCommand::Move(motion)), _) => {
                 // In a narrow window a line may take two rows.
@@ -281,7 +283,7 @@ impl PlanDialog {
                 PlanDialogResponse::Checked(read),
                 DialogPhase::Checking,
                 SingleOrBulkDialog::One(one),
-            ) => one.on_reread_before_sending(steps, world, checked(read), now),
+            ) => one.on_final_record_reread(steps, world, checked(read), now),
             (
                 PlanDialogResponse::Acted(acted),
                 DialogPhase::Acting,
@@ -332,7 +334,8 @@ impl PlanDialog {
         }
     }
 
-    /// Handles a poll. A plan is refused if its record has a new version.
+    /// Updates the dialog after a database poll. An unconfirmed plan is refused if its idempotency record has changed
+    /// since the plan was made.
     pub fn on_poll(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
         let changed = self
             .unconfirmed_plan()
@@ -351,7 +354,7 @@ impl PlanDialog {
         match (changed, &mut self.subject) {
             (Some(why), _) => {
                 self.steps.show_refusal(refusal_needing_new_plan(&why));
-                UiRequests::caution_notice(format!("{why} The plan is refused."), now)
+                UiRequests::show_caution_notice(format!("{why} The plan is refused."), now)
             }
             (None, SingleOrBulkDialog::One(one)) => one.on_poll(&mut self.steps, world, now),
             (None, SingleOrBulkDialog::Group(group)) => group.on_poll(&mut self.steps, world, now),
@@ -368,12 +371,12 @@ impl PlanDialog {
                 "Nothing was sent. "
             };
             lines.extend([
-                Line::new(Role::Caution, " ! REFUSED. ").append_plain(why),
+                Line::new(StyleRole::Caution, " ! REFUSED. ").append_plain(why),
                 Line::empty(),
             ]);
             lines.push(Line::plain(format!("   {way_out}")));
             lines.push(Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 format!("   {sent}Press n for a new plan, or Esc to close."),
             ));
         }
@@ -389,8 +392,8 @@ impl PlanDialog {
             SingleOrBulkDialog::One(one) => one.title_and_step_names(world, self.steps.request),
             SingleOrBulkDialog::Group(group) => group.outline(),
         };
-        let loud = if frame == Role::Dialog {
-            Role::Heading
+        let loud = if frame == StyleRole::Dialog {
+            StyleRole::Heading
         } else {
             frame
         };
@@ -412,7 +415,7 @@ impl PlanDialog {
             // The frame truncates the title, but the record's id must be readable in full.
             lines.insert(
                 0,
-                Line::new(Role::Heading, "RECORD ").append_plain(one.id.to_string()),
+                Line::new(StyleRole::Heading, "RECORD ").append_plain(one.id.to_string()),
             );
         }
         draw_dialog_box(canvas, rest, &title, frame, &lines, self.steps.from);
@@ -446,9 +449,9 @@ impl PlanDialog {
             .zip(1..)
             .fold(Line::plain(" "), |line, (name, nth)| {
                 let (role, open, close) = if nth == here {
-                    (Role::Selected, "[", "]")
+                    (StyleRole::Selected, "[", "]")
                 } else {
-                    (Role::Dim, "", "")
+                    (StyleRole::Dim, "", "")
                 };
                 line.append_styled(role, format!("{open}{nth} {name}{close}"))
                     .append_plain("  ")

@@ -4,14 +4,16 @@ use ratatui::layout::Rect;
 
 use crate::effect::Effect;
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{AppCommand, Command, KEYMAP, RowCommand, Scope, binding_key_labels};
+use crate::keys::keymap::{
+    AppCommand, Command, KEYMAP, KeyBindingScope, RowCommand, binding_key_labels,
+};
 use crate::list::position_after_motion;
 use crate::out::{DialogToOpen, UiRequests};
 use crate::tab::ScreenInfo;
 use crate::ui::widgets::panel::draw_dialog_box;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::team::ConsoleUserRole;
-use crate::world::{ConsoleData, DemoApproverConsole};
+use crate::world::{ApproverConsoleAvailability, ConsoleData};
 use payments::text::page::{ExportDocument, ExportLineKind};
 use payments::text::safe_truncated_text;
 use triage::candidates::PaymentSearchMatch;
@@ -21,12 +23,12 @@ pub struct ReadOnlyPage {
     title: String,
     lines: Vec<Line>,
     from: usize,
-    /// The text that `y` copies instead of the page.
+    /// The text that the `y` key copies to the clipboard in place of the page's content.
     copied: Option<String>,
     /// Only lines that contain this text are shown.
     search: TextInputField,
     /// The scope of the active key bindings. It is `Scope::Line` while the search text is being typed.
-    scope: Scope,
+    scope: KeyBindingScope,
 }
 
 impl ReadOnlyPage {
@@ -37,16 +39,16 @@ impl ReadOnlyPage {
             from: 0,
             copied: None,
             search: TextInputField::new(40),
-            scope: Scope::Reader,
+            scope: KeyBindingScope::Reader,
         }
     }
 
-    pub fn key_binding_scope(&self) -> Scope {
+    pub fn key_binding_scope(&self) -> KeyBindingScope {
         self.scope
     }
 
     pub fn focused_search_field(&mut self) -> Option<&mut TextInputField> {
-        (self.scope == Scope::Line).then_some(&mut self.search)
+        (self.scope == KeyBindingScope::Line).then_some(&mut self.search)
     }
 
     /// Returns the lines that match the search, each under its heading.
@@ -57,7 +59,7 @@ impl ReadOnlyPage {
             let is_heading = line
                 .0
                 .first()
-                .is_some_and(|span| span.role == Role::Heading);
+                .is_some_and(|span| span.role == StyleRole::Heading);
             if line.plain_text().to_lowercase().contains(&wanted) {
                 shown.extend(
                     heading
@@ -78,7 +80,7 @@ impl ReadOnlyPage {
         }
     }
 
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
+    pub fn handle_key_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
         match command {
             Command::Row(RowCommand::Move(motion)) => {
                 let page = usize::from(world.size.1.saturating_sub(6));
@@ -89,13 +91,15 @@ impl ReadOnlyPage {
                     self.matching_lines().len().saturating_sub(1),
                 );
             }
-            Command::App(AppCommand::Filter) => (self.scope, self.from) = (Scope::Line, 0),
-            Command::Row(RowCommand::Enter) => self.scope = Scope::Reader,
+            Command::App(AppCommand::Filter) => {
+                (self.scope, self.from) = (KeyBindingScope::Line, 0);
+            }
+            Command::Row(RowCommand::Enter) => self.scope = KeyBindingScope::Reader,
             Command::Row(RowCommand::Back)
-                if self.scope == Scope::Line || !self.search.text().is_empty() =>
+                if self.scope == KeyBindingScope::Line || !self.search.text().is_empty() =>
             {
                 self.search.set_text("");
-                self.scope = Scope::Reader;
+                self.scope = KeyBindingScope::Reader;
             }
             Command::Row(RowCommand::Back) => return DialogToOpen::Nothing.into(),
             Command::App(AppCommand::Copy) => {
@@ -112,18 +116,18 @@ impl ReadOnlyPage {
     }
 
     pub fn draw(&self, canvas: &mut Canvas<'_>, area: Rect) {
-        let search = if self.scope == Scope::Line {
+        let search = if self.scope == KeyBindingScope::Line {
             self.search.text_with_cursor()
         } else {
             self.search.text().to_owned()
         };
-        let title = Line::new(Role::Heading, &self.title)
-            .append_styled(Role::Key, if search.is_empty() { "" } else { "  /" });
+        let title = Line::new(StyleRole::Heading, &self.title)
+            .append_styled(StyleRole::Key, if search.is_empty() { "" } else { "  /" });
         draw_dialog_box(
             canvas,
             area,
-            &title.append_styled(Role::Field, search),
-            Role::Dim,
+            &title.append_styled(StyleRole::Field, search),
+            StyleRole::Dim,
             &self.matching_lines(),
             self.from,
         );
@@ -157,31 +161,31 @@ const SUPPORT_STAFF_KEY_HELP: &[(&str, &str)] = &[
 /// Builds the help page. The main keys come first, and then the keys of the active key binding scopes.
 pub fn help_page(
     world: &ConsoleData,
-    here: &[Scope],
+    here: &[KeyBindingScope],
     screens: &[ScreenInfo],
     commands: &[(&str, &str)],
 ) -> ReadOnlyPage {
     let mut order = here.to_vec();
-    order.extend(Scope::ALL.iter().filter(|s| !here.contains(s)));
+    order.extend(KeyBindingScope::ALL.iter().filter(|s| !here.contains(s)));
     let mut lines = vec![
         Line::plain("Signs: ")
-            .append_styled(Role::Critical, "!! act now")
+            .append_styled(StyleRole::Critical, "!! act now")
             .append_plain("   ")
-            .append_styled(Role::Caution, " ! act soon")
+            .append_styled(StyleRole::Caution, " ! act soon")
             .append_plain("   ")
-            .append_styled(Role::Unknown, " ? not known")
+            .append_styled(StyleRole::Unknown, " ? not known")
             .append_plain("   ")
-            .append_styled(Role::Good, "ok checked and good"),
+            .append_styled(StyleRole::Good, "ok checked and good"),
         Line::plain("Nothing can be deleted here, and no single key changes a payment."),
     ];
     let mut part = |title: &str, mark: &str, rows: Vec<(String, &str)>| {
         if !rows.is_empty() {
             lines.extend([
                 Line::empty(),
-                Line::new(Role::Heading, title).append_styled(Role::Dim, mark),
+                Line::new(StyleRole::Heading, title).append_styled(StyleRole::Dim, mark),
             ]);
             lines.extend(rows.into_iter().map(|(keys, says)| {
-                Line::new(Role::Key, format!("  {keys:<16} ")).append_plain(says)
+                Line::new(StyleRole::Key, format!("  {keys:<16} ")).append_plain(says)
             }));
         }
     };
@@ -247,7 +251,7 @@ pub fn help_page(
 pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> ReadOnlyPage {
     let mut lines = vec![
         Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             "Each query is one SELECT in a read-only transaction with a timeout.",
         ),
         Line::empty(),
@@ -257,12 +261,12 @@ pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> 
         let texts: Vec<_> = known.filter(|(name, _)| name.contains(query)).collect();
         if texts.is_empty() {
             lines.push(Line::new(
-                Role::Unknown,
+                StyleRole::Unknown,
                 format!(" ? {query}: this query is not available with your mapping"),
             ));
         }
         for (name, text) in texts {
-            lines.push(Line::new(Role::Heading, name.clone()));
+            lines.push(Line::new(StyleRole::Heading, name.clone()));
             lines.extend(text.lines().map(|line| {
                 Line::plain(safe_truncated_text(&line.replace('\t', "  ")).into_owned())
             }));
@@ -274,16 +278,16 @@ pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> 
 
 /// Builds the page that explains how to open a demo's approver console, or returns why there is
 /// none.
-pub fn demo_approver_page(world: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
+pub fn approver_console_help_page(world: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
     let command = match &world.setup.second {
-        DemoApproverConsole::Free(command) => command,
-        DemoApproverConsole::None => {
+        ApproverConsoleAvailability::Free(command) => command,
+        ApproverConsoleAvailability::None => {
             return Err(
                 "The :second command works only in a demo. On a real database, the approver \
                  starts their own console.",
             );
         }
-        DemoApproverConsole::Here => {
+        ApproverConsoleAvailability::Here => {
             return Err(
                 "This is already the approver's console. Here you look up payments and \
                  approve or refuse requests.",
@@ -300,7 +304,7 @@ pub fn demo_approver_page(world: &ConsoleData) -> Result<ReadOnlyPage, &'static 
              terminal:",
         ),
         Line::empty(),
-        Line::new(Role::Key, format!("  {command}")),
+        Line::new(StyleRole::Key, format!("  {command}")),
         Line::empty(),
         Line::plain(
             "The approver's console has its own database user, which can only look up, \
@@ -310,7 +314,7 @@ pub fn demo_approver_page(world: &ConsoleData) -> Result<ReadOnlyPage, &'static 
             "Both consoles use one temporary database, which is deleted when this console quits.",
         ),
         Line::empty(),
-        Line::new(Role::Key, "y").append_plain(" copies the command."),
+        Line::new(StyleRole::Key, "y").append_plain(" copies the command."),
     ];
     Ok(ReadOnlyPage {
         copied: Some(command.clone()),
@@ -323,7 +327,7 @@ pub fn markdown_copyable_page(page: &ExportDocument) -> ReadOnlyPage {
     let mut lines = page.terminal_lines().into_iter();
     let title = lines.next().map(|(_, title)| title).unwrap_or_default();
     let line = |(kind, text)| match kind {
-        ExportLineKind::Title | ExportLineKind::Section => Line::new(Role::Heading, text),
+        ExportLineKind::Title | ExportLineKind::Section => Line::new(StyleRole::Heading, text),
         ExportLineKind::Body => Line::plain(text),
     };
     ReadOnlyPage {
@@ -345,10 +349,10 @@ pub fn search_results_page(text: &str, candidates: &[PaymentSearchMatch]) -> Rea
     for candidate in candidates {
         lines.push(
             Line::new(
-                Role::Key,
+                StyleRole::Key,
                 format!("  :open {} {}", candidate.id.scope, candidate.id.key),
             )
-            .append_styled(Role::Dim, format!("   {}", candidate.why)),
+            .append_styled(StyleRole::Dim, format!("   {}", candidate.why)),
         );
     }
     ReadOnlyPage::new("Found", lines)

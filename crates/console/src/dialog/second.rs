@@ -8,19 +8,19 @@ use guard::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use payments::ids::ApprovalId;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{Instant, format_time_of_day};
 
-/// The goal of the operator in the plan dialog.
+/// What the operator wants to do with the plan in the dialog, such as run it, request approval or approve it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PlanDialogIntent {
+pub enum PlanDialogOperatorChoice {
     /// Run the plan.
     Act,
     /// Request approval for the plan.
     Ask,
-    /// Run the plan without approval, during an incident.
+    /// The operator wants to run the plan without the required approval, as an emergency measure during an incident.
     BreakGlass,
-    /// Approve someone else's plan.
+    /// The operator wants to approve a plan that someone else made.
     Approve,
     Refuse,
     /// Withdraw one's own approval request.
@@ -30,13 +30,14 @@ pub enum PlanDialogIntent {
 /// The approval state that the dialog shows.
 #[derive(Debug)]
 pub enum DialogApprovalState {
-    /// No approval is needed, or the record has not been read yet.
+    /// The dialog shows no approval state, because the action needs no approval or the payment record has not been read
+    /// yet.
     Nobody,
-    /// The approval progress of the operator's own plan.
+    /// The dialog shows how far the approval of the operator's own plan has progressed.
     Own(ApprovalProgress),
     /// The operator's newest approval request for the record, which is shown when no plan could be built.
     Last(Box<ApprovalRequest>),
-    /// An approval request that is on screen.
+    /// The dialog shows an approval request for review.
     Reading(Box<ApprovalReview>),
 }
 
@@ -57,11 +58,11 @@ pub struct ApprovalReview {
 impl DialogApprovalState {
     /// Returns what Enter does, which is to run the plan or to request approval, or `None` while the plan waits for
     /// approval.
-    pub fn intent_of_enter_key(&self) -> Option<PlanDialogIntent> {
+    pub fn intent_of_enter_key(&self) -> Option<PlanDialogOperatorChoice> {
         match self {
-            Self::Own(ApprovalProgress::ToAsk { .. }) => Some(PlanDialogIntent::Ask),
+            Self::Own(ApprovalProgress::ToAsk { .. }) => Some(PlanDialogOperatorChoice::Ask),
             Self::Own(ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_))
-            | Self::Nobody => Some(PlanDialogIntent::Act),
+            | Self::Nobody => Some(PlanDialogOperatorChoice::Act),
             Self::Own(ApprovalProgress::Waits(_)) | Self::Last(_) | Self::Reading(_) => None,
         }
     }
@@ -113,7 +114,7 @@ impl DialogApprovalState {
 pub(super) fn build_approval_review(
     number: ApprovalId,
     facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<ApprovalReview, StepRefusal> {
     let request = facts
         .approvals
@@ -135,7 +136,7 @@ pub(super) fn build_approval_review(
     })
 }
 
-fn describe_newest_lookup(facts: &RecordWithHistory, context: &Context) -> String {
+fn describe_newest_lookup(facts: &RecordWithHistory, context: &OperatorContext) -> String {
     match facts
         .evidence
         .iter()
@@ -162,30 +163,32 @@ fn describe_newest_lookup(facts: &RecordWithHistory, context: &Context) -> Strin
 /// Checks an approval, refusal or withdrawal against the freshly reread record. Returns the action and its planned
 /// changes.
 pub(super) fn check_approval_decision(
-    way: PlanDialogIntent,
+    way: PlanDialogOperatorChoice,
     number: ApprovalId,
     facts: &RecordWithHistory,
     input: &OperatorInput,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<(ApprovalAction, Vec<PlanLine>), StepRefusal> {
     let ApprovalReview { request, .. } = build_approval_review(number, facts, context)?;
     let as_it_is = PlanLine::Untouched {
         version: facts.detail.record.version.clone(),
     };
     let (consent, state) = match way {
-        PlanDialogIntent::Approve => (
+        PlanDialogOperatorChoice::Approve => (
             approval::approve_request(&request, facts, input, context)?,
             ApprovalState::Approved,
         ),
-        PlanDialogIntent::Refuse => (
+        PlanDialogOperatorChoice::Refuse => (
             approval::refuse_approval_request(&request, &input.reason, context, facts.at)?,
             ApprovalState::Refused,
         ),
-        PlanDialogIntent::TakeBack => (
+        PlanDialogOperatorChoice::TakeBack => (
             approval::withdraw_approval_request(&request, &input.reason, context)?,
             ApprovalState::Withdrawn,
         ),
-        PlanDialogIntent::Act | PlanDialogIntent::Ask | PlanDialogIntent::BreakGlass => {
+        PlanDialogOperatorChoice::Act
+        | PlanDialogOperatorChoice::Ask
+        | PlanDialogOperatorChoice::BreakGlass => {
             return Err(StepRefusal::new(
                 "This action does not apply to an approval request.",
                 "Nothing was sent. Press n to reload the request.",
@@ -196,7 +199,7 @@ pub(super) fn check_approval_decision(
         request: number,
         state,
     }];
-    if way == PlanDialogIntent::Approve {
+    if way == PlanDialogOperatorChoice::Approve {
         promises.push(PlanLine::MayAct {
             request: number,
             asker: request.operator.clone(),

@@ -3,7 +3,7 @@
 use guard::server::unmapped_key_table_warning;
 
 use super::steps::labelled_row;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 
 pub(super) fn configuration_caveat_lines(world: &ConsoleData) -> Vec<Line> {
@@ -14,7 +14,7 @@ pub(super) fn configuration_caveat_lines(world: &ConsoleData) -> Vec<Line> {
         .flat_map(|facts| &facts.unmapped_key_stores);
     let warnings = tables.map(|table| {
         Line::new(
-            Role::Caution,
+            StyleRole::Caution,
             format!(" ! {}", unmapped_key_table_warning(table)),
         )
     });

@@ -3,14 +3,14 @@
 use super::form::{FieldName, Form, LabelledField};
 use crate::effect::{DialogRunNumber, Effect};
 use crate::keys::field::TextInputField;
-use crate::keys::input::FirstDrawnAt;
-use crate::msg::ActionResult;
-use crate::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
-use crate::ui::{Line, Role};
-use guard::action::Request;
+use crate::keys::input::ConfirmationFirstDrawnAt;
+use crate::msg::OperatorActionResult;
+use crate::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
+use crate::ui::{Line, StyleRole};
+use guard::action::RequestedAction;
 use guard::log::{LogEntry, Outcome};
 use guard::plan::{ConfirmationPhrase, StepRefusal};
-use guard::plan_line::EffectCheckResult;
+use guard::plan_line::PlanEffectVerification;
 use payments::evidence::Evidence;
 use payments::time::Now;
 
@@ -18,13 +18,13 @@ use payments::time::Now;
 pub enum DialogPhase {
     /// Records are being read to build a plan.
     Preparing,
-    /// The plan or an approval request is on screen.
+    /// The dialog shows the plan or an approval request.
     Plan,
     Reason,
     /// The dialog previews the approval request before it is sent to the approver.
     Send,
     Phrase,
-    /// A record is being reread for the final check, right before the action is sent.
+    /// The idempotency record is being read again for the final safety check, right before the action is sent.
     Checking,
     /// The action was sent and has no response yet.
     Acting,
@@ -39,9 +39,9 @@ pub enum DialogPhase {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StopRequest {
     GoOn,
-    /// Send nothing more.
+    /// The operator has asked to stop, so nothing more of the running action is sent.
     Stop,
-    /// Quit without waiting for the response.
+    /// Quits the console without waiting for the result of the running action.
     Leave,
 }
 
@@ -49,20 +49,20 @@ pub enum StopRequest {
 pub struct DialogWizardState {
     /// The number that identifies this run of the dialog. Responses that carry another number are ignored.
     pub run: DialogRunNumber,
-    pub request: Request,
+    pub request: RequestedAction,
     pub phase: DialogPhase,
     pub wish: StopRequest,
     pub form: Form,
     /// The time at which the dialog's current page was first drawn.
-    pub on_screen: FirstDrawnAt,
-    /// The first line that is shown.
+    pub on_screen: ConfirmationFirstDrawnAt,
+    /// The scroll position, as the index of the first line that the dialog shows.
     pub from: usize,
 }
 
 impl DialogWizardState {
     /// Creates the dialog's state in its first phase. `ticket` is prefilled from the previous action.
-    pub fn new(run: DialogRunNumber, request: Request, ticket: &str) -> Self {
-        let (mut form, on_screen) = (Form::default(), FirstDrawnAt::not_drawn_yet());
+    pub fn new(run: DialogRunNumber, request: RequestedAction, ticket: &str) -> Self {
+        let (mut form, on_screen) = (Form::default(), ConfirmationFirstDrawnAt::not_drawn_yet());
         form.set_field_text(FieldName::Ticket, ticket);
         Self {
             run,
@@ -81,7 +81,8 @@ impl DialogWizardState {
         if phase == DialogPhase::Phrase {
             self.form.set_field_text(FieldName::Phrase, "");
         }
-        (self.phase, self.on_screen, self.from) = (phase, FirstDrawnAt::not_drawn_yet(), 0);
+        (self.phase, self.on_screen, self.from) =
+            (phase, ConfirmationFirstDrawnAt::not_drawn_yet(), 0);
     }
 
     pub fn show_reason_form(&mut self, fields: &'static [LabelledField]) {
@@ -135,16 +136,16 @@ impl DialogWizardState {
             phrase.remaining_characters(typed),
         ) {
             (true, true, _) => Line::new(
-                Role::Write,
-                format!(" {PHRASE_MATCHES_HINT} {does} the plan "),
+                StyleRole::Write,
+                format!(" {CONFIRMATION_PHRASE_MATCHES_HINT} {does} the plan "),
             ),
-            (true, false, _) => Line::new(Role::Write, " matches "),
+            (true, false, _) => Line::new(StyleRole::Write, " matches "),
             (false, _, Some(left)) => Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 format!("incomplete ({left} {PHRASE_INCOMPLETE_HINT})"),
             ),
             (false, _, None) => Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 " ! does not match: press Backspace to correct it",
             ),
         };
@@ -153,14 +154,14 @@ impl DialogWizardState {
             Line::empty(),
             shown,
             Line::empty(),
-            Line::new(Role::Key, " > ").append_styled(
-                Role::Field,
+            Line::new(StyleRole::Key, " > ").append_styled(
+                StyleRole::Field,
                 self.form.field_text_with_cursor(FieldName::Phrase),
             ),
             Line::plain("   ").append_line(verdict),
             Line::empty(),
             Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 "Pasting is disabled. Enter does nothing until the text matches.",
             ),
         ]
@@ -173,8 +174,8 @@ pub struct FinishedAction {
     /// The outcome that the database reported.
     pub outcome: Outcome,
     /// Each line of the plan, with its verification against the reread record.
-    pub read_back: Vec<(String, EffectCheckResult)>,
-    /// The reason why the change could not be verified.
+    pub read_back: Vec<(String, PlanEffectVerification)>,
+    /// The reason why the action's planned changes could not be verified afterwards.
     pub trouble: Option<String>,
     /// The provider's response, after a look-up.
     pub evidence: Option<Evidence>,
@@ -184,12 +185,12 @@ pub struct FinishedAction {
 
 impl FinishedAction {
     pub fn new(
-        ActionResult {
+        OperatorActionResult {
             outcome,
             evidence,
             after,
-        }: ActionResult,
-        read_back: Vec<(String, EffectCheckResult)>,
+        }: OperatorActionResult,
+        read_back: Vec<(String, PlanEffectVerification)>,
     ) -> Self {
         let trouble = match after {
             Ok(Some(_)) => None,
@@ -223,21 +224,24 @@ impl FinishedAction {
                     detail.as_deref().unwrap_or(""),
                 );
                 Line::new(
-                    Role::Info,
+                    StyleRole::Info,
                     format!(" i The audit log shows: {result}. {detail}"),
                 )
             }
-            Err(why) => Line::new(Role::Unknown, format!(" ? {why} Press r to check again.")),
+            Err(why) => Line::new(
+                StyleRole::Unknown,
+                format!(" ? {why} Press r to check again."),
+            ),
         })
     }
 }
 
-/// A refusal after which a new plan may succeed.
+/// Builds a refusal that tells the operator to make a new plan, which may succeed.
 pub fn refusal_needing_new_plan(why: impl Into<String>) -> StepRefusal {
     StepRefusal::new(why.into(), "Nothing was sent. Press n for a new plan.")
 }
 
 /// Returns a row with a heading and its text.
 pub fn labelled_row(name: &str, text: impl Into<String>) -> Line {
-    Line::new(Role::Heading, format!("{name:<21} ")).append_plain(text)
+    Line::new(StyleRole::Heading, format!("{name:<21} ")).append_plain(text)
 }

@@ -1,13 +1,13 @@
 //! The coach: the next step with its key. On the Overview it repeats the step that stands there.
 
-use super::{Drill, SupportVerdictViewed, has_visible_alarm};
-use crate::place::{Place, ScreenId};
+use super::{Drill, SupportVerdictViewState, has_visible_alarm};
+use crate::place::{ConsolePage, ScreenId};
 use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
 use crate::world::ConsoleData;
 use crate::world::lesson::DrillGoal;
 use payments::ids::RecordId;
 use payments::record::Record;
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::time::{Now, Seconds, time_until};
 
 /// The longest time that the drill's coach asks the learner to wait before looking up a payment again.
@@ -19,7 +19,7 @@ const GO_BACK_HINT: &str = "There is nothing more to do here. Press Esc to go ba
 /// The page that the drill's learner is on, and the payment under the cursor.
 #[derive(Debug, Clone, Copy)]
 pub struct LearnerPageAndCursor<'a> {
-    pub place: &'a Place,
+    pub place: &'a ConsolePage,
     pub target: Option<&'a RecordId>,
 }
 
@@ -35,22 +35,24 @@ pub fn coach_hint(
         return Some("Wait for the provider's response.".to_owned());
     }
     Some(match here.place {
-        Place::Record(id, _) => hint_for_open_payment(world, id, now),
-        Place::Ticket(..) => {
+        ConsolePage::Record(id, _) => hint_for_open_payment(world, id, now),
+        ConsolePage::Ticket(..) => {
             "Read the verdict: it says what this customer needs. Press Esc to go back.".to_owned()
         }
-        Place::Screen(screen)
+        ConsolePage::Screen(screen)
             if has_actionable_payment(drill, world) && *screen != ScreenId::OVERVIEW =>
         {
             GO_TO_OVERVIEW_HINT.to_owned()
         }
-        Place::Screen(_) if has_actionable_payment(drill, world) => next_step_hint(
+        ConsolePage::Screen(_) if has_actionable_payment(drill, world) => next_step_hint(
             suggest_next_action(world, &world.group_payments_by_state())?,
         ),
-        Place::Screen(_) if job == DrillGoal::Finish => {
+        ConsolePage::Screen(_) if job == DrillGoal::Finish => {
             hint_after_resuming(drill, world).to_owned()
         }
-        Place::Screen(screen) => alarm_investigation_hint(drill, world, *screen, here.target),
+        ConsolePage::Screen(screen) => {
+            hint_for_investigating_alarm(drill, world, *screen, here.target)
+        }
     })
 }
 
@@ -58,7 +60,7 @@ pub fn coach_hint(
 /// look-up do not count, because in some incidents new ones never stop arriving.
 fn has_actionable_payment(drill: &Drill, world: &ConsoleData) -> bool {
     let is_due = |record: &&Record| {
-        !world.is_being_handled(&record.id)
+        !world.is_escalated_or_awaiting_action(&record.id)
             && (world.payment_state_at_provider(record).is_none()
                 || world.is_bulk_resumable(record)
                 || world.needs_manual_attention(record))
@@ -69,7 +71,7 @@ fn has_actionable_payment(drill: &Drill, world: &ConsoleData) -> bool {
     let mut own = world
         .unresolved_records()
         .into_iter()
-        .filter(|one| drill.payment_predates_first_lookup(one));
+        .filter(|one| drill.began_before_learners_first_lookup(one));
     has_alarm && own.any(|record| is_due(&record))
 }
 
@@ -87,7 +89,7 @@ fn hint_after_resuming(drill: &Drill, world: &ConsoleData) -> &'static str {
     } else if world
         .unresolved_records()
         .iter()
-        .any(|one| !drill.payment_predates_first_lookup(one))
+        .any(|one| !drill.began_before_learners_first_lookup(one))
     {
         "More get stuck until the cause under WHY is fixed. Press q for the debrief."
     } else {
@@ -95,9 +97,9 @@ fn hint_after_resuming(drill: &Drill, world: &ConsoleData) -> &'static str {
     }
 }
 
-/// Returns the hint that leads the learner from an alarm to its rows, and from there to the verdict on whether one
-/// customer was charged twice.
-fn alarm_investigation_hint(
+/// Returns the next hint of a training drill. The hints lead the learner from an alarm to the affected payments, and
+/// then to the page that says whether a customer was charged twice.
+fn hint_for_investigating_alarm(
     drill: &Drill,
     world: &ConsoleData,
     screen: ScreenId,
@@ -106,7 +108,7 @@ fn alarm_investigation_hint(
     let step = suggest_next_action(world, &world.group_payments_by_state())
         .filter(|step| step.key.is_none());
     match (screen, step) {
-        _ if drill.verdict == SupportVerdictViewed::Seen => END_OF_DRILL_HINT.to_owned(),
+        _ if drill.verdict == SupportVerdictViewState::Seen => END_OF_DRILL_HINT.to_owned(),
         _ if !has_visible_alarm(world) => "No alarm now. Watch tab 1, or end with q.".to_owned(),
         (ScreenId::OVERVIEW, Some(step)) if step.item.is_some() => next_step_hint(step),
         (ScreenId::OVERVIEW, _) => END_OF_DRILL_HINT.to_owned(),
@@ -125,27 +127,33 @@ fn hint_for_open_payment(world: &ConsoleData, id: &RecordId, now: Now) -> String
     {
         return "Your service may now charge once. Press Esc to go back.".to_owned();
     }
-    if world.is_being_handled(id) {
+    if world.is_escalated_or_awaiting_action(id) {
         return "It waits for somebody else (:second is the approver). Press Esc to go back."
             .to_owned();
     }
     let advice = match world.next_recovery_step(id, now) {
         None => "Wait for the payment's details.",
-        Some(Step::LookUpFirst { .. }) => "Was this customer charged? Press l to ask the provider.",
-        Some(Step::Adopt { .. }) => "Already charged. Press a, then r, to mark it as paid.",
-        Some(Step::FinishAsFailed { .. }) => "Declined. Press a, then r, to mark it as failed.",
-        Some(Step::LetRetry | Step::FinishAsNotCharged | Step::FinishAsReversed { .. }) => {
-            "This step needs an approver. Press a, then r, to ask for one."
+        Some(RecoveryStep::LookUpFirst { .. }) => {
+            "Was this customer charged? Press l to ask the provider."
         }
-        Some(Step::Wait { look_again, .. }) => {
+        Some(RecoveryStep::Adopt { .. }) => "Already charged. Press a, then r, to mark it as paid.",
+        Some(RecoveryStep::FinishAsFailed { .. }) => {
+            "Declined. Press a, then r, to mark it as failed."
+        }
+        Some(
+            RecoveryStep::LetRetry
+            | RecoveryStep::FinishAsNotCharged
+            | RecoveryStep::FinishAsReversed { .. },
+        ) => "This step needs an approver. Press a, then r, to ask for one.",
+        Some(RecoveryStep::Wait { look_again, .. }) => {
             return repeat_lookup_hint(
                 time_until(look_again, world.database_time_for_ages(now)),
                 world,
                 id,
             );
         }
-        Some(Step::Refuse(_)) => ESCALATE_HINT,
-        Some(Step::NothingToDo) => GO_BACK_HINT,
+        Some(RecoveryStep::Refuse(_)) => ESCALATE_HINT,
+        Some(RecoveryStep::NothingToDo) => GO_BACK_HINT,
     };
     advice.to_owned()
 }
@@ -155,7 +163,7 @@ const ESCALATE_HINT: &str = "It cannot be resumed now (see NEXT). Press a, then 
 /// Returns the advice for a payment that has to be looked up again after `wait`.
 fn repeat_lookup_hint(wait: Seconds, world: &ConsoleData, id: &RecordId) -> String {
     let needs_person = world
-        .newest_record_version(id)
+        .newest_known_record(id)
         .is_some_and(|one| world.needs_manual_attention(one));
     match wait {
         _ if !needs_person => GO_BACK_HINT.to_owned(),

@@ -1,9 +1,9 @@
 //! The `:learn` page, which lists the drills and explains how to start one.
 
 use crate::dialog::reader::ReadOnlyPage;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
+use crate::world::ApproverConsoleAvailability;
 use crate::world::ConsoleData;
-use crate::world::DemoApproverConsole;
 
 /// Builds the `:learn` page. It starts no drill, because a drill runs in its own temporary database.
 pub fn drill_list_page(world: &ConsoleData) -> ReadOnlyPage {
@@ -18,31 +18,31 @@ pub fn drill_list_page(world: &ConsoleData) -> ReadOnlyPage {
             "This is the drill {}. Press q to end it with a debrief.",
             lesson.name
         ),
-        (None, DemoApproverConsole::Free(_) | DemoApproverConsole::Here) => {
+        (None, ApproverConsoleAvailability::Free(_) | ApproverConsoleAvailability::Here) => {
             "This is a demo without a coach. Press q to quit, then start a drill:".to_owned()
         }
-        (None, DemoApproverConsole::None) => {
+        (None, ApproverConsoleAvailability::None) => {
             "A drill uses its own temporary database. Start one in another terminal:".to_owned()
         }
     };
     let mut lines = vec![
         Line::plain(here),
         Line::empty(),
-        Line::new(Role::Key, format!("  {program} demo --drill NAME")),
+        Line::new(StyleRole::Key, format!("  {program} demo --drill NAME")),
         Line::empty(),
         Line::plain("A drill has a coach that suggests the next step, a timer and a debrief."),
         Line::empty(),
-        Line::new(Role::Heading, "NAME is one of these:"),
+        Line::new(StyleRole::Heading, "NAME is one of these:"),
     ];
     for drill in &practice.drills {
         lines.push(
-            Line::new(Role::Key, format!("  {:<18} ", drill.name))
+            Line::new(StyleRole::Key, format!("  {:<18} ", drill.name))
                 .append_plain(drill.sentence.clone()),
         );
     }
     if practice.drills.is_empty() {
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             "  (run unstuck demo --drill to list the names)",
         ));
     }

@@ -3,14 +3,14 @@
 
 use ratatui::Frame;
 
-use crate::keys::keymap::{self, Scope};
+use crate::keys::keymap::{self, KeyBindingScope};
 use crate::model::Model;
 use crate::screen::overview::style_for_alarm_level;
-use crate::ui::layout::PageLayout;
+use crate::ui::layout::ScreenAreas;
 use crate::ui::widgets::footer;
 use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::view::{data_age_label, environment_label_style};
 use crate::world::ConsoleData;
 use monitor::alarm::{AlarmAssessment, Level};
@@ -26,7 +26,8 @@ const DATABASE_COLUMNS: &[Column] = &[
     Column::for_text("STATUS", 30, 1).with_max_width(160),
 ];
 
-/// The current state of a database. A stale snapshot counts as not known.
+/// The current state of one database, as a row of the summary page shows it. If the database's snapshot is stale, its
+/// state counts as not known.
 struct DatabaseSummaryRow<'w> {
     world: &'w ConsoleData,
     assessment: Option<&'w AlarmAssessment>,
@@ -92,13 +93,13 @@ impl<'w> DatabaseSummaryRow<'w> {
         );
         let name = [
             styled_span(role, part.level().line_marker()),
-            styled_span(Role::Heading, part.name),
-            styled_span(Role::Dim, kind.banner_label()),
+            styled_span(StyleRole::Heading, part.name),
+            styled_span(StyleRole::Dim, kind.banner_label()),
         ];
-        let age_role = if age_role == Role::Dim {
+        let age_role = if age_role == StyleRole::Dim {
             age_role
         } else {
-            Role::Caution
+            StyleRole::Caution
         };
         name.into_iter()
             .chain([
@@ -116,14 +117,14 @@ fn summary_header_lines(all: &[DatabaseSummaryRow<'_>]) -> Vec<Line> {
         style_for_alarm_level(level).badge_variant(),
         format!(" {} {} ", level.line_marker(), level.as_str()),
     );
-    let causes = combined::causes_across_databases(&parts)
+    let causes = combined::summarise_causes_across_databases(&parts)
         .into_iter()
         .zip([" WHY  ", "      ", "      "]);
-    let causes = causes.map(|(why, label)| Line::new(Role::Heading, label).append_plain(why));
+    let causes = causes.map(|(why, label)| Line::new(StyleRole::Heading, label).append_plain(why));
     [
         badge
             .append_plain("  ")
-            .append_styled(Role::Heading, sentence),
+            .append_styled(StyleRole::Heading, sentence),
         Line::empty(),
     ]
     .into_iter()
@@ -155,7 +156,7 @@ pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, n
     let Some(setup) = all.get(at).map(|one| &one.world.setup) else {
         return;
     };
-    let page = PageLayout::for_area(frame.area());
+    let page = ScreenAreas::for_area(frame.area());
     let canvas = &mut Canvas::new(frame.buffer_mut(), &setup.look);
     let band = Line::new(
         environment_label_style(setup.context.environment.kind),
@@ -163,11 +164,11 @@ pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, n
     );
     canvas.draw_line(
         page.band,
-        &band.append_styled(Role::Dim, format!("   {}", setup.context.operator)),
+        &band.append_styled(StyleRole::Dim, format!("   {}", setup.context.operator)),
     );
     canvas.draw_right_aligned(
         page.band,
-        &Line::new(Role::Dim, format!("{} ", format_time_of_day(now.0))),
+        &Line::new(StyleRole::Dim, format!("{} ", format_time_of_day(now.0))),
     );
     let rest = rows::draw_screen_summary(
         canvas,
@@ -180,7 +181,7 @@ pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, n
     footer::draw_key_hints(
         canvas,
         page.footer,
-        &keymap::footer_hints(&[Scope::Fleet], |_| true),
+        &keymap::footer_hints(&[KeyBindingScope::Fleet], |_| true),
     );
 }
 
@@ -202,8 +203,8 @@ pub fn draw_other_databases_hint(
         style_for_alarm_level(worst),
         format!(" {} other databases ", worst.line_marker()),
     )
-    .append_styled(Role::Key, "0 ");
-    let page = PageLayout::for_area(frame.area());
+    .append_styled(StyleRole::Key, "0 ");
+    let page = ScreenAreas::for_area(frame.area());
     // Do not cover the banner about stale data.
     let place = if shown.world.data_freshness(now).is_outdated() {
         page.footer

@@ -26,7 +26,7 @@ pub const MIN_DISPLAY_BEFORE_CONFIRM: TimeDelta = TimeDelta::milliseconds(400);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyPressFilterResult {
     Counts,
-    /// The key is ignored because it is part of a burst of this many keys.
+    /// The key press is ignored because it is part of a rapid burst of this many keys, as when text is pasted.
     Burst(usize),
     /// The key is ignored because the window has only just gained focus.
     TooSoonAfterFocus,
@@ -110,15 +110,15 @@ fn is_commonly_held_key(chord: Chord) -> bool {
 
 /// The time at which a confirmation step was first drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct FirstDrawnAt(Option<Now>);
+pub struct ConfirmationFirstDrawnAt(Option<Now>);
 
-impl FirstDrawnAt {
-    /// Returns the value for a confirmation step that has not been drawn yet.
+impl ConfirmationFirstDrawnAt {
+    /// Returns an empty draw time, for a confirmation step that has not been drawn yet.
     pub const fn not_drawn_yet() -> Self {
         Self(None)
     }
 
-    pub fn mark_drawn(&mut self, now: Now) {
+    pub fn record_first_draw_time(&mut self, now: Now) {
         self.0.get_or_insert(now);
     }
 

@@ -15,7 +15,7 @@ pub enum Key {
     BackTab,
     /// Deletes text before the cursor, in fields only.
     Backspace,
-    /// The Delete key, which opens the card that says why nothing can be deleted.
+    /// The Delete key, which opens the dialog that explains why nothing can be deleted.
     Delete,
     /// The Insert key, which has no binding.
     Insert,
@@ -36,7 +36,7 @@ pub enum Key {
 pub enum KeyModifier {
     Nothing,
     Ctrl,
-    /// The Alt key, alone or with other modifiers. It has no binding.
+    /// The Alt key is held, alone or with other modifiers. No key binding uses Alt.
     Alt,
 }
 
@@ -59,7 +59,7 @@ impl Chord {
         Self::without_modifier(Key::Char(c))
     }
 
-    /// Returns a character with Ctrl held.
+    /// Returns the key combination of Ctrl and the character `c`.
     pub const fn ctrl(c: char) -> Self {
         Self {
             key: Key::Char(c),

@@ -17,12 +17,12 @@ pub use commands::{
 };
 pub use table::KEYMAP;
 
-/// The context in which a binding applies. Inner scopes override outer ones.
+/// The part of the console in which a key binding applies. Bindings of inner scopes override those of outer ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray)]
-pub enum Scope {
-    /// Applies everywhere outside dialogs and text fields.
+pub enum KeyBindingScope {
+    /// The key binding applies everywhere except in dialogs and text fields.
     Global,
-    /// Applies wherever no text is being typed, for moving and scrolling.
+    /// The key bindings for moving and scrolling, which apply wherever no text is being typed.
     Moving,
     /// Applies on a screen that lists rows.
     List,
@@ -31,10 +31,10 @@ pub enum Scope {
     Find,
     /// Applies on the page that answers whether a customer was charged twice.
     Ticket,
-    /// Applies while the database is unreachable.
+    /// These key bindings apply while the database is unreachable.
     Lost,
     Menu,
-    /// The action menu of the marked records.
+    /// Applies in the action menu for the records that the operator has marked.
     Marked,
     /// The plan dialog shows the plan.
     Plan,
@@ -42,33 +42,33 @@ pub enum Scope {
     Asked,
     /// The plan dialog shows the approval request of a plan for many payments.
     PlanAsked,
-    /// The plan dialog previews an approval request before it is sent.
+    /// These key bindings apply while the plan dialog previews an approval request that has not been sent yet.
     Send,
-    /// The operator is writing the reason in the plan dialog.
+    /// The key binding applies while the operator types the reason for a change in the plan dialog.
     Reason,
-    /// The operator is refusing or withdrawing an approval request in the plan dialog.
+    /// The key bindings that apply while the operator refuses or withdraws an approval request in the plan dialog.
     Answer,
     /// The operator is typing the confirmation phrase in the plan dialog.
     Phrase,
     /// The plan dialog is waiting for a response.
     Waiting,
-    /// Applies while many payments are being changed or approved in batches.
+    /// The key bindings that apply while many payments are being changed or approved in batches.
     Batches,
     /// A confirmed plan for many payments waits for its approval.
     Awaiting,
-    /// The plan dialog shows the result.
+    /// These key bindings apply while the plan dialog shows the result of an action.
     Result,
     /// The plan dialog shows the result of a plan for many payments.
     PlanResult,
     /// The operator is acknowledging a finding.
     Acknowledge,
-    /// Applies on the card that explains why nothing can be deleted.
+    /// The key bindings that apply in the dialog that explains why nothing can be deleted.
     NoDelete,
-    /// A read-only page, such as the help or the SQL.
+    /// The key bindings that apply on a read-only page, such as the help or a screen's SQL queries.
     Reader,
     /// Applies while a filter or a command is being typed.
     Line,
-    /// Applies while the operator is asked to confirm quitting during an action.
+    /// These key bindings apply while the operator is asked to confirm quitting during a running action.
     Leaving,
     /// The summary page for several databases.
     Fleet,
@@ -76,7 +76,7 @@ pub enum Scope {
     Replay,
 }
 
-impl Scope {
+impl KeyBindingScope {
     /// Every key binding scope, in the order in which the help lists them.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
@@ -126,18 +126,19 @@ impl Scope {
 /// One row of the key table, which binds keys to a command in a scope.
 #[derive(Debug, Clone, Copy)]
 pub struct Binding {
-    pub scope: Scope,
+    pub scope: KeyBindingScope,
     /// The keys that trigger the command. The first one is shown in hints.
     pub chords: &'static [Chord],
     pub command: Command,
-    /// The description in the help.
+    /// The description of this key binding on the help page.
     pub says: &'static str,
-    /// The rank (smallest first) and label in the footer. With `None`, the key is only in the help.
+    /// The sort position (smallest first) and the label of this key binding in the footer. With `None`, the binding is
+    /// listed only in the help.
     pub footer: Option<(u8, &'static str)>,
 }
 
 /// Returns the command of a key in the active scopes, which are given innermost first.
-pub fn command_for_key(scopes: &[Scope], chord: Chord) -> Option<Command> {
+pub fn command_for_key(scopes: &[KeyBindingScope], chord: Chord) -> Option<Command> {
     scopes.iter().find_map(|scope| {
         KEYMAP
             .iter()
@@ -146,8 +147,9 @@ pub fn command_for_key(scopes: &[Scope], chord: Chord) -> Option<Command> {
     })
 }
 
-/// The label of a command's first key in a scope.
-pub fn key_label(scope: Scope, command: Command) -> String {
+/// Returns the display name of the first key that is bound to `command` in `scope`, or an empty string if there is
+/// none.
+pub fn key_label(scope: KeyBindingScope, command: Command) -> String {
     let binding = KEYMAP
         .iter()
         .find(|b| b.scope == scope && b.command == command);
@@ -157,8 +159,8 @@ pub fn key_label(scope: Scope, command: Command) -> String {
         .unwrap_or_default()
 }
 
-/// Returns the footer hints of the active scopes, by rank.
-pub fn footer_hints(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<KeyHint> {
+/// Returns the key hints that the footer shows for the active key binding scopes, sorted by their footer rank.
+pub fn footer_hints(scopes: &[KeyBindingScope], works: impl Fn(Command) -> bool) -> Vec<KeyHint> {
     let mut ranked: Vec<(u8, KeyHint)> = KEYMAP
         .iter()
         .filter(|b| scopes.contains(&b.scope) && works(b.command))
@@ -197,7 +199,7 @@ pub fn binding_key_labels(binding: &Binding) -> String {
 /// Returns the key table as Markdown, for `docs/keys.md`.
 pub fn keymap_markdown() -> String {
     let mut out = String::new();
-    for scope in Scope::ALL {
+    for scope in KeyBindingScope::ALL {
         let _ = write!(
             out,
             "\n**{}**\n\n| Key | Does |\n|---|---|\n",

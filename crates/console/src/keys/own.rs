@@ -2,7 +2,7 @@
 //! in a dialog.
 
 use super::key::{Chord, Key, all_key_chords};
-use super::keymap::{AppCommand, Command, KEYMAP, Scope};
+use super::keymap::{AppCommand, Command, KEYMAP, KeyBindingScope};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
@@ -15,14 +15,14 @@ const REBINDABLE_COMMANDS: [(&str, Key); 20] = [
 ];
 
 /// The key binding scopes that apply outside dialogs.
-const KEY_SCOPES_OUTSIDE_DIALOGS: [Scope; 7] = [
-    Scope::Global,
-    Scope::Moving,
-    Scope::List,
-    Scope::Record,
-    Scope::Find,
-    Scope::Ticket,
-    Scope::Lost,
+const KEY_SCOPES_OUTSIDE_DIALOGS: [KeyBindingScope; 7] = [
+    KeyBindingScope::Global,
+    KeyBindingScope::Moving,
+    KeyBindingScope::List,
+    KeyBindingScope::Record,
+    KeyBindingScope::Find,
+    KeyBindingScope::Ticket,
+    KeyBindingScope::Lost,
 ];
 
 #[derive(Debug, Clone, Copy)]

@@ -3,37 +3,38 @@
 //! The verdict compares customers, so different customers get different placeholders.
 
 use super::typed::masked_text;
-use crate::msg::SupportScreenResponse;
-use triage::case::Case;
+use crate::msg::TicketScreenResponse;
+use triage::case::SupportCase;
 
 /// Removes free text from a response for the ticket screen.
-pub(super) fn mask_ticket_response(response: &mut SupportScreenResponse) {
+pub(super) fn mask_ticket_response(response: &mut TicketScreenResponse) {
     match response {
-        SupportScreenResponse::Found(_, Ok(candidates))
-        | SupportScreenResponse::Customer(_, Ok(candidates)) => {
+        TicketScreenResponse::Found(_, Ok(candidates))
+        | TicketScreenResponse::Customer(_, Ok(candidates)) => {
             for candidate in candidates {
-                candidate.why = mask_search_match_reason(&candidate.why);
+                candidate.why = mask_search_match_explanation(&candidate.why);
                 (candidate.names.email, candidate.names.customer_id) = (None, None);
             }
         }
-        SupportScreenResponse::Case(_, Ok(Some(case))) => mask_support_case(case),
-        SupportScreenResponse::Found(_, Err(_))
-        | SupportScreenResponse::Case(_, Ok(None) | Err(_))
-        | SupportScreenResponse::LookedUp(..)
-        | SupportScreenResponse::Customer(_, Err(_))
-        | SupportScreenResponse::Others(..) => {}
+        TicketScreenResponse::Case(_, Ok(Some(case))) => mask_support_case(case),
+        TicketScreenResponse::Found(_, Err(_))
+        | TicketScreenResponse::Case(_, Ok(None) | Err(_))
+        | TicketScreenResponse::LookedUp(..)
+        | TicketScreenResponse::Customer(_, Err(_))
+        | TicketScreenResponse::Others(..) => {}
     }
 }
 
-/// Masks the explanation of a search match after its first word, because the rest may repeat the customer's input.
-fn mask_search_match_reason(why: &str) -> String {
+/// Masks the text that says why a payment matched a search, except for its first word. The rest may repeat what the
+/// customer wrote.
+fn mask_search_match_explanation(why: &str) -> String {
     match why.split_once(' ') {
         Some((what, rest)) => format!("{what} {}", masked_text(rest)),
         None => why.to_owned(),
     }
 }
 
-fn mask_support_case(case: &mut Case) {
+fn mask_support_case(case: &mut SupportCase) {
     for words in [&mut case.about, &mut case.asked] {
         *words = words.as_deref().map(masked_text);
     }

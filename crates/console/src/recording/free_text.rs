@@ -12,7 +12,7 @@ use guard::log::LogEntry;
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{PlanId, PlanStepStatus};
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 
 /// Masks the free text in a snapshot.
 pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
@@ -100,7 +100,7 @@ pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
 pub(super) fn mask_notice(text: &str, model: &Model) -> String {
     let own_words = [FieldName::Reason, FieldName::Remark, FieldName::Owner];
     let fields = model
-        .plan_dialog()
+        .plan_dialog_if_open()
         .into_iter()
         .flat_map(|plan| own_words.map(|name| plan.steps.form.field_text(name)));
     let mut message = Cow::Borrowed(text);
@@ -123,7 +123,9 @@ fn mask_log_entry(entry: &mut LogEntry) {
 fn mask_approval_request(request: &mut ApprovalRequest) {
     // The plan's id is kept, because it decides which dialog the request opens.
     request.reason = match PlanId::parse_from_reason(&request.reason) {
-        Some(plan) => plan.append_to_reason(&masked_text(plan.strip_from_reason(&request.reason))),
+        Some(plan) => {
+            plan.append_to_approval_reason(&masked_text(plan.strip_from_reason(&request.reason)))
+        }
         None => masked_text(&request.reason),
     };
     mask_optional_text(&mut request.decided_reason);
@@ -141,9 +143,9 @@ fn mask_optional_text(text: &mut Option<String>) {
     *text = text.as_deref().map(masked_text);
 }
 
-fn query_rows_or_empty_mut<T>(answer: &mut Answer<Vec<T>>) -> &mut [T] {
+fn query_rows_or_empty_mut<T>(answer: &mut DatabaseQueryOutcome<Vec<T>>) -> &mut [T] {
     match answer {
-        Answer::Known { value, .. } => value,
-        Answer::NotKnown { .. } | Answer::Off { .. } => &mut [],
+        DatabaseQueryOutcome::Known { value, .. } => value,
+        DatabaseQueryOutcome::NotKnown { .. } | DatabaseQueryOutcome::Off { .. } => &mut [],
     }
 }

@@ -14,15 +14,15 @@ use crate::update::pending_tab::PendingTabSwitch;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// A character that is in no confirmation phrase, row or key binding. In recordings, it replaces input that had no
-/// effect.
+/// The character that replaces keyboard input without any effect in a recording. It occurs in no confirmation phrase,
+/// row or key binding.
 const PLACEHOLDER_CHAR: char = '\u{b7}';
 
 /// The maximum number of pasted characters that a recording keeps.
 const MAX_PASTED_CHARS: usize = 4_096;
 
-/// Returns the key press to send to the recording's masked console. It leads to the same screen without revealing typed
-/// text.
+/// Returns the key press to send to the masked copy of the console that is being recorded. The masked key leads to the
+/// same screen as the real one without revealing typed text.
 pub(super) fn mask_key_press(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord {
     let Some(letter) = chord.typed_char() else {
         return chord;
@@ -77,7 +77,8 @@ pub(super) fn mask_key_press(real: &Model, masked: &Model, chord: Chord, now: No
     }
 }
 
-/// Returns the pasted text as the recording's masked console receives it.
+/// Returns pasted text as it is passed to the copy of the console that draws the recording: masked, unless it is a
+/// ticket id or a filter that matches rows.
 pub(super) fn mask_pasted_text(real: &Model, text: &str) -> String {
     let text: String = text.chars().take(MAX_PASTED_CHARS).collect();
     match current_input_target(real) {
@@ -124,19 +125,20 @@ fn masked_char(letter: char) -> char {
 
 /// The field that receives a typed letter.
 enum InputTarget {
-    /// No field has the focus, so the letter is a key binding.
+    /// No input field has the focus, so a typed letter is treated as a keyboard shortcut.
     None,
-    /// A list filter. Its text is left unmasked only while it matches rows, because those are visible anyway.
+    /// The filter field of a list. The filter text is recorded unmasked only while it matches rows, because those rows
+    /// are visible anyway.
     Rows(ScreenId, TextInputField),
-    /// No field has the focus, but a paste goes into the find box.
+    /// No field has the keyboard focus, but pasted text goes into the search box.
     Box,
     /// Free text, such as a reason or an owner.
     Free,
     /// The field for a ticket or incident id. Its text must match a pattern, and the audit log shows it to everyone.
     Ticket,
     Phrase,
-    /// The command line. The command is kept and its arguments are masked, except for a plan's
-    /// hash.
+    /// The letter goes to the console's `:` prompt. A recording keeps the command and masks its arguments, except for a
+    /// plan's hash.
     Command(TextInputField),
 }
 
@@ -145,13 +147,13 @@ fn current_input_target(model: &Model) -> InputTarget {
         dialog.form.focused_field_name()
     } else {
         model
-            .plan_dialog()
+            .plan_dialog_if_open()
             .and_then(|plan| plan.steps.focused_field_name())
     };
     match (&model.line, focus) {
         (Some(line), _) => match line.typing {
             LineInputPurpose::Filter(_) => {
-                InputTarget::Rows(model.place.screen(), line.field.clone())
+                InputTarget::Rows(model.place.underlying_screen_id(), line.field.clone())
             }
             LineInputPurpose::Command(_) => InputTarget::Command(line.field.clone()),
             LineInputPurpose::Find => InputTarget::Free,
@@ -159,7 +161,7 @@ fn current_input_target(model: &Model) -> InputTarget {
         (None, Some(FieldName::Reason | FieldName::Remark | FieldName::Owner)) => InputTarget::Free,
         (None, Some(FieldName::Ticket | FieldName::Incident)) => InputTarget::Ticket,
         (None, Some(FieldName::Phrase)) => InputTarget::Phrase,
-        (None, None) if model.has_no_dialog_or_prompt() && model.place.takes_search_text() => {
+        (None, None) if model.has_no_dialog_or_prompt() && model.place.has_support_search_box() => {
             InputTarget::Box
         }
         (None, None) => InputTarget::None,
@@ -168,7 +170,7 @@ fn current_input_target(model: &Model) -> InputTarget {
 
 /// Returns the next letter of the confirmation phrase.
 fn next_confirmation_phrase_char(model: &Model) -> Option<char> {
-    let plan = model.plan_dialog()?;
+    let plan = model.plan_dialog_if_open()?;
     plan.confirmation_phrase()?
         .display_text()
         .strip_prefix(plan.steps.form.field_text(FieldName::Phrase))?

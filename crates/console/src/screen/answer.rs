@@ -8,7 +8,7 @@ use crate::effect::{Effect, SupportScreenRequest};
 use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::list::{Cursor as _, position_after_motion};
 use crate::out::UiRequests;
-use crate::place::{Place, ScreenId};
+use crate::place::{ConsolePage, ScreenId};
 use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Canvas, Line};
@@ -18,11 +18,11 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 use triage::candidates::PaymentSearchMatch;
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::reply;
-use triage::verdict::{Cause, SupportCaseVerdict};
+use triage::verdict::{DoubleChargeCause, SupportCaseVerdict};
 
 mod charges;
 mod customer;
@@ -58,7 +58,7 @@ impl SupportLookUpState {
 
 #[derive(Debug, Default)]
 pub struct SupportVerdictPageState {
-    /// How a search found the record, if one did.
+    /// The details of the search match, if the idempotency record was found by a search.
     search: SearchMatchDetails,
     /// The state of the provider look-up that was started when the support ticket opened.
     look_up: SupportLookUpState,
@@ -70,7 +70,7 @@ pub struct SupportVerdictPageState {
     trouble: Option<String>,
     /// The index of the customer reply's language among the team's languages.
     language: usize,
-    /// The first row that is shown.
+    /// The scroll position of the page, as the index of its first visible row.
     pub from: usize,
     /// Other support cases with the same cause, while their list is shown.
     others: Option<SimilarCaseList>,
@@ -88,7 +88,7 @@ impl SupportVerdictPageState {
         };
     }
 
-    /// Starts the provider look-up for a support ticket that was opened, and the search for its customer's payments.
+    /// Starts the provider look-up for a newly opened support ticket, and also the search for that customer's payments.
     pub fn start_provider_lookup(&mut self, world: &ConsoleData, id: RecordId) -> [Effect; 2] {
         self.look_up = SupportLookUpState::Running;
         self.recompute_verdict(world);
@@ -129,8 +129,8 @@ impl SupportVerdictPageState {
         }
     }
 
-    /// Whether the footer offers a key on this page.
-    pub fn footer_offers_command(&self, world: &ConsoleData, command: Command) -> bool {
+    /// Whether the footer of the verdict page shows the key for `command`.
+    pub fn shows_command_in_footer(&self, world: &ConsoleData, command: Command) -> bool {
         if command == Command::App(AppCommand::Actions) {
             return world.setup.team.seat == ConsoleUserRole::OnCall
                 || world.setup.acting == WriteMode::On;
@@ -140,7 +140,7 @@ impl SupportVerdictPageState {
         !is_about_reply || self.why_no_customer_reply().is_none()
     }
 
-    /// The name of the page: the order's number where there is one.
+    /// Returns the page's title, which is the order number if there is one, and otherwise the idempotency record's id.
     pub fn title(&self, id: &RecordId) -> String {
         let mut orders = self
             .case_verdict()
@@ -150,7 +150,8 @@ impl SupportVerdictPageState {
         code.map_or_else(|| id.to_string(), |code| format!("order {code}"))
     }
 
-    /// Returns the open record, or the one under the cursor in the list of support cases with the same cause.
+    /// Returns the id of the record under the cursor while the list of support cases with the same cause is shown, and
+    /// otherwise the id of the open record.
     pub fn selected_record_id<'a>(&'a self, open: &'a RecordId) -> Option<&'a RecordId> {
         self.others
             .as_ref()
@@ -183,7 +184,7 @@ impl SupportVerdictPageState {
         &mut self,
         world: &ConsoleData,
         id: RecordId,
-        read: Result<Option<Box<Case>>, StoreError>,
+        read: Result<Option<Box<SupportCase>>, StoreError>,
         now: Now,
     ) -> UiRequests {
         let Ok(Some(read)) = read else {
@@ -203,7 +204,7 @@ impl SupportVerdictPageState {
         let read_at = read
             .now
             .unwrap_or_else(|| world.database_time_for_ages(now));
-        let read = Case {
+        let read = SupportCase {
             found: vec![id.clone()],
             asked: self.search.text.clone().or(read.asked),
             ..*read
@@ -223,7 +224,7 @@ impl SupportVerdictPageState {
 
     pub fn on_similar_cases(
         &mut self,
-        cause: Cause,
+        cause: DoubleChargeCause,
         since: Instant,
         found: Result<Vec<AffectedPurchase>, StoreError>,
     ) {
@@ -233,14 +234,16 @@ impl SupportVerdictPageState {
     }
 
     /// Returns the ids of the support case's records that have been read, if there are several.
-    pub fn loaded_record_ids_if_several(&self, world: &ConsoleData) -> Option<Vec<RecordId>> {
+    pub fn record_ids_if_case_has_several(&self, world: &ConsoleData) -> Option<Vec<RecordId>> {
         let case = &self
             .answered
             .as_ref()
             .filter(|_| self.others.is_none())?
             .case;
         let keys = case.keys_to_look_up();
-        let keys = keys.iter().filter(|id| !case.is_offline_payment_key(id));
+        let keys = keys
+            .iter()
+            .filter(|id| !case.are_all_payments_of_key_offline(id));
         let read = keys
             .filter_map(|id| world.records.get(id))
             .take(MAX_RECORDS_PER_SUPPORT_CASE);
@@ -300,10 +303,10 @@ impl SupportVerdictPageState {
                 ));
             }
             (RowCommand::Enter, Some(id), None) => {
-                return Some(UiRequests::navigate_to(Place::Record(id, from)));
+                return Some(UiRequests::navigate_to(ConsolePage::Record(id, from)));
             }
             (RowCommand::Enter, Some(other), _) if other != *id => {
-                return Some(UiRequests::navigate_to(Place::Ticket(other, from)));
+                return Some(UiRequests::navigate_to(ConsolePage::Ticket(other, from)));
             }
             (RowCommand::Enter | RowCommand::Back, _, Some(_)) => self.others = None,
             _ => return None,
@@ -318,7 +321,7 @@ impl SupportVerdictPageState {
         now: Now,
     ) -> UiRequests {
         let Some(answered) = &self.answered else {
-            return UiRequests::caution_notice("There is no verdict yet.", now);
+            return UiRequests::show_caution_notice("There is no verdict yet.", now);
         };
         let language = world
             .setup
@@ -335,10 +338,10 @@ impl SupportVerdictPageState {
             (SupportCaseCommand::Export, None, _)
                 if let Some(why) = self.why_no_customer_reply() =>
             {
-                UiRequests::caution_notice(why, now)
+                UiRequests::show_caution_notice(why, now)
             }
             (SupportCaseCommand::Export, Some(others), _) => {
-                Effect::Export(others.export_sheet().export_files(now)).into()
+                Effect::Export(others.to_export_sheet().export_files(now)).into()
             }
             (SupportCaseCommand::Export, None, _) => {
                 Effect::Export(files::support_case_export_files(answered, language, now)).into()
@@ -352,7 +355,10 @@ impl SupportVerdictPageState {
                     cause,
                     world.database_time_for_ages(now),
                 );
-                self.others.insert(others).search_effect().into()
+                self.others
+                    .insert(others)
+                    .search_similar_cases_effect()
+                    .into()
             }
             (SupportCaseCommand::Others | SupportCaseCommand::Refunds, _, None) => {
                 UiRequests::info_notice(

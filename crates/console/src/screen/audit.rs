@@ -12,7 +12,7 @@ use ratatui::layout::Rect;
 use crate::keys::keymap::Motion;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{FreezeRowOrder, ListState};
+use crate::list::{KeepRowsInPlace, ListState};
 use crate::out::{DialogToOpen, UiRequests};
 use crate::place::{ScreenFocusTarget, ScreenId};
 use crate::retry_text;
@@ -22,7 +22,7 @@ use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::TableLayout;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::approvals::requests_awaiting_approval;
 use monitor::snapshot::Snapshot;
@@ -98,19 +98,19 @@ impl Screen for AuditScreenState {
     }
 
     /// Returns the number of plans that wait for approval.
-    fn count(&self, world: &ConsoleData) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
         let waits = world
             .snapshot()
             .and_then(requests_awaiting_approval)
             .map_or(0, |waiting| waiting.len());
         if waits == 0 {
-            (String::new(), Role::Normal)
+            (String::new(), StyleRole::Normal)
         } else {
-            (waits.to_string(), Role::Caution)
+            (waits.to_string(), StyleRole::Caution)
         }
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
         let Some(snapshot) = world.snapshot() else {
             return;
         };
@@ -129,7 +129,7 @@ impl Screen for AuditScreenState {
         let reading = if awaited.all(|row| self.list.row_order().contains(&row)) {
             reading
         } else {
-            FreezeRowOrder::No
+            KeepRowsInPlace::No
         };
         self.list.sync_rows(
             requests
@@ -273,7 +273,7 @@ fn escalations_summary_line(world: &ConsoleData, snapshot: &Snapshot, now: Now) 
                 .missing_value_reason()
                 .unwrap_or_default(),
         ),
-        Some(list) if list.is_empty() => Line::new(Role::Dim, " No escalation is waiting."),
+        Some(list) if list.is_empty() => Line::new(StyleRole::Dim, " No escalation is waiting."),
         Some(list) => {
             let oldest = list.iter().map(|h| h.at).min();
             let oldest = oldest.map_or_else(String::new, |at| {
@@ -295,7 +295,7 @@ fn escalations_summary_line(world: &ConsoleData, snapshot: &Snapshot, now: Now) 
                 )
             });
             Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 format!(" ! {} escalated and not claimed{oldest}.", list.len()),
             )
             .append_plain(first)

@@ -8,18 +8,18 @@
 use ratatui::layout::Rect;
 
 use crate::list::Cursor;
-use crate::list::{FreezeRowOrder, ListState};
-use crate::place::{ScreenId, TimeFormat};
+use crate::list::{KeepRowsInPlace, ListState};
+use crate::place::{ScreenId, TimeDisplayMode};
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use monitor::snapshot::{RejectedClient, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
-use payments::rates::HttpResponseDataSource;
+use payments::rates::HttpResponseCountOrigin;
 use payments::rule::{RuleReport, RuleViolation};
 use payments::time::{Now, Seconds, age, format_duration, format_hh_mm_dated_unless_today};
 
@@ -69,11 +69,11 @@ impl Screen for ConflictsScreenState {
         Some(&mut self.list)
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
         let is_off = world
             .snapshot()
-            .is_some_and(|snapshot| matches!(snapshot.offenders, Answer::Off { .. }));
-        (if is_off { "-" } else { "" }.to_owned(), Role::Dim)
+            .is_some_and(|snapshot| matches!(snapshot.offenders, DatabaseQueryOutcome::Off { .. }));
+        (if is_off { "-" } else { "" }.to_owned(), StyleRole::Dim)
     }
 
     fn target(&self, _: &ConsoleData) -> Option<RecordId> {
@@ -84,7 +84,7 @@ impl Screen for ConflictsScreenState {
         })
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
         let Some(offenders) = world
             .snapshot()
             .and_then(|snapshot| snapshot.offenders.value())
@@ -117,7 +117,7 @@ impl Screen for ConflictsScreenState {
             );
             return;
         };
-        if let Answer::Off { why } = &snapshot.rates {
+        if let DatabaseQueryOutcome::Off { why } = &snapshot.rates {
             draw_screen_summary(canvas, area, &response_counts_setup_hint(why));
             return;
         }
@@ -146,12 +146,12 @@ impl Screen for ConflictsScreenState {
         lines.extend(response_counts_source(snapshot).map(response_counts_source_line));
         lines.push(match refused_identical_retries(snapshot).count() {
             0 => Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 " 409 = a retry while the key is in use. 422 = a client reused a key with \
                  other content.",
             ),
             _ => Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 " ! OUR bug: an identical retry was refused with 422 (rule I15 is VIOLATED, \
                  see tab 5).",
             )
@@ -204,29 +204,33 @@ fn response_counts_setup_hint(why: &str) -> [Line; 3] {
             " To turn them on, add [responses] with file = \"PATH\" of your access log to \
              unstuck.toml. A command or [responses.prometheus] works too.",
         ),
-        Line::new(Role::Dim, format!(" No mapped table provides them: {why}")),
+        Line::new(
+            StyleRole::Dim,
+            format!(" No mapped table provides them: {why}"),
+        ),
     ]
 }
 
-fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseDataSource> {
+fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseCountOrigin> {
     snapshot.rates.value()?.origin.as_ref()
 }
 
 /// Names the source of the HTTP response counts, and says how many lines of an access log could not be parsed.
-fn response_counts_source_line(origin: &HttpResponseDataSource) -> Line {
+fn response_counts_source_line(origin: &HttpResponseCountOrigin) -> Line {
     let Some(lines) = origin.lines else {
-        return Line::new(Role::Dim, format!(" From {}.", origin.name));
+        return Line::new(StyleRole::Dim, format!(" From {}.", origin.name));
     };
     let role = if lines.unparsed == 0 {
-        Role::Dim
+        StyleRole::Dim
     } else {
-        Role::Caution
+        StyleRole::Caution
     };
     let classified = format!(
         " From {}. Lines of the last hour: {} counted, {} filtered out, {} without a status, ",
         origin.name, lines.counted, lines.filtered, lines.other
     );
-    Line::new(Role::Dim, classified).append_styled(role, format!("{} not parsed.", lines.unparsed))
+    Line::new(StyleRole::Dim, classified)
+        .append_styled(role, format!("{} not parsed.", lines.unparsed))
 }
 
 /// Returns the identical retries that the service refused. Their HTTP 422 response is not the client's bug.
@@ -256,34 +260,34 @@ fn conflict_row_cells(world: &ConsoleData, offender: &RejectedClient, now: Now) 
     let lacks_key =
         offender.key.is_none() && world.snapshot().and_then(response_counts_source).is_some();
     let (sign, role, likely) = match (offender.mismatches, ours, stuck) {
-        (1.., true, _) => (" !", Role::Caution, "OUR bug (I15): identical retry"),
-        (1.., false, _) => (" !", Role::Caution, "client bug: key reused"),
-        (0, _, true) => (" !", Role::Caution, "retries of a stuck record"),
-        (0, _, false) if lacks_key => ("  ", Role::Dim, "not known: no key in the data"),
-        (0, _, false) => ("  ", Role::Normal, "normal retries"),
+        (1.., true, _) => (" !", StyleRole::Caution, "OUR bug (I15): identical retry"),
+        (1.., false, _) => (" !", StyleRole::Caution, "client bug: key reused"),
+        (0, _, true) => (" !", StyleRole::Caution, "retries of a stuck record"),
+        (0, _, false) if lacks_key => ("  ", StyleRole::Dim, "not known: no key in the data"),
+        (0, _, false) => ("  ", StyleRole::Normal, "normal retries"),
     };
     let last = match world.zone {
-        TimeFormat::Ages => {
+        TimeDisplayMode::Ages => {
             format_duration(age(offender.last_at, world.database_time_for_ages(now)))
         }
-        TimeFormat::Utc => {
+        TimeDisplayMode::Utc => {
             format_hh_mm_dated_unless_today(offender.last_at, world.database_time_for_ages(now))
         }
     };
     vec![
         styled_span(role, sign),
-        styled_span(Role::Normal, offender.scope.to_string()),
-        styled_span(Role::Normal, offender.route.clone()),
+        styled_span(StyleRole::Normal, offender.scope.to_string()),
+        styled_span(StyleRole::Normal, offender.route.clone()),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             offender
                 .key
                 .as_ref()
                 .map_or_else(|| "(several)".to_owned(), ToString::to_string),
         ),
-        styled_span(Role::Normal, offender.conflicts.to_string()),
-        styled_span(Role::Normal, offender.mismatches.to_string()),
-        styled_span(Role::Normal, last),
+        styled_span(StyleRole::Normal, offender.conflicts.to_string()),
+        styled_span(StyleRole::Normal, offender.mismatches.to_string()),
+        styled_span(StyleRole::Normal, last),
         styled_span(role, likely),
     ]
 }

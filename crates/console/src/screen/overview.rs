@@ -16,21 +16,21 @@ use ratatui::layout::Rect;
 use crate::effect::Effect;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{FreezeRowOrder, ListState};
-use crate::out::{DialogToOpen, Navigation, UiRequests};
+use crate::list::{KeepRowsInPlace, ListState};
+use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::place::ScreenId;
-use crate::place::{Place, ScreenFocusTarget};
+use crate::place::{ConsolePage, ScreenFocusTarget};
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{inset_horizontally, split_left, split_top};
 use crate::ui::widgets::table;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::latest_poll::DataFreshness;
 use crate::world::open_payments::OverviewPaymentGroup;
 use axis::TimeAxis;
 use monitor::alarm::Level;
 use payments::ids::{ApprovalId, RecordId};
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::{Now, Seconds};
 
 mod axis;
@@ -76,7 +76,8 @@ struct OverviewRow {
 #[derive(Debug, Clone, Default)]
 pub struct OverviewScreenState {
     pub list: ListState<OverviewLinkTarget>,
-    /// The link target on which the cursor stays until the operator moves it.
+    /// The Overview item that the console suggests, which is that of the next action or else the worst one. The cursor
+    /// stays on it until the operator moves the cursor.
     suggested: Option<OverviewLinkTarget>,
 }
 
@@ -94,7 +95,7 @@ impl Screen for OverviewScreenState {
         Some(&mut self.list)
     }
 
-    fn sync(&mut self, world: &ConsoleData, _: FreezeRowOrder) {
+    fn sync(&mut self, world: &ConsoleData, _: KeepRowsInPlace) {
         // A cursor that was never moved follows the next step, or else stays on the worst item.
         let was_moved = self.list.cursor() != self.suggested.as_ref();
         let items = story::overview_link_targets(world);
@@ -102,7 +103,7 @@ impl Screen for OverviewScreenState {
             .and_then(|step| step.item);
         self.suggested = next.or_else(|| items.first().cloned());
         let is_kept = was_moved && self.list.cursor().is_some_and(|one| items.contains(one));
-        self.list.sync_rows(items, FreezeRowOrder::No);
+        self.list.sync_rows(items, KeepRowsInPlace::No);
         if let Some(item) = self.suggested.as_ref().filter(|_| !is_kept) {
             self.list.select(item);
         }
@@ -110,7 +111,7 @@ impl Screen for OverviewScreenState {
 
     fn focus(&mut self, world: &ConsoleData, _: ScreenFocusTarget) {
         *self = Self::default();
-        self.sync(world, FreezeRowOrder::No);
+        self.sync(world, KeepRowsInPlace::No);
     }
 
     fn on_command(
@@ -120,22 +121,24 @@ impl Screen for OverviewScreenState {
         now: Now,
     ) -> Option<UiRequests> {
         Some(match (command, self.list.cursor().cloned()) {
-            (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => Navigation::Into(
-                screen_for_selection(world, &selection),
-                ScreenFocusTarget::Payments(selection),
-            )
-            .into(),
+            (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => {
+                NavigationRequest::Into(
+                    screen_for_selection(world, &selection),
+                    ScreenFocusTarget::Payments(selection),
+                )
+                .into()
+            }
             (RowCommand::Enter, Some(OverviewLinkTarget::Payment(id))) => {
-                UiRequests::navigate_to(Place::Record(id, ScreenId::OVERVIEW))
+                UiRequests::navigate_to(ConsolePage::Record(id, ScreenId::OVERVIEW))
             }
             (RowCommand::Enter, Some(OverviewLinkTarget::Approval(id, number))) => {
                 DialogToOpen::Approval(id, number).into()
             }
             (RowCommand::Enter, Some(OverviewLinkTarget::Rule(id))) => {
-                Navigation::Into(ScreenId::RULES, ScreenFocusTarget::Rule(id)).into()
+                NavigationRequest::Into(ScreenId::RULES, ScreenFocusTarget::Rule(id)).into()
             }
             (RowCommand::Enter, Some(OverviewLinkTarget::Screen(id))) => {
-                Navigation::Into(id, ScreenFocusTarget::Whole).into()
+                NavigationRequest::Into(id, ScreenFocusTarget::Whole).into()
             }
             (RowCommand::Enter, None) => UiRequests::info_notice(
                 "There is nothing to open here. Press 2 to 8 for the other tabs.",
@@ -188,9 +191,9 @@ impl Screen for OverviewScreenState {
             let signals = if has_signals { METRICS_TABLE_WIDTH } else { 0 };
             let (left, right) = split_left(rest, rest.width.saturating_sub(signals));
             let role = if assessment.level == Level::Ok {
-                Role::Dim
+                StyleRole::Dim
             } else {
-                Role::Caution
+                StyleRole::Caution
             };
             if charts::has_chart_data(world, snapshot) {
                 charts::draw_charts(world, snapshot, (axis, role), canvas, left);
@@ -224,17 +227,17 @@ impl OverviewScreenState {
         if rows.len() > room {
             let more = rows.drain(room.saturating_sub(1)..).len();
             rows.push(OverviewRow {
-                line: Line::new(Role::Dim, format!("   {more} more rows below")),
+                line: Line::new(StyleRole::Dim, format!("   {more} more rows below")),
                 item: None,
             });
         }
         let (first, hint) = (
             rows.iter().position(is_on),
-            Line::new(Role::Key, " Enter").append_styled(Role::Dim, " shows them "),
+            Line::new(StyleRole::Key, " Enter").append_styled(StyleRole::Dim, " shows them "),
         );
         for (at, (place, row)) in area.rows().zip(rows.iter().enumerate()) {
             if is_on(row) {
-                canvas.restyle_area(at, Role::Selected);
+                canvas.restyle_area(at, StyleRole::Selected);
             }
             canvas.draw_line(
                 at,
@@ -298,16 +301,16 @@ pub fn request_incident_report(world: &ConsoleData, now: Now) -> UiRequests {
         now,
     )
     .with_effects([Effect::Report(
-        Window { from, to },
+        TimeWindow { from, to },
         Box::new(snapshot.clone()),
     )])
 }
 
-pub fn style_for_alarm_level(level: Level) -> Role {
+pub fn style_for_alarm_level(level: Level) -> StyleRole {
     match level {
-        Level::Critical => Role::Critical,
-        Level::Caution => Role::Caution,
-        Level::NotKnown => Role::Unknown,
-        Level::Ok => Role::Good,
+        Level::Critical => StyleRole::Critical,
+        Level::Caution => StyleRole::Caution,
+        Level::NotKnown => StyleRole::Unknown,
+        Level::Ok => StyleRole::Good,
     }
 }

@@ -13,13 +13,13 @@ use ratatui::layout::Rect;
 use crate::decision;
 use crate::keys::keymap::RowCommand;
 use crate::list::position_after_motion;
-use crate::out::{Navigation, UiRequests};
+use crate::out::{NavigationRequest, UiRequests};
 use crate::retry_text;
 use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
-use guard::approval::ResumeState;
+use guard::approval::ResumeRequestState;
 use payments::ids::RecordId;
 use payments::text::safe_truncated_text;
 use payments::time::Now;
@@ -38,7 +38,7 @@ pub use summary::{
 /// The view of the record's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum HistoryView {
-    /// A sequence diagram, if there is room for one.
+    /// The record's history is drawn as a sequence diagram, if there is room for one.
     #[default]
     Drawing,
     Table,
@@ -80,8 +80,8 @@ impl RecordScreenState {
                     last,
                 );
             }
-            RowCommand::Next => return Some(Navigation::Neighbour(1).into()),
-            RowCommand::Previous => return Some(Navigation::Neighbour(-1).into()),
+            RowCommand::Next => return Some(NavigationRequest::Neighbour(1).into()),
+            RowCommand::Previous => return Some(NavigationRequest::Neighbour(-1).into()),
             RowCommand::Raw => {
                 let draws =
                     sequence::sequence_diagram_lines(page.world, page.id, usize::from(width))
@@ -116,13 +116,13 @@ impl RecordScreenState {
             now,
         } = page;
         let mut lines = record_header_lines(world, id, now);
-        if world.newest_record_version(id).is_none() {
+        if world.newest_known_record(id).is_none() {
             return lines;
         }
         lines.push(Line::empty());
         if self.shown == HistoryView::Raw {
             lines.push(Line::new(
-                Role::Heading,
+                StyleRole::Heading,
                 " RAW  as stored, with unsafe characters escaped",
             ));
             lines.extend(facts::raw_json_lines(world, id));
@@ -142,7 +142,7 @@ impl RecordScreenState {
         lines.push(Line::empty());
         lines.extend(story::provider_lookup_lines(world, id, now));
         lines.push(Line::empty());
-        lines.push(Line::new(Role::Heading, " FACTS"));
+        lines.push(Line::new(StyleRole::Heading, " FACTS"));
         lines.extend(facts::record_field_lines(world, id, now));
         lines
     }
@@ -157,7 +157,7 @@ pub fn record_clipboard_text(world: &ConsoleData, id: &RecordId) -> String {
 }
 
 fn record_header_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.newest_record_version(id) else {
+    let Some(record) = world.newest_known_record(id) else {
         let mut lines = vec![data_unavailable_line(
             &format!("record {id}"),
             world.record_read_error(id).unwrap_or("loading"),
@@ -173,7 +173,7 @@ fn record_header_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line
     lines.extend(retry_text::retry_state_lines(world, id, now));
     lines.extend(next_recovery_step_lines(world, id, now));
     let is_left_to_service = decision::newest_resume_decision(world, id).is_some_and(|decision| {
-        decision.waits_for_service() || decision.state == ResumeState::Expired
+        decision.waits_for_service() || decision.state == ResumeRequestState::Expired
     });
     if is_left_to_service {
         lines.extend(decision::enable_direct_writes_hint_line(world, id));

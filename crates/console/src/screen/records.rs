@@ -18,7 +18,7 @@ use ratatui::layout::Rect;
 use super::record;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{FreezeRowOrder, ListState};
+use crate::list::{KeepRowsInPlace, ListState};
 use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::place::ScreenFocusTarget;
 use crate::place::ScreenId;
@@ -28,13 +28,13 @@ use crate::ui::layout::{LayoutSize, split_bottom, split_left, split_top};
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::{self, Table};
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::open_payments::OverviewPaymentGroup;
 use monitor::snapshot::{Signal, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
-use payments::money::Count;
+use payments::money::ExactOrCappedCount;
 use payments::record::Record;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Now, format_duration_for_prose};
@@ -85,7 +85,7 @@ pub struct RecordsScreenState {
     pub list: ListState<RecordId>,
     /// The filter that rows must match.
     pub filter: String,
-    /// The sort key.
+    /// The property by which the list of records is sorted.
     pub sort: RecordSortKey,
     pub order: SortDirection,
     /// The group of payments, selected on the Overview, that the list is limited to, if any.
@@ -100,7 +100,10 @@ impl RecordsScreenState {
         }
     }
 
-    fn records_query_result<'w>(&self, snapshot: &'w Snapshot) -> &'w Answer<Vec<Record>> {
+    fn records_query_result<'w>(
+        &self,
+        snapshot: &'w Snapshot,
+    ) -> &'w DatabaseQueryOutcome<Vec<Record>> {
         match self.which {
             RecordListKind::Stuck => &snapshot.stuck,
             RecordListKind::Unknown => &snapshot.unknown,
@@ -121,8 +124,8 @@ impl RecordsScreenState {
             .any(|record| record_matches_filter(world, record, filter))
     }
 
-    /// Returns the records to show, before the filter is applied. A group selected on the Overview may include payments
-    /// that put no money at risk, which neither list has otherwise.
+    /// Returns the records to show before the text filter is applied. If a group was selected on the Overview, they may
+    /// include payments that put no money at risk, which the Stuck and Unknown tabs otherwise leave out.
     fn records_before_filter<'w>(&self, world: &'w ConsoleData) -> Vec<&'w Record> {
         match &self.selection {
             Some(selection) => world.records_in_overview_group(selection),
@@ -130,7 +133,8 @@ impl RecordsScreenState {
         }
     }
 
-    /// Groups the records of this list by their state, or by their cause as long as no record has a state.
+    /// Counts the records of this list by payment state. While no record has a known state, it counts them by the cause
+    /// of being stuck instead.
     fn counts_by_state_or_cause(&self, world: &ConsoleData) -> Vec<(OverviewPaymentGroup, usize)> {
         let here: HashSet<&RecordId> = self.records(world).iter().map(|one| &one.id).collect();
         let states = world.group_payments_by_state().shares.into_keys();
@@ -161,8 +165,8 @@ impl Screen for RecordsScreenState {
         }
     }
 
-    /// Returns the tab's titles. Without idempotency records, the list of open payments is titled as the list of stuck
-    /// ones.
+    /// Returns the titles of this tab. If no idempotency table is mapped, the tab of payments with an unknown outcome
+    /// takes the titles of the Stuck tab.
     fn titles(&self, world: &ConsoleData) -> [&'static str; 2] {
         match self.which {
             _ if world.has_idempotency_table() => self.name().titles,
@@ -171,7 +175,7 @@ impl Screen for RecordsScreenState {
         }
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
         tab_count_label(
             world,
             if self.which == RecordListKind::Stuck {
@@ -199,7 +203,7 @@ impl Screen for RecordsScreenState {
         ))
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
         let is_read = |snapshot| self.records_query_result(snapshot).value().is_some();
         if !world.snapshot().is_some_and(is_read) {
             return;
@@ -222,7 +226,7 @@ impl Screen for RecordsScreenState {
             ScreenFocusTarget::Record(id) => return self.list.select(&id),
             ScreenFocusTarget::Whole | ScreenFocusTarget::Rule(_) => return,
         }
-        self.sync(world, FreezeRowOrder::No);
+        self.sync(world, KeepRowsInPlace::No);
         // The operator hid the row, so no notice is needed.
         self.list.take_gone();
     }
@@ -267,12 +271,12 @@ impl Screen for RecordsScreenState {
                     .list
                     .row_order()
                     .iter()
-                    .filter_map(|id| world.newest_record_version(id));
+                    .filter_map(|id| world.newest_known_record(id));
                 return Some(DialogToOpen::LookUp(world.ids_by_least_recent_look_up(shown)).into());
             }
             _ => return None,
         }
-        self.sync(world, FreezeRowOrder::No);
+        self.sync(world, KeepRowsInPlace::No);
         self.list.take_gone();
         Some(UiRequests::none())
     }
@@ -404,14 +408,14 @@ impl RecordsScreenState {
             }
         };
         match pulse(signal) {
-            None => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
+            None => Line::new(StyleRole::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
                 "   the number of payments {}",
                 state.to_lowercase()
             )),
             Some(p) if p.count.lower_bound() == 0 => match snapshot.warnings.first() {
-                Some(warning) => Line::new(Role::Unknown, format!(" ? {}", warning.what)),
+                Some(warning) => Line::new(StyleRole::Unknown, format!(" ? {}", warning.what)),
                 None => Line::new(
-                    Role::Good,
+                    StyleRole::Good,
                     format!("ok   No payments {}.", state.to_lowercase()),
                 ),
             },
@@ -421,9 +425,12 @@ impl RecordsScreenState {
                 } else {
                     p.money.to_string()
                 };
-                Line::new(Role::BadgeCritical, format!(" !! {} {state} ", p.count))
-                    .append_styled(Role::Heading, format!("   {money}"))
-                    .append_styled(Role::Dim, format!("   {more}"))
+                Line::new(
+                    StyleRole::BadgeCritical,
+                    format!(" !! {} {state} ", p.count),
+                )
+                .append_styled(StyleRole::Heading, format!("   {money}"))
+                .append_styled(StyleRole::Dim, format!("   {more}"))
             }
         }
     }
@@ -436,11 +443,11 @@ impl RecordsScreenState {
         let role = self
             .selection
             .as_ref()
-            .map_or(Role::Normal, |_| Role::Selected);
+            .map_or(StyleRole::Normal, |_| StyleRole::Selected);
         let mut lines: Vec<Line> = shown
             .take(MAX_PAYMENT_GROUPS_SHOWN)
             .map(|(selection, count)| {
-                Line::new(Role::Heading, format!(" {count:>5}  "))
+                Line::new(StyleRole::Heading, format!(" {count:>5}  "))
                     .append_styled(role, selection.label())
             })
             .collect();
@@ -451,8 +458,8 @@ impl RecordsScreenState {
                 "shows one group"
             };
             lines.push(
-                last.append_styled(Role::Key, "   f ")
-                    .append_styled(Role::Dim, hint),
+                last.append_styled(StyleRole::Key, "   f ")
+                    .append_styled(StyleRole::Dim, hint),
             );
         }
         lines
@@ -484,35 +491,36 @@ impl RecordsScreenState {
         };
         if let Some(term) = filter::first_invalid_filter_term(world, &self.filter) {
             return Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 format!(" ! Invalid filter term {term}. Examples: amount>1000.50 age>1h try>2"),
             );
         }
         let shown = self.list.row_order().len();
-        Line::new(Role::Dim, " Filter: ")
+        Line::new(StyleRole::Dim, " Filter: ")
             .append_plain(filter)
-            .append_styled(Role::Dim, "   Sort: ")
+            .append_styled(StyleRole::Dim, "   Sort: ")
             .append_plain(format!("{} {arrow}", self.sort.as_str()))
             .append_styled(
-                Role::Dim,
+                StyleRole::Dim,
                 format!("   {shown} of {total}{page}, rows stay in place"),
             )
     }
 
     /// Returns the total number of records, if it is known.
-    fn total_record_count(&self, snapshot: &Snapshot) -> Option<Count> {
+    fn total_record_count(&self, snapshot: &Snapshot) -> Option<ExactOrCappedCount> {
         let count = |signal| snapshot.signal_count(signal).map(|pulse| pulse.count);
         match self.which {
             RecordListKind::Stuck => count(Signal::Stuck),
             RecordListKind::Unknown => match (count(Signal::Unknown)?, count(Signal::Pending)) {
-                (Count::Exactly(unknown), Some(Count::Exactly(pending))) => {
-                    Some(Count::Exactly(unknown.saturating_add(pending)))
-                }
+                (
+                    ExactOrCappedCount::Exactly(unknown),
+                    Some(ExactOrCappedCount::Exactly(pending)),
+                ) => Some(ExactOrCappedCount::Exactly(unknown.saturating_add(pending))),
                 (unknown, pending) => {
                     let least = pending
-                        .map_or(0, Count::lower_bound)
+                        .map_or(0, ExactOrCappedCount::lower_bound)
                         .saturating_add(unknown.lower_bound());
-                    Some(Count::MoreThan(least.saturating_sub(1)))
+                    Some(ExactOrCappedCount::MoreThan(least.saturating_sub(1)))
                 }
             },
         }
@@ -534,7 +542,7 @@ fn draw_lines_below_list(
 ) {
     let (_, area) = split_top(area, 1);
     let mut lines = Vec::new();
-    if let Some(record) = world.newest_record_version(id) {
+    if let Some(record) = world.newest_known_record(id) {
         let (sentence, _) = record::describe_record_state(world, record, now);
         let name = truncate_to_width(
             &world.payment_display_label(id),
@@ -548,30 +556,30 @@ fn draw_lines_below_list(
     wrapped.truncate(2);
     if hidden > 0 {
         wrapped.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!(" {hidden} more below (G = last)."),
         ));
     }
     wrapped.push(Line::new(
-        Role::Dim,
+        StyleRole::Dim,
         " Records are never deleted here. Press Del to see why, and what to do instead.",
     ));
     canvas.draw_lines(area, &wrapped);
 }
 
 /// Returns the count that is shown in a tab's title, with its style. It is `?` when the count is not known.
-fn tab_count_label(world: &ConsoleData, signal: Signal) -> (String, Role) {
+fn tab_count_label(world: &ConsoleData, signal: Signal) -> (String, StyleRole) {
     let Some(snapshot) = world.snapshot() else {
-        return ("?".into(), Role::Unknown);
+        return ("?".into(), StyleRole::Unknown);
     };
     match snapshot.signal_count(signal) {
-        None if snapshot.signals_off.contains_key(&signal) => ("-".into(), Role::Dim),
-        None => ("?".into(), Role::Unknown),
+        None if snapshot.signals_off.contains_key(&signal) => ("-".into(), StyleRole::Dim),
+        None => ("?".into(), StyleRole::Unknown),
         // A count of zero is not trusted while rows may be hidden or stale.
         Some(pulse) if pulse.count.lower_bound() == 0 && !snapshot.warnings.is_empty() => {
-            ("?".into(), Role::Unknown)
+            ("?".into(), StyleRole::Unknown)
         }
-        Some(pulse) if pulse.count.lower_bound() == 0 => ("0".into(), Role::Normal),
+        Some(pulse) if pulse.count.lower_bound() == 0 => ("0".into(), StyleRole::Normal),
         Some(pulse) => {
             let level = monitor::alarm::signal_alarm_level(pulse, &world.setup.normals);
             (

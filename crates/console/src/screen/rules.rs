@@ -10,7 +10,7 @@ use ratatui::layout::Rect;
 
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{FreezeRowOrder, ListState, position_after_motion};
+use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
 use crate::out::UiRequests;
 use crate::place::{ScreenFocusTarget, ScreenId};
 use crate::sheet::{ExportSheet, cell_text_or_empty};
@@ -21,12 +21,12 @@ use crate::ui::widgets::rows::{
     self, data_unavailable_line, draw_screen_summary, span_or_placeholder,
 };
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::{Finding, is_live_reconciliation_rule};
+use payments::live::{ReconciliationFinding, is_live_reconciliation_rule};
 use payments::rule::{RuleCheckCoverage, RuleReport, RuleState, RuleViolation, Severity};
 use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
 
@@ -141,7 +141,7 @@ impl Screen for RulesScreenState {
         ))
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
         let Some(snapshot) = world.snapshot() else {
             return;
         };
@@ -155,7 +155,7 @@ impl Screen for RulesScreenState {
             .filter(|row| under.is_some_and(|report| *row < report.violations().len()));
         // Pressing 5 and Enter must open the violation, so move the cursor off a rule that has
         // none.
-        if reading == FreezeRowOrder::No
+        if reading == KeepRowsInPlace::No
             && under.is_some_and(|report| rule_urgency_rank(report) > 1)
             && let Some(worst) = reports
                 .first()
@@ -165,9 +165,9 @@ impl Screen for RulesScreenState {
         }
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
         let Some(snapshot) = world.snapshot() else {
-            return ("?".into(), Role::Unknown);
+            return ("?".into(), StyleRole::Unknown);
         };
         let ranks: Vec<u8> = snapshot.rules.iter().map(rule_urgency_rank).collect();
         let violated = ranks.iter().filter(|r| **r < 2).count();
@@ -176,10 +176,10 @@ impl Screen for RulesScreenState {
             ranks.contains(&0),
             ranks.contains(&2) || ranks.is_empty(),
         ) {
-            (1.., true, _) => (violated.to_string(), Role::Critical),
-            (1.., false, _) => (violated.to_string(), Role::Caution),
-            (0, _, true) => ("?".into(), Role::Unknown),
-            (0, _, false) => ("0".into(), Role::Normal),
+            (1.., true, _) => (violated.to_string(), StyleRole::Critical),
+            (1.., false, _) => (violated.to_string(), StyleRole::Caution),
+            (0, _, true) => ("?".into(), StyleRole::Unknown),
+            (0, _, false) => ("0".into(), StyleRole::Normal),
         }
     }
 
@@ -298,9 +298,9 @@ fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec
         Some(first) => {
             let critical = violated.iter().any(|r| rule_urgency_rank(r) == 0);
             let (sign, role) = if critical {
-                ("!!", Role::Critical)
+                ("!!", StyleRole::Critical)
             } else {
-                (" !", Role::Caution)
+                (" !", StyleRole::Caution)
             };
             lines.push(
                 Line::new(
@@ -333,18 +333,19 @@ fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec
                 first.rule.next
             )));
             let runbook = world.setup.team.runbooks.get(&first.rule.id);
-            lines
-                .extend(runbook.map(|text| Line::new(Role::Dim, "   runbook ").append_plain(text)));
+            lines.extend(
+                runbook.map(|text| Line::new(StyleRole::Dim, "   runbook ").append_plain(text)),
+            );
         }
         None if unjudged == 0 && all > 0 && count_partly_checked_rules(snapshot) == 0 => {
             lines.push(Line::new(
-                Role::Good,
+                StyleRole::Good,
                 format!("ok All {all} rules were checked. No violations."),
             ));
         }
         None if unjudged == 0 && all > 0 => lines.push(
             Line::new(
-                Role::Good,
+                StyleRole::Good,
                 format!("ok No violations of the {all} rules in recent rows."),
             )
             .append_plain(format!(
@@ -354,12 +355,12 @@ fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec
         ),
         None if all == unjudged => {
             lines.push(
-                Line::new(Role::Unknown, " ? NOT KNOWN")
+                Line::new(StyleRole::Unknown, " ? NOT KNOWN")
                     .append_plain("  No rule could be checked."),
             );
         }
         None => lines.push(
-            Line::new(Role::Unknown, " ? NOT KNOWN").append_plain(format!(
+            Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain(format!(
                 "  None of the {} rules that could be checked is violated.",
                 all - unjudged
             )),
@@ -367,7 +368,7 @@ fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec
     }
     if unjudged > 0 {
         lines.push(
-            Line::new(Role::Unknown, format!(" ? {unjudged} NOT KNOWN"))
+            Line::new(StyleRole::Unknown, format!(" ? {unjudged} NOT KNOWN"))
                 .append_plain(": could not be checked, so there may be violations."),
         );
     }
@@ -384,23 +385,35 @@ fn count_partly_checked_rules(snapshot: &Snapshot) -> usize {
 }
 
 fn rule_row_cells(world: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span> {
-    let span = |role: Role, text: String| Span { role, text };
+    let span = |role: StyleRole, text: String| Span { role, text };
     let at = world.database_time_for_ages(now);
     let ago = |when| format!("{} ago", format_duration(age(when, at)));
     let (sign, role, word, rows, checked) = match &report.state {
         RuleState::Holds {
             checked_at,
             reach: RuleCheckCoverage::Since(_),
-        } => ("ok", Role::Good, "passed*", "0".into(), ago(*checked_at)),
+        } => (
+            "ok",
+            StyleRole::Good,
+            "passed*",
+            "0".into(),
+            ago(*checked_at),
+        ),
         RuleState::Holds {
             checked_at,
             reach: RuleCheckCoverage::All(_) | RuleCheckCoverage::Index(_),
-        } => ("ok", Role::Good, "passed", "0".into(), ago(*checked_at)),
+        } => (
+            "ok",
+            StyleRole::Good,
+            "passed",
+            "0".into(),
+            ago(*checked_at),
+        ),
         RuleState::Violated { checked_at, .. } => {
             let (sign, role) = match report.rule.severity {
-                Severity::Critical => ("!!", Role::Critical),
-                Severity::Caution => (" !", Role::Caution),
-                Severity::Unclear => (" ?", Role::Unknown),
+                Severity::Critical => ("!!", StyleRole::Critical),
+                Severity::Caution => (" !", StyleRole::Caution),
+                Severity::Unclear => (" ?", StyleRole::Unknown),
             };
             (
                 sign,
@@ -410,16 +423,22 @@ fn rule_row_cells(world: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Spa
                 ago(*checked_at),
             )
         }
-        RuleState::NotKnown { .. } => (" ?", Role::Unknown, "NOT KNOWN", "-".into(), "-".into()),
-        RuleState::Off { .. } => ("  ", Role::Dim, "off", "-".into(), "-".into()),
+        RuleState::NotKnown { .. } => (
+            " ?",
+            StyleRole::Unknown,
+            "NOT KNOWN",
+            "-".into(),
+            "-".into(),
+        ),
+        RuleState::Off { .. } => ("  ", StyleRole::Dim, "off", "-".into(), "-".into()),
     };
     vec![
         span(role, sign.into()),
         span(role, report.rule.id.clone()),
-        span(Role::Normal, report.rule.sentence.clone()),
+        span(StyleRole::Normal, report.rule.sentence.clone()),
         span(role, word.into()),
         span(role, rows),
-        span(Role::Normal, checked),
+        span(StyleRole::Normal, checked),
     ]
 }
 
@@ -433,13 +452,13 @@ fn draw_violations(
     now: Now,
 ) {
     let (_, area) = split_top(area, u16::from(area.height > 6));
-    let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id))
+    let full = Line::new(StyleRole::Heading, format!(" {}  ", report.rule.id))
         .append_plain(report.rule.sentence.clone());
     let is_built_in =
         report.rule.id.starts_with('I') || is_live_reconciliation_rule(&report.rule.id);
     let source = Some(&report.rule.file).filter(|_| !is_built_in);
     let full = full.append_styled(
-        Role::Dim,
+        StyleRole::Dim,
         source
             .map(|source| format!("  From {source}."))
             .unwrap_or_default(),
@@ -452,9 +471,9 @@ fn draw_violations(
     match &report.state {
         RuleState::NotKnown { why } => {
             let lines = [
-                Line::new(Role::Unknown, " ? NOT KNOWN").append_plain(format!(": {why}")),
+                Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain(format!(": {why}")),
                 Line::new(
-                    Role::Dim,
+                    StyleRole::Dim,
                     " NOT KNOWN means that the rule could not be checked. It may still be \
                      violated.",
                 ),
@@ -464,7 +483,7 @@ fn draw_violations(
         }
         RuleState::Off { why } => {
             let why = wrap_lines(
-                &[Line::new(Role::Dim, format!(" off: {why}"))],
+                &[Line::new(StyleRole::Dim, format!(" off: {why}"))],
                 usize::from(area.width),
                 canvas,
             );
@@ -491,7 +510,7 @@ fn draw_violations(
                     format!("The unique index {name} prevents all violations.")
                 }
             };
-            canvas.draw_line(area, &Line::new(Role::Dim, format!(" {reach}")));
+            canvas.draw_line(area, &Line::new(StyleRole::Dim, format!(" {reach}")));
         }
         RuleState::Violated { breaches, .. } => {
             let row = |b: &RuleViolation| {
@@ -521,12 +540,12 @@ fn draw_violations(
                     )]
                 };
                 Some(
-                    std::iter::once(rows::styled_span(Role::Normal, ""))
+                    std::iter::once(rows::styled_span(StyleRole::Normal, ""))
                         .chain(ids)
                         .chain([
                             span_or_placeholder(money, "-"),
                             span_or_placeholder(when, "-"),
-                            rows::styled_span(Role::Normal, detail),
+                            rows::styled_span(StyleRole::Normal, detail),
                         ])
                         .collect(),
                 )
@@ -552,7 +571,7 @@ fn finding_for_violation<'w>(
     world: &'w ConsoleData,
     report: &RuleReport,
     breach: &RuleViolation,
-) -> Option<&'w Finding> {
+) -> Option<&'w ReconciliationFinding> {
     let mut findings = world.snapshot()?.live.iter().flat_map(|one| &one.findings);
     findings.find(|one| one.kind.rule_id() == report.rule.id && one.to_rule_violation() == *breach)
 }

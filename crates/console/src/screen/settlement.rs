@@ -17,22 +17,22 @@ use ratatui::layout::Rect;
 use super::records::SortDirection;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{FreezeRowOrder, ListState};
+use crate::list::{KeepRowsInPlace, ListState};
 use crate::out::UiRequests;
-use crate::place::{ScreenId, TimeFormat};
+use crate::place::{ScreenId, TimeDisplayMode};
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{split_bottom, split_left, split_top};
 use crate::ui::widgets::panel::{draw_panel, wrap_lines};
 use crate::ui::widgets::rows::{self, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::{Column, TableLayout};
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
-use payments::settlement::{Break, BreakKind, LoadedSettlementReport, Reconciliation};
+use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
 use payments::text::safe_truncated_text;
 use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
 
@@ -92,7 +92,7 @@ impl Screen for SettlementScreenState {
 
     fn sheet(&self, world: &ConsoleData, _: Now) -> Option<ExportSheet> {
         let all = loaded_settlement_results(world)?;
-        let by_number: BTreeMap<i64, &Break> =
+        let by_number: BTreeMap<i64, &SettlementBreak> =
             all.breaks.iter().map(|one| (one.number, one)).collect();
         Some(files::breaks_export_sheet(
             all,
@@ -103,20 +103,24 @@ impl Screen for SettlementScreenState {
         ))
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
         match world
             .snapshot()
             .map(|snapshot| (&snapshot.reconciliation, count_overdue_breaks(snapshot)))
         {
-            Some((Answer::Known { value, .. }, _)) if value.reports.is_empty() => {
-                (String::new(), Role::Normal)
+            Some((DatabaseQueryOutcome::Known { value, .. }, _)) if value.reports.is_empty() => {
+                (String::new(), StyleRole::Normal)
             }
-            Some((Answer::Known { value, .. }, Some((1.., _)))) => {
-                (value.break_count_label(), Role::Caution)
+            Some((DatabaseQueryOutcome::Known { value, .. }, Some((1.., _)))) => {
+                (value.break_count_label(), StyleRole::Caution)
             }
-            Some((Answer::Known { value, .. }, _)) => (value.break_count_label(), Role::Normal),
-            Some((Answer::Off { .. }, _)) => ("-".into(), Role::Dim),
-            Some((Answer::NotKnown { .. }, _)) | None => ("?".into(), Role::Unknown),
+            Some((DatabaseQueryOutcome::Known { value, .. }, _)) => {
+                (value.break_count_label(), StyleRole::Normal)
+            }
+            Some((DatabaseQueryOutcome::Off { .. }, _)) => ("-".into(), StyleRole::Dim),
+            Some((DatabaseQueryOutcome::NotKnown { .. }, _)) | None => {
+                ("?".into(), StyleRole::Unknown)
+            }
         }
     }
 
@@ -141,11 +145,11 @@ impl Screen for SettlementScreenState {
             RowCommand::Reverse => self.order = self.order.reversed(),
             RowCommand::Only => {
                 self.kind = loaded_settlement_results(world)
-                    .and_then(|all| weigh::next_kind_with_breaks(self.kind, &all.breaks));
+                    .and_then(|all| weigh::next_break_kind_filter(self.kind, &all.breaks));
             }
             _ => return None,
         }
-        self.sync(world, FreezeRowOrder::No);
+        self.sync(world, KeepRowsInPlace::No);
         Some(UiRequests::none())
     }
 
@@ -168,7 +172,7 @@ impl Screen for SettlementScreenState {
             &head::settlement_summary_lines(world, all, self, canvas.charset(), now),
         );
         let (rest, dictum) = split_bottom(rest, u16::from(rest.height > 4));
-        canvas.draw_line(dictum, &Line::new(Role::Dim, READ_ONLY_REMINDER));
+        canvas.draw_line(dictum, &Line::new(StyleRole::Dim, READ_ONLY_REMINDER));
         if canvas.layout_size().has_preview() {
             let (list, beside) = split_left(rest, rest.width.saturating_sub(46));
             draw_settlement_breaks(world, self, all, canvas, list, now);
@@ -178,7 +182,7 @@ impl Screen for SettlementScreenState {
         }
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
         let Some(all) = loaded_settlement_results(world) else {
             return;
         };
@@ -187,7 +191,7 @@ impl Screen for SettlementScreenState {
         if !all.breaks.iter().any(|one| Some(one.kind) == self.kind) {
             self.kind = None;
         }
-        let mut shown: Vec<&Break> = all
+        let mut shown: Vec<&SettlementBreak> = all
             .breaks
             .iter()
             .filter(|one| self.kind.is_none_or(|kind| one.kind == kind))
@@ -208,7 +212,7 @@ fn loaded_settlement_results(world: &ConsoleData) -> Option<&Reconciliation> {
 fn selected_settlement_break<'a>(
     world: &'a ConsoleData,
     state: &SettlementScreenState,
-) -> Option<&'a Break> {
+) -> Option<&'a SettlementBreak> {
     let number = state.list.cursor()?;
     loaded_settlement_results(world)?
         .breaks
@@ -218,7 +222,7 @@ fn selected_settlement_break<'a>(
 
 fn settlement_report_of_break<'a>(
     all: &'a Reconciliation,
-    one: &Break,
+    one: &SettlementBreak,
 ) -> Option<&'a LoadedSettlementReport> {
     all.reports.iter().find(|report| report.hash == one.report)
 }
@@ -245,37 +249,37 @@ const BREAK_COLUMNS: &[Column] = &[
     Column::for_ids("PROVIDER ID", 12, 4).with_max_width(28),
 ];
 
-fn break_row_cells(world: &ConsoleData, one: &Break, now: Now) -> Vec<Span> {
+fn break_row_cells(world: &ConsoleData, one: &SettlementBreak, now: Now) -> Vec<Span> {
     let at = world.database_time_for_ages(now);
     let (sign, role) = summary::break_severity_marker(one.kind);
     let when = weigh::break_start_time(one);
     let when = match world.zone {
-        TimeFormat::Ages => format_duration(age(when, at)),
-        TimeFormat::Utc => format_hh_mm_dated_unless_today(when, at),
+        TimeDisplayMode::Ages => format_duration(age(when, at)),
+        TimeDisplayMode::Utc => format_hh_mm_dated_unless_today(when, at),
     };
     let differ = weigh::break_amount_difference(one)
         .map_or_else(|| "-".to_owned(), |money| money.to_string());
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     vec![
         styled_span(role, sign),
-        styled_span(Role::Normal, format!("rb_{}", one.number)),
+        styled_span(StyleRole::Normal, format!("rb_{}", one.number)),
         styled_span(role, one.kind.as_str()),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             summary::format_amount_or_dash(one.ours.as_ref()),
         ),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             summary::format_amount_or_dash(one.theirs.as_ref()),
         ),
-        styled_span(Role::Normal, differ),
-        styled_span(Role::Normal, when),
+        styled_span(StyleRole::Normal, differ),
+        styled_span(StyleRole::Normal, when),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             or_dash(one.owner.as_ref().map(ToString::to_string)),
         ),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             or_dash(one.provider_ref.as_ref().map(ToString::to_string)),
         ),
     ]

@@ -7,14 +7,14 @@ use ratatui::layout::Rect;
 
 use crate::effect::{Effect, SearchSequenceNumber, SupportScreenRequest};
 use crate::keys::keymap::RowCommand;
-use crate::list::{Cursor, FreezeRowOrder, ListState};
+use crate::list::{Cursor, KeepRowsInPlace, ListState};
 use crate::out::{DialogToOpen, UiRequests};
-use crate::place::{Place, ScreenId};
+use crate::place::{ConsolePage, ScreenId};
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use payments::ids::RecordId;
 use payments::text::wide::wrap_to_width;
@@ -34,12 +34,12 @@ const TICKET_SCREEN_INFO: ScreenInfo = ScreenInfo {
     queries: &["get_find", "get_find_paid", "get_names", "get_case"],
 };
 
-/// The progress of the search.
+/// The state of the payment search on the Ticket tab.
 #[derive(Debug, Clone, Default)]
 enum SearchProgress {
     #[default]
     Nothing,
-    /// The results so far, while more terms are being searched for.
+    /// The search is still running for further terms. This holds the matches that were found so far.
     Asked(Vec<PaymentSearchMatch>),
     Found(Vec<PaymentSearchMatch>),
     Failed(String),
@@ -56,12 +56,12 @@ pub struct TicketScreenState {
     /// The words of the search text that have not been tried yet. Any of them may be an id.
     terms: SearchTermQueue,
     list: ListState<RecordId>,
-    /// The records that earlier searches matched only weakly, each with the reason. They are kept because going back in
-    /// the history can show their pages again.
+    /// The idempotency records that earlier searches matched only weakly, each with the reason. They are kept because
+    /// the operator can navigate back to the pages of those records.
     earlier_weak: BTreeMap<RecordId, &'static str>,
 }
 
-/// How a search led to the record that is open.
+/// The details of the ticket search that found the open record, such as the search text and any doubt about the match.
 #[derive(Debug, Clone, Default)]
 pub struct SearchMatchDetails {
     pub text: Option<String>,
@@ -127,7 +127,11 @@ impl TicketScreenState {
         match (&self.finding, found) {
             _ if search_number != self.search_number => {}
             (SearchProgress::Asked(before), Ok(found)) => {
-                let all = [before.clone(), self.terms.filter_results(found)].concat();
+                let all = [
+                    before.clone(),
+                    self.terms.filter_and_flag_uncertain_matches(found),
+                ]
+                .concat();
                 return self.continue_search(all);
             }
             (SearchProgress::Asked(before), Err(StoreError::TimedOut { .. }))
@@ -163,11 +167,11 @@ impl TicketScreenState {
                 .filter(|id| seen.insert(*id))
                 .cloned()
                 .collect(),
-            FreezeRowOrder::No,
+            KeepRowsInPlace::No,
         );
         let out = record_to_open_directly(&found, &self.asked)
             .map_or_else(UiRequests::none, |id| {
-                UiRequests::navigate_to(Place::Ticket(id.clone(), TICKET_SCREEN_INFO.id))
+                UiRequests::navigate_to(ConsolePage::Ticket(id.clone(), TICKET_SCREEN_INFO.id))
             });
         self.finding = SearchProgress::Found(found);
         out
@@ -249,7 +253,7 @@ impl Screen for TicketScreenState {
     ) -> Option<UiRequests> {
         let opened = self.target(world).map_or_else(
             || DialogToOpen::FindBox.into(),
-            |id| UiRequests::navigate_to(Place::Ticket(id, TICKET_SCREEN_INFO.id)),
+            |id| UiRequests::navigate_to(ConsolePage::Ticket(id, TICKET_SCREEN_INFO.id)),
         );
         (command == RowCommand::Enter).then_some(opened)
     }
@@ -257,7 +261,7 @@ impl Screen for TicketScreenState {
     fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
         let mut lines = vec![
             Line::new(
-                Role::Heading,
+                StyleRole::Heading,
                 " Was this customer charged twice, and what should I reply?",
             ),
             Line::plain(" Type or paste an order number, an e-mail address, or the whole message."),
@@ -269,7 +273,7 @@ impl Screen for TicketScreenState {
         lines.extend(search_box_lines(self, area.width, canvas));
         match &self.finding {
             SearchProgress::Nothing => {}
-            SearchProgress::Asked(_) => lines.push(Line::new(Role::Info, " i searching…")),
+            SearchProgress::Asked(_) => lines.push(Line::new(StyleRole::Info, " i searching…")),
             SearchProgress::Failed(why) => {
                 lines.push(data_unavailable_line("which payment this is", why));
             }
@@ -288,8 +292,9 @@ impl Screen for TicketScreenState {
                     .into_iter()
                     .flat_map(|snapshot| &snapshot.warnings);
                 lines.extend(
-                    warnings
-                        .map(|warning| Line::new(Role::Unknown, format!(" ? {}", warning.what))),
+                    warnings.map(|warning| {
+                        Line::new(StyleRole::Unknown, format!(" ? {}", warning.what))
+                    }),
                 );
             }
             SearchProgress::Found(found) => {
@@ -303,7 +308,7 @@ impl Screen for TicketScreenState {
                     Line::plain(format!(
                         " {many} {matches}. Select the customer's, then press "
                     ))
-                    .append_styled(Role::Key, "Enter")
+                    .append_styled(StyleRole::Key, "Enter")
                     .append_plain("."),
                 );
                 let weaknesses: BTreeSet<&str> = found
@@ -313,7 +318,7 @@ impl Screen for TicketScreenState {
                 lines.extend(weaknesses.into_iter().map(weak_match_warning));
                 lines.extend(
                     unused_terms_message(self.terms.unused_terms())
-                        .map(|sentence| Line::new(Role::Caution, format!(" ! {sentence}"))),
+                        .map(|sentence| Line::new(StyleRole::Caution, format!(" ! {sentence}"))),
                 );
                 lines.extend(several_scopes_warning(found));
             }
@@ -334,7 +339,7 @@ impl Screen for TicketScreenState {
                 .iter()
                 .map(|text| rows::span_or_placeholder(text(candidate), "-"));
             Some(
-                [rows::styled_span(Role::Normal, "")]
+                [rows::styled_span(StyleRole::Normal, "")]
                     .into_iter()
                     .chain(cells)
                     .collect(),
@@ -347,7 +352,7 @@ impl Screen for TicketScreenState {
 
 /// Builds the warning that is shown for a weak match, both in the result list and on the match's answer page.
 pub(super) fn weak_match_warning(weakness: &str) -> Line {
-    Line::new(Role::Caution, format!(" ! {weakness}: "))
+    Line::new(StyleRole::Caution, format!(" ! {weakness}: "))
         .append_plain("this may be another customer.")
 }
 
@@ -361,7 +366,7 @@ fn several_scopes_warning(found: &[PaymentSearchMatch]) -> Option<Line> {
     scopes.dedup();
     (scopes.len() > 1).then(|| {
         Line::new(
-            Role::Caution,
+            StyleRole::Caution,
             format!(" ! The results are from {} scopes: ", scopes.len()),
         )
         .append_plain(
@@ -390,7 +395,7 @@ fn search_box_lines(
             shown.truncate(2);
             shown.push(canvas.appearance().glyphs.cut.to_owned());
         }
-        return label_search_box_rows(shown, Role::Dim);
+        return search_box_lines_with_label(shown, StyleRole::Dim);
     };
     let mut rows = wrap_to_width(
         typed,
@@ -398,21 +403,21 @@ fn search_box_lines(
         canvas.charset(),
     );
     let hidden = rows.len().saturating_sub(MAX_SEARCH_BOX_ROWS);
-    let mut lines = label_search_box_rows(rows.split_off(hidden), Role::Field);
+    let mut lines = search_box_lines_with_label(rows.split_off(hidden), StyleRole::Field);
     lines.push(
         Line::plain("       ")
-            .append_styled(Role::Key, "Enter")
+            .append_styled(StyleRole::Key, "Enter")
             .append_plain(" searches    ")
-            .append_styled(Role::Key, "Esc")
+            .append_styled(StyleRole::Key, "Esc")
             .append_plain(" leaves the box"),
     );
     lines
 }
 
-fn label_search_box_rows(rows: Vec<String>, role: Role) -> Vec<Line> {
+fn search_box_lines_with_label(rows: Vec<String>, role: StyleRole) -> Vec<Line> {
     let label = |nth: usize| if nth == 0 { " FIND  " } else { "       " };
     rows.into_iter()
         .enumerate()
-        .map(|(nth, row)| Line::new(Role::Heading, label(nth)).append_styled(role, row))
+        .map(|(nth, row)| Line::new(StyleRole::Heading, label(nth)).append_styled(role, row))
         .collect()
 }

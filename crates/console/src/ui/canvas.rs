@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr as _;
 use super::Appearance;
 use super::layout::LayoutSize;
 use super::line::Line;
-use super::theme::Role;
+use super::theme::StyleRole;
 use payments::text::glyphs::Charset;
 use payments::text::safe_text_for_charset;
 
@@ -21,7 +21,7 @@ use payments::text::safe_text_for_charset;
 pub struct Canvas<'a> {
     buffer: &'a mut Buffer,
     look: &'a Appearance,
-    over: Option<Role>,
+    over: Option<StyleRole>,
 }
 
 impl<'a> Canvas<'a> {
@@ -55,11 +55,11 @@ impl<'a> Canvas<'a> {
 
     /// Sets or clears a theme style that is laid over everything drawn afterwards, for example to show that the data is
     /// stale.
-    pub fn set_overlay_style(&mut self, over: Option<Role>) {
+    pub fn set_overlay_style(&mut self, over: Option<StyleRole>) {
         self.over = over;
     }
 
-    fn style(&self, role: Role) -> Style {
+    fn style_with_overlay(&self, role: StyleRole) -> Style {
         let style = self.look.theme.style(role);
         match self.over {
             Some(over) => style.patch(self.look.theme.style(over)),
@@ -87,8 +87,8 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    fn draw_text(&mut self, area: Rect, text: &str, role: Role) -> u16 {
-        let style = self.style(role);
+    fn draw_text(&mut self, area: Rect, text: &str, role: StyleRole) -> u16 {
+        let style = self.style_with_overlay(role);
         let safe = safe_text_for_charset(text, self.charset());
         let mut x = area.x;
         if safe.is_ascii() {
@@ -174,7 +174,7 @@ impl<'a> Canvas<'a> {
 
     /// Applies the theme's style for `role` to an area without changing its text, for example to highlight the selected
     /// row.
-    pub fn restyle_area(&mut self, area: Rect, role: Role) {
+    pub fn restyle_area(&mut self, area: Rect, role: StyleRole) {
         let style = self.look.theme.style(role);
         if style != Style::new() {
             self.buffer
@@ -183,7 +183,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Erases an area and fills it with the theme's style for `role`.
-    pub fn clear(&mut self, area: Rect, role: Role) {
+    pub fn clear(&mut self, area: Rect, role: StyleRole) {
         let area = area.intersection(self.buffer.area);
         let style = self.look.theme.style(role);
         for position in area.positions() {
@@ -195,7 +195,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws a box with a title, and returns its inner area.
-    pub fn draw_titled_box(&mut self, area: Rect, title: &Line, role: Role) -> Rect {
+    pub fn draw_titled_box(&mut self, area: Rect, title: &Line, role: StyleRole) -> Rect {
         let area = area.intersection(self.buffer.area);
         if area.width < 4 || area.height < 2 {
             return area;

@@ -13,7 +13,7 @@ pub enum LayoutSize {
     One,
     /// The window is at least 120 columns wide, so it shows a preview pane beside the list.
     Preview,
-    /// The window is at least 140x40, so it shows two columns of panels.
+    /// The terminal is at least 140x40 characters, so panels are shown in two columns.
     Two,
 }
 
@@ -36,13 +36,13 @@ impl LayoutSize {
 
 /// The areas that every screen has, from the status bar at the top to the key hints at the bottom.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PageLayout {
+pub struct ScreenAreas {
     /// The status bar on the first line, which shows the environment, the age of the data and the time.
     pub band: Rect,
     /// The second line, which shows the tabs or the breadcrumb of the open record.
     pub tabs: Rect,
     pub rule: Rect,
-    /// The content of the screen.
+    /// The area in which the current screen draws its own content.
     pub body: Rect,
     /// The second line from the bottom: a notice or an input line.
     pub notice: Rect,
@@ -52,7 +52,7 @@ pub struct PageLayout {
     pub room: LayoutSize,
 }
 
-impl PageLayout {
+impl ScreenAreas {
     /// Splits an area into status bar, tabs, body and the other fixed parts. A part that has no room is empty.
     pub fn for_area(area: Rect) -> Self {
         let room = LayoutSize::for_area(area);
@@ -156,9 +156,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parts_lie_inside_and_do_not_overlap(w in 0u16..200, h in 0u16..80) {
+        fn layout_areas_fit_window_without_overlap(w in 0u16..200, h in 0u16..80) {
             let area = Rect::new(0, 0, w, h);
-            let page = PageLayout::for_area(area);
+            let page = ScreenAreas::for_area(area);
             let parts = [page.band, page.tabs, page.rule, page.body, page.notice, page.footer];
             for (i, a) in parts.iter().enumerate() {
                 prop_assert!(a.is_empty() || area.intersection(*a) == *a);

@@ -4,7 +4,7 @@
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::theme::Role;
+use super::theme::StyleRole;
 use payments::text::glyphs::Charset;
 use payments::text::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset, wide};
 
@@ -12,7 +12,7 @@ use payments::text::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset, wide};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
     /// The meaning of the text, such as a heading or a warning, from which the theme chooses its style.
-    pub role: Role,
+    pub role: StyleRole,
     pub text: String,
 }
 
@@ -23,11 +23,11 @@ pub struct Line(pub Vec<Span>);
 impl Line {
     /// Creates a line of text in the normal style.
     pub fn plain(text: impl Into<String>) -> Self {
-        Self::new(Role::Normal, text)
+        Self::new(StyleRole::Normal, text)
     }
 
     /// Creates a line whose whole text has the theme's style for `role`.
-    pub fn new(role: Role, text: impl Into<String>) -> Self {
+    pub fn new(role: StyleRole, text: impl Into<String>) -> Self {
         Self::default().append_styled(role, text)
     }
 
@@ -37,18 +37,18 @@ impl Line {
 
     /// Appends text that is drawn in the theme's style for `role`.
     #[must_use]
-    pub fn append_styled(mut self, role: Role, text: impl Into<String>) -> Self {
+    pub fn append_styled(mut self, role: StyleRole, text: impl Into<String>) -> Self {
         self.push(role, text);
         self
     }
 
     #[must_use]
     pub fn append_plain(self, text: impl Into<String>) -> Self {
-        self.append_styled(Role::Normal, text)
+        self.append_styled(StyleRole::Normal, text)
     }
 
     /// Appends text that is drawn in the theme's style for `role`.
-    pub fn push(&mut self, role: Role, text: impl Into<String>) {
+    pub fn push(&mut self, role: StyleRole, text: impl Into<String>) {
         let text = truncate_huge_text(text.into());
         if !text.is_empty() {
             self.0.push(Span { role, text });
@@ -153,8 +153,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wraps_across_roles_and_keeps_them() {
-        let line = Line::new(Role::Critical, "!! CRITICAL ")
+    fn wrapping_breaks_across_spans_and_keeps_their_styles() {
+        let line = Line::new(StyleRole::Critical, "!! CRITICAL ")
             .append_plain("12 payments may have taken money");
         let rows = line.wrap(20, 3, Charset::Unicode);
         let words: Vec<_> = rows.iter().map(Line::plain_text).collect();
@@ -162,6 +162,6 @@ mod tests {
             words,
             ["!! CRITICAL 12 ", "   payments may have ", "   taken money"]
         );
-        assert_eq!(rows[0].0[0].role, Role::Critical);
+        assert_eq!(rows[0].0[0].role, StyleRole::Critical);
     }
 }

@@ -20,7 +20,7 @@ pub const BUILT_IN_THEMES: &[(&str, &str)] = &[
     ("mono", include_str!("../../../../themes/mono.toml")),
 ];
 
-/// The meaning of a piece of the screen.
+/// The purpose of a piece of text on the screen, such as a heading or a warning. The theme gives each role a style.
 #[derive(
     Debug,
     Clone,
@@ -34,22 +34,22 @@ pub const BUILT_IN_THEMES: &[(&str, &str)] = &[
     strum::VariantArray,
 )]
 #[strum(serialize_all = "snake_case")]
-pub enum Role {
+pub enum StyleRole {
     Normal,
     Dim,
     /// Column and panel titles.
     Heading,
     Critical,
     Caution,
-    /// Neither true nor false: not known.
+    /// The style for a value that is not known, and so is shown as neither true nor false.
     Unknown,
-    /// Someone acted; a notice.
+    /// The style for a notice, or for the information that someone has taken an action.
     Info,
-    /// The state of the worst alarm, in a badge.
+    /// The style of the badge that shows the level of the worst alarm, when that level is critical.
     BadgeCritical,
     BadgeCaution,
     BadgeUnknown,
-    /// Checked and good (no colour: quiet is fine).
+    /// The style of a check that passed. It has no colour, because a good result needs no attention.
     Good,
     /// The selected row or tab.
     Selected,
@@ -59,15 +59,15 @@ pub enum Role {
     BandStaging,
     #[strum(serialize = "band.development")]
     BandDevelopment,
-    /// The band of a demo.
+    /// The style of the status bar in a demo environment.
     #[strum(serialize = "band.demo")]
     BandDemo,
     #[strum(serialize = "band.unknown")]
     BandUnknown,
-    /// The band of a recording.
+    /// The style of the coloured band that is shown while a recording is played back.
     #[strum(serialize = "band.replay")]
     BandReplay,
-    /// A change is possible now.
+    /// The style of labels that show that a change can be made now or is under way.
     Write,
     /// The data is stale.
     Stale,
@@ -75,19 +75,19 @@ pub enum Role {
     Old,
     /// The database is unreachable.
     Lost,
-    /// Frame of a dialog.
+    /// The style of a dialog's frame.
     Dialog,
-    /// A key a person may press.
+    /// The style for the name of a keyboard key that the user can press.
     Key,
-    /// The confirmation phrase.
+    /// The style of the confirmation phrase that the operator has to type.
     Phrase,
-    /// The part of a phrase to read with care.
+    /// The style of the part of a confirmation phrase that the operator must read with care.
     Read,
     /// A field that takes text.
     Field,
 }
 
-impl Role {
+impl StyleRole {
     /// Every style role, in the order in which the theme files list them.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
@@ -105,7 +105,7 @@ impl Role {
             .map_or(self, |(_, badge)| badge)
     }
 
-    /// Returns the role's name in a theme file.
+    /// Returns the name that this style role has in a theme file.
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -125,7 +125,7 @@ pub enum ThemeError {
     /// The theme file names a style role that does not exist.
     #[error("theme {name:?}: unknown role {role:?}")]
     UnknownRole { name: String, role: String },
-    /// A colour or modifier that is not one of the known names.
+    /// The theme file uses an unknown name for a colour or a text modifier.
     #[error("theme {name:?}, role {role:?}: unknown {what} {word:?}")]
     UnknownWord {
         name: String,
@@ -157,7 +157,7 @@ struct ThemeFile {
     inherits: Option<String>,
     terminal: Option<TerminalColours>,
     #[serde(default)]
-    roles: BTreeMap<String, RoleStyleSpec>,
+    roles: BTreeMap<String, ThemeFileTextStyle>,
 }
 
 /// The colours of the terminals that a theme is made for.
@@ -170,7 +170,7 @@ struct TerminalColours {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct RoleStyleSpec {
+struct ThemeFileTextStyle {
     fg: Option<String>,
     bg: Option<String>,
     #[serde(default)]
@@ -181,7 +181,7 @@ struct RoleStyleSpec {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Theme {
     name: String,
-    styles: BTreeMap<Role, Style>,
+    styles: BTreeMap<StyleRole, Style>,
 }
 
 impl Theme {
@@ -250,12 +250,13 @@ impl Theme {
                 why: e.to_string(),
             })?;
             for (word, look) in &file.roles {
-                let role = Role::ALL.iter().find(|r| r.name() == word).ok_or_else(|| {
-                    ThemeError::UnknownRole {
+                let role = StyleRole::ALL
+                    .iter()
+                    .find(|r| r.name() == word)
+                    .ok_or_else(|| ThemeError::UnknownRole {
                         name: current.clone(),
                         role: word.clone(),
-                    }
-                })?;
+                    })?;
                 let style = parse_style(look).map_err(|(what, word)| ThemeError::UnknownWord {
                     name: current.clone(),
                     role: role.name().into(),
@@ -267,7 +268,10 @@ impl Theme {
             }
             (next, terminal) = (file.inherits, terminal.or(file.terminal));
         }
-        match Role::ALL.iter().find(|role| !styles.contains_key(role)) {
+        match StyleRole::ALL
+            .iter()
+            .find(|role| !styles.contains_key(role))
+        {
             Some(role) => Err(ThemeError::MissingRole {
                 name: name.into(),
                 role: role.name(),
@@ -298,7 +302,7 @@ impl Theme {
             .grounds
             .iter()
             .copied()
-            .chain(own(self.style(Role::Selected).bg))
+            .chain(own(self.style(StyleRole::Selected).bg))
             .collect();
         for (role, style) in &self.styles {
             for ground in own(style.bg).map_or_else(|| around.clone(), |own| vec![own]) {
@@ -324,7 +328,7 @@ impl Theme {
         &self.name
     }
 
-    pub fn style(&self, role: Role) -> Style {
+    pub fn style(&self, role: StyleRole) -> Style {
         self.styles.get(&role).copied().unwrap_or_default()
     }
 
@@ -377,7 +381,7 @@ fn palette_colour_luminance(index: u8) -> Option<f64> {
     Some(0.2126 * red + 0.7152 * green + 0.0722 * blue)
 }
 
-fn parse_style(look: &RoleStyleSpec) -> Result<Style, (&'static str, String)> {
+fn parse_style(look: &ThemeFileTextStyle) -> Result<Style, (&'static str, String)> {
     let mut style = Style::new();
     if let Some(word) = &look.fg {
         style = style.fg(parse_colour(word).ok_or(("colour", word.clone()))?);

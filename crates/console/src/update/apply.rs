@@ -12,14 +12,14 @@ use crate::dialog::steps::DialogWizardState;
 use crate::drill::Drill;
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
 use crate::keys::field::TextInputField;
-use crate::list::FreezeRowOrder;
+use crate::list::KeepRowsInPlace;
 use crate::model::{LineInput, LineInputPurpose, Model};
-use crate::out::{DialogToOpen, Navigation, UiRequests};
-use crate::place::{Place, ScreenFocusTarget, ScreenId};
+use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
+use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::screen::{overview, records};
 use crate::world::ConsoleData;
 use crate::world::team::ConsoleUserRole;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::saved_plan::PlanId;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -57,7 +57,7 @@ impl Model {
         effects
     }
 
-    /// Runs a closure on the plan dialog if it is open, and otherwise returns the default value.
+    /// Runs a closure on the plan dialog and returns its result. If that dialog is not open, it returns `T::default()`.
     pub(super) fn update_plan_dialog<T: Default>(
         &mut self,
         with: impl FnOnce(&mut PlanDialog, &ConsoleData) -> T,
@@ -77,7 +77,7 @@ impl Model {
     /// Returns the effect that loads the customer support case of the open payment record.
     pub(super) fn load_support_case_effect(&self) -> Option<Effect> {
         self.place
-            .open_record_id()
+            .id_of_open_record()
             .map(|id| Effect::Ticket(SupportScreenRequest::Case(id.clone())))
     }
 
@@ -91,30 +91,31 @@ impl Model {
     /// opened.
     pub(super) fn refresh_visible_screen(
         &mut self,
-        reading: FreezeRowOrder,
+        reading: KeepRowsInPlace,
     ) -> Option<&'static str> {
-        let screen = self.screens.get_mut(self.place.screen())?;
+        let screen = self.screens.get_mut(self.place.underlying_screen_id())?;
         screen.sync(&self.world, reading);
         let is_gone = screen.cursor()?.take_gone()
-            && self.place.open_record_id().is_none()
+            && self.place.id_of_open_record().is_none()
             && self.selected_record_id().is_some();
         is_gone.then_some("The selected row is no longer listed. The cursor moved to the next row.")
     }
 
-    fn navigate(&mut self, go: Navigation, now: Now) -> UiRequests {
+    fn navigate(&mut self, go: NavigationRequest, now: Now) -> UiRequests {
         match go {
-            Navigation::To(place)
-                if place == self.place || self.screens.get(place.screen()).is_none() =>
+            NavigationRequest::To(place)
+                if place == self.place
+                    || self.screens.get(place.underlying_screen_id()).is_none() =>
             {
                 UiRequests::none()
             }
-            Navigation::To(place)
+            NavigationRequest::To(place)
                 if self.world.setup.team.seat == ConsoleUserRole::Support
-                    && !place.takes_search_text() =>
+                    && !place.has_support_search_box() =>
             {
                 UiRequests::none()
             }
-            Navigation::To(place) => {
+            NavigationRequest::To(place) => {
                 self.past.back.push(self.place.clone());
                 self.past
                     .back
@@ -122,20 +123,20 @@ impl Model {
                 self.past.forward.clear();
                 self.show_screen_or_record(place)
             }
-            Navigation::Into(screen, focus) => {
-                let out = self.navigate(Navigation::To(Place::Screen(screen)), now);
+            NavigationRequest::Into(screen, focus) => {
+                let out = self.navigate(NavigationRequest::To(ConsolePage::Screen(screen)), now);
                 self.set_screen_focus(screen, focus);
                 out
             }
-            Navigation::Neighbour(step) => {
-                let from = self.place.screen();
+            NavigationRequest::Neighbour(step) => {
+                let from = self.place.underlying_screen_id();
                 let order = self
                     .screens
                     .record_list(from)
                     .map_or(&[][..], |list| list.list.row_order());
                 let here = order
                     .iter()
-                    .position(|id| Some(id) == self.place.open_record_id());
+                    .position(|id| Some(id) == self.place.id_of_open_record());
                 let Some(next) = here
                     .and_then(|here| order.get(here.checked_add_signed(step)?))
                     .cloned()
@@ -143,42 +144,42 @@ impl Model {
                     return UiRequests::info_notice("There are no more records in this list.", now);
                 };
                 self.set_screen_focus(from, ScreenFocusTarget::Record(next.clone()));
-                self.show_screen_or_record(Place::Record(next, from))
+                self.show_screen_or_record(ConsolePage::Record(next, from))
             }
         }
     }
 
     /// Shows a screen or record without changing the navigation history.
-    pub(super) fn show_screen_or_record(&mut self, place: Place) -> UiRequests {
+    pub(super) fn show_screen_or_record(&mut self, place: ConsolePage) -> UiRequests {
         // A list keeps its order when the operator returns from one of its records. Other screens
         // are sorted.
-        let returns =
-            self.place.open_record_id().is_some() && self.place.screen() == place.screen();
+        let returns = self.place.id_of_open_record().is_some()
+            && self.place.underlying_screen_id() == place.underlying_screen_id();
         (
             self.place,
             self.dialog,
             self.world.trouble,
             self.screens.record.from,
         ) = (place, None, None, 0);
-        let Some(id) = self.place.open_record_id().cloned() else {
+        let Some(id) = self.place.id_of_open_record().cloned() else {
             self.refresh_visible_screen(if returns {
-                FreezeRowOrder::Yes
+                KeepRowsInPlace::Yes
             } else {
-                FreezeRowOrder::No
+                KeepRowsInPlace::No
             });
             return UiRequests::none();
         };
         let search = self
             .screens
             .ticket_screen_mut()
-            .filter(|_| self.place.screen() == ScreenId::SUPPORT_TICKET)
+            .filter(|_| self.place.underlying_screen_id() == ScreenId::SUPPORT_TICKET)
             .map(|find| find.search_match_details(&id));
         self.screens
             .answer
             .reset_for_record(&id, search.unwrap_or_default());
         let out = UiRequests::none().with_effects(self.load_support_case_effect());
         let out = out.with_effects([Effect::Open(id.clone())]);
-        if matches!(self.place, Place::Ticket(..)) {
+        if matches!(self.place, ConsolePage::Ticket(..)) {
             self.drill
                 .iter_mut()
                 .for_each(Drill::mark_support_verdict_viewed);
@@ -205,20 +206,20 @@ impl Model {
                 // The menu's reasons need the full, current record.
                 return Effect::Open(id).into();
             }
-            DialogToOpen::Plan(Request::LookUp, id) => {
+            DialogToOpen::Plan(RequestedAction::LookUp, id) => {
                 // The support verdict depends on every record of the order.
-                let is_open = self.place.open_record_id() == Some(&id) && self.reading.is_none();
+                let is_open = self.place.id_of_open_record() == Some(&id) && self.reading.is_none();
                 let of_order = self
                     .screens
                     .answer
-                    .loaded_record_ids_if_several(&self.world)
+                    .record_ids_if_case_has_several(&self.world)
                     .filter(|_| is_open);
                 return DialogToOpen::LookUp(of_order.unwrap_or_else(|| vec![id])).into();
             }
             DialogToOpen::Plan(request, ..)
                 if let Some(why) = self.world.action_planning_blocked_reason(request, now) =>
             {
-                return UiRequests::caution_notice(why, now);
+                return UiRequests::show_caution_notice(why, now);
             }
             DialogToOpen::Plan(request, id) => {
                 return self.open_action_plan_dialog(
@@ -229,7 +230,8 @@ impl Model {
             }
             DialogToOpen::LookUp(ids) => return self.start_provider_look_up(ids, now),
             DialogToOpen::Report => {
-                return overview::request_incident_report(&self.world, now).with_dialog_closed();
+                return overview::request_incident_report(&self.world, now)
+                    .with_close_dialog_request();
             }
             DialogToOpen::Group(ids) => return self.start_bulk_resume_plan(ids, now),
             DialogToOpen::GroupApproval(plan) => return self.review_bulk_resume_plan(plan),
@@ -244,7 +246,7 @@ impl Model {
                     id.clone(),
                     Some(number),
                 )));
-                return self.open_action_plan_dialog(Request::Resume, subject, |run| {
+                return self.open_action_plan_dialog(RequestedAction::Resume, subject, |run| {
                     Effect::Prepare(run, id)
                 });
             }
@@ -263,7 +265,7 @@ impl Model {
             DialogToOpen::NoDelete => self.show_delete_refused_dialog(),
             DialogToOpen::FindBox => {
                 self.open_search_box();
-                return UiRequests::navigate_to(Place::Screen(ScreenId::SUPPORT_TICKET));
+                return UiRequests::navigate_to(ConsolePage::Screen(ScreenId::SUPPORT_TICKET));
             }
         }
         UiRequests::none()
@@ -272,7 +274,7 @@ impl Model {
     /// Starts a provider look-up. An approval request stays on screen, and any other dialog closes.
     fn start_provider_look_up(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
         let back = match ids.first() {
-            _ if self.plan_dialog().is_some() => None,
+            _ if self.plan_dialog_if_open().is_some() => None,
             Some(id) => Some(DialogToOpen::Before(id.clone())),
             None => Some(DialogToOpen::Nothing),
         };
@@ -285,17 +287,17 @@ impl Model {
     fn start_bulk_resume_plan(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
         if let Some(why) = self
             .world
-            .action_planning_blocked_reason(Request::Resume, now)
+            .action_planning_blocked_reason(RequestedAction::Resume, now)
         {
-            return UiRequests::caution_notice(why, now);
+            return UiRequests::show_caution_notice(why, now);
         }
         if ids.is_empty() {
             return UiRequests::info_notice("There are no payments to resume here.", now)
-                .with_dialog_closed();
+                .with_close_dialog_request();
         }
         let subject =
             SingleOrBulkDialog::Group(Box::new(BulkPlanDialog::for_new_plan(ids.clone())));
-        self.open_action_plan_dialog(Request::Resume, subject, |run| {
+        self.open_action_plan_dialog(RequestedAction::Resume, subject, |run| {
             Effect::Group(run, BulkPaymentTask::Plan(ids))
         })
     }
@@ -303,7 +305,7 @@ impl Model {
     fn review_bulk_resume_plan(&mut self, plan: PlanId) -> UiRequests {
         let subject =
             SingleOrBulkDialog::Group(Box::new(BulkPlanDialog::for_approval_review(plan.clone())));
-        self.open_action_plan_dialog(Request::Resume, subject, |run| {
+        self.open_action_plan_dialog(RequestedAction::Resume, subject, |run| {
             Effect::Group(run, BulkPaymentTask::Review(plan))
         })
     }
@@ -311,7 +313,7 @@ impl Model {
     /// Opens the dialog that shows an action's plan, and starts loading its data. This changes no payment.
     fn open_action_plan_dialog(
         &mut self,
-        request: Request,
+        request: RequestedAction,
         subject: SingleOrBulkDialog,
         first: impl FnOnce(DialogRunNumber) -> Effect,
     ) -> UiRequests {
@@ -320,7 +322,7 @@ impl Model {
         first(self.last_run).into()
     }
 
-    fn new_plan_dialog_state(&mut self, request: Request) -> DialogWizardState {
+    fn new_plan_dialog_state(&mut self, request: RequestedAction) -> DialogWizardState {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|shown| shown.text.starts_with("Cancelled"));
@@ -345,7 +347,7 @@ impl Model {
         }) = &line
         {
             self.set_screen_focus(
-                self.place.screen(),
+                self.place.underlying_screen_id(),
                 ScreenFocusTarget::Filter(field.text().to_owned()),
             );
         }

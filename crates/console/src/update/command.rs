@@ -7,7 +7,7 @@ use crate::drill;
 use crate::effect::Effect;
 use crate::model::Model;
 use crate::out::{DialogToOpen, UiRequests};
-use crate::place::Place;
+use crate::place::ConsolePage;
 use crate::world::ConsoleData;
 use guard::approval::ApprovalState;
 use guard::log::RefusedActionEvent;
@@ -69,11 +69,11 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
         .iter()
         .find(|name| name.word == word || name.titles[0].eq_ignore_ascii_case(word))
     {
-        return UiRequests::navigate_to(Place::Screen(name.id));
+        return UiRequests::navigate_to(ConsolePage::Screen(name.id));
     }
     match (word, rest.trim()) {
         _ if let Some(id) = parse_open_command(text) => {
-            UiRequests::navigate_to(Place::Record(id, model.place.screen()))
+            UiRequests::navigate_to(ConsolePage::Record(id, model.place.underlying_screen_id()))
         }
         ("open", "") => UiRequests::info_notice(
             "Type :open SCOPE KEY. A key is unique only within its scope.",
@@ -94,7 +94,7 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
             COMMANDS,
         )),
         ("q" | "quit", _) => Effect::Quit.into(),
-        ("second", _) => reader::demo_approver_page(&model.world).map_or_else(
+        ("second", _) => reader::approver_console_help_page(&model.world).map_or_else(
             |why| UiRequests::info_notice(why, now),
             |page| model.open_text_dialog(page),
         ),
@@ -127,15 +127,15 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
 
 /// Opens the dialog for acknowledging the rule violation or settlement break under the cursor. This sends nothing yet.
 fn open_acknowledge_dialog(model: &mut Model, now: Now) -> UiRequests {
-    let screen = model.screens.get(model.place.screen());
-    let screen = screen.filter(|_| model.place.open_record_id().is_none());
+    let screen = model.screens.get(model.place.underlying_screen_id());
+    let screen = screen.filter(|_| model.place.id_of_open_record().is_none());
     let Some(subject) = screen.and_then(|screen| screen.finding(&model.world)) else {
         let how = "First select a finding: a row of rules P1 to P5 (press 5, then Enter) or a \
              break on tab 6.";
         return UiRequests::info_notice(how, now);
     };
     if let Some(why) = acknowledge::why_cannot_acknowledge(&model.world, now) {
-        return UiRequests::caution_notice(why, now);
+        return UiRequests::show_caution_notice(why, now);
     }
     let dialog = AcknowledgeDialog::new(subject);
     model.dialog = Some(Dialog::Acknowledge(Box::new(dialog)));

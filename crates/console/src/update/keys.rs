@@ -8,14 +8,16 @@ use crate::dialog::{Dialog, reader};
 use crate::effect::Effect;
 use crate::keys::input::KeyPressFilterResult;
 use crate::keys::key::Chord;
-use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope, SupportCaseCommand};
-use crate::list::FreezeRowOrder;
+use crate::keys::keymap::{
+    self, AppCommand, Command, KeyBindingScope, RowCommand, SupportCaseCommand,
+};
+use crate::list::KeepRowsInPlace;
 use crate::model::{LineInputPurpose, Model, QuitState};
-use crate::out::{DialogToOpen, Navigation, UiRequests};
-use crate::place::{Place, ScreenFocusTarget, ScreenId};
+use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
+use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::screen::{overview, record};
 use crate::texts::TYPED_TOO_FAST_NOTICE;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use payments::time::Now;
 
 pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests {
@@ -33,15 +35,15 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
             model.pending_tab = None;
             return UiRequests::none();
         }
-        KeyPressFilterResult::Burst(_) if scopes.contains(&Scope::Phrase) => {
+        KeyPressFilterResult::Burst(_) if scopes.contains(&KeyBindingScope::Phrase) => {
             line::edit_focused_field(model, |phrase| phrase.set_text(""));
-            return UiRequests::caution_notice(
+            return UiRequests::show_caution_notice(
                 format!("{TYPED_TOO_FAST_NOTICE}, so the phrase was cleared. Type it again."),
                 now,
             );
         }
         KeyPressFilterResult::Burst(count) if !is_typing => {
-            let out = UiRequests::caution_notice(
+            let out = UiRequests::show_caution_notice(
                 format!(
                     "Ignored {count} keys that arrived very quickly and looked like pasted text."
                 ),
@@ -65,14 +67,14 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
     match (asked, &mut model.dialog) {
         _ if model.line.is_some() => line::handle_input_line_command(model, asked, now),
         (_, Some(dialog)) => dialog.on_command(&model.world, asked, now),
-        (Command::Go, None) => Navigation::Into(
+        (Command::Go, None) => NavigationRequest::Into(
             ScreenId(chord.typed_char().unwrap_or_default()),
             ScreenFocusTarget::Whole,
         )
         .into(),
         (Command::Ticket(asked), None) => handle_support_ticket_command(model, asked, now),
         (Command::Row(asked), None) => dispatch_command_to_screen(model, asked, now)
-            .unwrap_or_else(|| handle_fallback_row_command(model, asked, now)),
+            .unwrap_or_else(|| handle_row_command_ignored_by_screen(model, asked, now)),
         (Command::App(asked), None) => handle_app_command(model, asked, now),
         (Command::Guard(_) | Command::Replay(_) | Command::Ask(_), None) => UiRequests::none(),
     }
@@ -90,7 +92,7 @@ fn dispatch_command_to_screen(
         ..
     } = model;
     match place {
-        Place::Record(id, _) => screens.record.on_command(
+        ConsolePage::Record(id, _) => screens.record.on_command(
             record::RecordPageData {
                 world,
                 id,
@@ -99,8 +101,8 @@ fn dispatch_command_to_screen(
             },
             asked,
         ),
-        Place::Ticket(id, from) => screens.answer.on_command(world, (id, *from), asked, now),
-        Place::Screen(id) => {
+        ConsolePage::Ticket(id, from) => screens.answer.on_command(world, (id, *from), asked, now),
+        ConsolePage::Screen(id) => {
             let screen = screens.get_mut(*id)?;
             let own = screen.on_command(world, asked, now);
             match (own, asked) {
@@ -121,14 +123,18 @@ fn dispatch_command_to_screen(
 }
 
 /// Handles a key command for list rows that the current screen did not handle.
-fn handle_fallback_row_command(model: &mut Model, asked: RowCommand, now: Now) -> UiRequests {
+fn handle_row_command_ignored_by_screen(
+    model: &mut Model,
+    asked: RowCommand,
+    now: Now,
+) -> UiRequests {
     let message = match asked {
         RowCommand::Back => {
             return look_up::stop_bulk_look_up(model)
-                .unwrap_or_else(|| leave_open_record(model, now));
+                .unwrap_or_else(|| close_record_page(model, now));
         }
         RowCommand::LookUp if let Some(id) = model.selected_record_id() => {
-            return DialogToOpen::Plan(Request::LookUp, id).into();
+            return DialogToOpen::Plan(RequestedAction::LookUp, id).into();
         }
         RowCommand::LookUp => {
             "Select a payment before you press l, or press L to look up all payments."
@@ -153,19 +159,21 @@ fn handle_fallback_row_command(model: &mut Model, asked: RowCommand, now: Now) -
     UiRequests::info_notice(message, now)
 }
 
-/// Handles Esc, which closes an open record and returns to where it was opened from. At the top level it does nothing.
-fn leave_open_record(model: &mut Model, now: Now) -> UiRequests {
-    let Some(id) = model.place.open_record_id() else {
+/// Handles Esc by closing the open record page and returning to the screen from which it was opened. It does nothing if
+/// no record is open.
+fn close_record_page(model: &mut Model, now: Now) -> UiRequests {
+    let Some(id) = model.place.id_of_open_record() else {
         return UiRequests::none();
     };
-    let from = model.place.screen();
-    let came_from = |last: &Place| {
-        last.screen() == from && last.open_record_id().is_none_or(|other| other == id)
+    let from = model.place.underlying_screen_id();
+    let came_from = |last: &ConsolePage| {
+        last.underlying_screen_id() == from
+            && last.id_of_open_record().is_none_or(|other| other == id)
     };
     if model.past.back.last().is_some_and(came_from) {
         navigate_history(model, AppCommand::HistoryBack, now)
     } else {
-        model.show_screen_or_record(Place::Screen(from))
+        model.show_screen_or_record(ConsolePage::Screen(from))
     }
 }
 
@@ -195,16 +203,18 @@ fn handle_support_ticket_command(
 ) -> UiRequests {
     match (asked, &model.place) {
         (SupportCaseCommand::Verdict, place) => match model.selected_record_id() {
-            Some(id) => UiRequests::navigate_to(Place::Ticket(id, place.screen())),
+            Some(id) => {
+                UiRequests::navigate_to(ConsolePage::Ticket(id, place.underlying_screen_id()))
+            }
             None => UiRequests::info_notice(
                 "No record is selected. Use tab 7 to search by the customer's details.",
                 now,
             ),
         },
-        (SupportCaseCommand::Export, Place::Screen(ScreenId::OVERVIEW)) => {
+        (SupportCaseCommand::Export, ConsolePage::Screen(ScreenId::OVERVIEW)) => {
             overview::request_incident_report(&model.world, now)
         }
-        (SupportCaseCommand::Export, Place::Screen(id)) => {
+        (SupportCaseCommand::Export, ConsolePage::Screen(id)) => {
             match model
                 .screens
                 .get(*id)
@@ -225,7 +235,9 @@ fn handle_support_ticket_command(
 
 fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiRequests {
     match asked {
-        AppCommand::Quit if model.place.open_record_id().is_some() => leave_open_record(model, now),
+        AppCommand::Quit if model.place.id_of_open_record().is_some() => {
+            close_record_page(model, now)
+        }
         AppCommand::Interrupt if model.leave != QuitState::AskedOnce => {
             model.leave = QuitState::AskedOnce;
             UiRequests::info_notice("Press Ctrl-c again to quit.", now)
@@ -233,10 +245,10 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
         AppCommand::Quit | AppCommand::Interrupt => Effect::Quit.into(),
         AppCommand::Help => command::run_prompt_command(model, "help", now),
         AppCommand::CommandLine => line::open_input_line(model, LineInputPurpose::Command(0), ""),
-        AppCommand::Filter if model.place.takes_search_text() => DialogToOpen::FindBox.into(),
+        AppCommand::Filter if model.place.has_support_search_box() => DialogToOpen::FindBox.into(),
         AppCommand::Filter => match model
             .screens
-            .record_list(model.place.screen())
+            .record_list(model.place.underlying_screen_id())
             .map(|list| list.filter.clone())
         {
             Some(before) => {
@@ -249,7 +261,7 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
             ),
         },
         AppCommand::Resort => {
-            model.refresh_visible_screen(FreezeRowOrder::No);
+            model.refresh_visible_screen(KeepRowsInPlace::No);
             UiRequests::from(Effect::PollNow).with_effects(model.load_support_case_effect())
         }
         AppCommand::Pause => {
@@ -258,17 +270,17 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
                 "The display is paused and actions are off. Press p to return to live data.",
             );
             model
-                .refresh_visible_screen(FreezeRowOrder::Yes)
+                .refresh_visible_screen(KeepRowsInPlace::Yes)
                 .or(paused)
                 .map_or_else(UiRequests::none, |message| {
                     UiRequests::info_notice(message, now)
                 })
         }
         AppCommand::Copy
-            if matches!(model.place, Place::Ticket(..))
+            if matches!(model.place, ConsolePage::Ticket(..))
                 && let Some(why) = model.screens.answer.why_no_customer_reply() =>
         {
-            UiRequests::caution_notice(why, now)
+            UiRequests::show_caution_notice(why, now)
         }
         AppCommand::Copy => text_to_copy(model, now).map_or_else(
             || UiRequests::info_notice("There is nothing to copy yet.", now),
@@ -276,17 +288,19 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
         ),
         AppCommand::CopyLink => copy_dashboard_links(model, now),
         AppCommand::Sql => {
-            let (title, queries): (_, &[&str]) =
-                match (&model.place, model.screens.get(model.place.screen())) {
-                    (Place::Screen(_), Some(screen)) => {
-                        (screen.name().titles[0], screen.name().queries)
-                    }
-                    (Place::Ticket(..), _) => ("the answer", &["get_case", "get_evidence"]),
-                    _ => (
-                        "the record",
-                        &["get_record", "get_evidence", "get_timeline"],
-                    ),
-                };
+            let (title, queries): (_, &[&str]) = match (
+                &model.place,
+                model.screens.get(model.place.underlying_screen_id()),
+            ) {
+                (ConsolePage::Screen(_), Some(screen)) => {
+                    (screen.name().titles[0], screen.name().queries)
+                }
+                (ConsolePage::Ticket(..), _) => ("the answer", &["get_case", "get_evidence"]),
+                _ => (
+                    "the record",
+                    &["get_record", "get_evidence", "get_timeline"],
+                ),
+            };
             model.open_text_dialog(reader::sql_queries_page(&model.world, title, queries))
         }
         AppCommand::TimeFormat => {
@@ -308,14 +322,19 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
 /// Opens the action menu for the selected record, or for the marked records on a list that has
 /// marks.
 fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
-    let is_list = model.place.open_record_id().is_none()
-        && model.screens.record_list(model.place.screen()).is_some();
+    let is_list = model.place.id_of_open_record().is_none()
+        && model
+            .screens
+            .record_list(model.place.underlying_screen_id())
+            .is_some();
     model.reading = None;
     match (
-        model.world.action_blocked_reason(Request::LookUp, now),
+        model
+            .world
+            .action_blocked_reason(RequestedAction::LookUp, now),
         model.selected_record_id(),
     ) {
-        (Some(why), _) => UiRequests::caution_notice(why, now),
+        (Some(why), _) => UiRequests::show_caution_notice(why, now),
         (None, _) if is_list && !model.world.marks.is_empty() => {
             model.dialog = Some(Dialog::Menu(ActionMenu { id: None, at: 0 }));
             UiRequests::none()
@@ -330,8 +349,8 @@ fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
 fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
     let of_record = |id| crate::dashboard::record_dashboard_links(&model.world, &id);
     let links = match &model.place {
-        Place::Ticket(..) => model.screens.answer.dashboard_links(),
-        Place::Record(..) | Place::Screen(_) => model
+        ConsolePage::Ticket(..) => model.screens.answer.dashboard_links(),
+        ConsolePage::Record(..) | ConsolePage::Screen(_) => model
             .selected_record_id()
             .map(of_record)
             .unwrap_or_default(),
@@ -363,11 +382,11 @@ fn text_to_copy(
         )
     };
     match place {
-        Place::Record(id, _) => Some(record::record_clipboard_text(world, id)),
-        Place::Ticket(..) => screens.answer.clipboard_text(world),
-        Place::Screen(id) => screens
+        ConsolePage::Record(id, _) => Some(record::record_clipboard_text(world, id)),
+        ConsolePage::Ticket(..) => screens.answer.clipboard_text(world),
+        ConsolePage::Screen(id) => screens
             .get(*id)?
             .copied(world)
-            .or_else(|| (!place.takes_search_text()).then(sentence)),
+            .or_else(|| (!place.has_support_search_box()).then(sentence)),
     }
 }

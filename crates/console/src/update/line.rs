@@ -3,7 +3,7 @@
 use super::command;
 use crate::dialog::Dialog;
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope};
+use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand};
 use crate::model::{LineInput, LineInputPurpose, Model};
 use crate::out::{DialogToOpen, UiRequests};
 use crate::place::ScreenFocusTarget;
@@ -35,21 +35,21 @@ pub(super) fn edit_focused_field(model: &mut Model, change: impl FnOnce(&mut Tex
 }
 
 pub(super) fn handle_paste(model: &mut Model, text: &str, now: Now) -> UiRequests {
-    let opens_box = model.has_no_dialog_or_prompt() && model.place.takes_search_text();
+    let opens_box = model.has_no_dialog_or_prompt() && model.place.has_support_search_box();
     let effects = if opens_box {
         model.apply_ui_requests(DialogToOpen::FindBox.into(), now)
     } else {
         Vec::new()
     };
     match model.active_key_scopes(now).first() {
-        Some(Scope::Phrase) => {
-            return UiRequests::caution_notice(PASTE_DISABLED_NOTICE, now);
+        Some(KeyBindingScope::Phrase) => {
+            return UiRequests::show_caution_notice(PASTE_DISABLED_NOTICE, now);
         }
         Some(scope) if scope.accepts_text_input() => {
             edit_focused_field(model, |field| field.paste(text));
         }
         _ => {
-            return UiRequests::caution_notice(
+            return UiRequests::show_caution_notice(
                 format!(
                     "Ignored pasted text of {} characters.",
                     text.chars().count()
@@ -102,7 +102,7 @@ pub(super) fn handle_input_line_command(model: &mut Model, asked: Command, now: 
         }
         (Command::Row(RowCommand::Back), LineInputPurpose::Filter(before)) => {
             model.set_screen_focus(
-                model.place.screen(),
+                model.place.underlying_screen_id(),
                 ScreenFocusTarget::Filter(before.clone()),
             );
         }

@@ -6,7 +6,7 @@ use crate::msg::{BulkTaskResponse, PaymentLookUpResult};
 use crate::out::UiRequests;
 use crate::texts::LOOK_UP_DONE_NOTICE_PREFIX;
 use crate::world::look_up::{MAX_PAYMENTS_PER_LOOK_UP, RunningProviderLookUp};
-use guard::action::Request;
+use guard::action::RequestedAction;
 use guard::payment_state::PaymentState;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
@@ -16,9 +16,9 @@ use payments::time::Now;
 pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -> UiRequests {
     if let Some(why) = model
         .world
-        .action_planning_blocked_reason(Request::LookUp, now)
+        .action_planning_blocked_reason(RequestedAction::LookUp, now)
     {
-        return UiRequests::caution_notice(why, now);
+        return UiRequests::show_caution_notice(why, now);
     }
     if ids.is_empty() {
         return UiRequests::info_notice("There are no payments to look up here.", now);
@@ -104,12 +104,12 @@ fn look_up_finished_notice(
         ([Ok(response)], None) if all == 1 => {
             UiRequests::info_notice(format!("{LOOK_UP_DONE_NOTICE_PREFIX}: {response}."), now)
         }
-        (_, Some(why)) if all == 1 => UiRequests::caution_notice(why, now),
+        (_, Some(why)) if all == 1 => UiRequests::show_caution_notice(why, now),
         (_, None) => UiRequests::info_notice(
             format!("{LOOK_UP_DONE_NOTICE_PREFIX} {answered} of {all}."),
             now,
         ),
-        (_, Some(why)) => UiRequests::caution_notice(
+        (_, Some(why)) => UiRequests::show_caution_notice(
             format!("{LOOK_UP_DONE_NOTICE_PREFIX} {answered} of {all}. {why}"),
             now,
         ),

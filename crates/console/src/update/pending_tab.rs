@@ -5,7 +5,7 @@
 
 use crate::keys::key::Chord;
 use crate::model::Model;
-use crate::out::{Navigation, UiRequests};
+use crate::out::{NavigationRequest, UiRequests};
 use crate::place::{ScreenFocusTarget, ScreenId};
 use crate::world::team::ConsoleUserRole;
 use payments::time::{Instant, Now, Seconds};
@@ -21,7 +21,8 @@ pub struct PendingTabSwitch {
 }
 
 impl PendingTabSwitch {
-    /// Returns a pending switch to another tab, if the first key of a search is that tab's digit.
+    /// Returns a pending switch to another tab, if the first character typed into the ticket search is the digit that
+    /// selects that tab.
     pub(crate) fn from_digit_key(model: &Model, chord: Chord, now: Now) -> Option<Self> {
         let id = ScreenId(chord.typed_char()?);
         let is_reachable = model.world.setup.team.seat == ConsoleUserRole::OnCall
@@ -44,5 +45,5 @@ pub(crate) fn apply_pending_tab_switch(model: &mut Model) -> UiRequests {
         return UiRequests::none();
     };
     model.set_input_line(None);
-    Navigation::Into(id, ScreenFocusTarget::Whole).into()
+    NavigationRequest::Into(id, ScreenFocusTarget::Whole).into()
 }

@@ -2,20 +2,21 @@
 
 use crate::dialog::Dialog;
 use crate::effect::Effect;
-use crate::list::FreezeRowOrder;
+use crate::list::KeepRowsInPlace;
 use crate::model::Model;
 use crate::msg::SnapshotPollResult;
 use crate::notice::Notice;
 use crate::out::UiRequests;
-use crate::ui::Role;
-use crate::world::latest_poll::{DataFreshness, PollDisposition};
+use crate::ui::StyleRole;
+use crate::world::latest_poll::{DataFreshness, PollResultHandling};
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
-use payments::live::NoRiskPaymentCounts;
+use payments::live::OpenPaymentCountsWithoutRisk;
 use payments::time::{Now, Seconds, age};
 
-/// The intervals at which the open payment record and the support case of its order are reread.
+/// The interval at which the open payment record is reread. `SUPPORT_CASE_REFRESH_INTERVAL` is the interval for the
+/// support case of its order.
 const RECORD_REFRESH_INTERVAL: Seconds = Seconds(5);
 const SUPPORT_CASE_REFRESH_INTERVAL: Seconds = Seconds(15);
 
@@ -41,8 +42,9 @@ pub fn apply_poll_result(
     };
     let before = world.snapshot().map_or(0, count_risk_free_payments);
     if let Some(history) = world.histories.get_mut(&Signal::Unknown) {
-        history
-            .subtract_from_all_samples(count_risk_free_payments(&snapshot).saturating_sub(before));
+        history.subtract_payments_not_at_risk(
+            count_risk_free_payments(&snapshot).saturating_sub(before),
+        );
     }
     for pulse in [Signal::Stuck, Signal::Unknown]
         .into_iter()
@@ -62,7 +64,7 @@ pub fn apply_poll_result(
         approvals::approval_change_notice(before, &snapshot, &world.setup.context)
     });
     let retry_requests = snapshot.resumes.clone();
-    if world.latest_poll.record_success(generation, snapshot, now) != PollDisposition::Shown {
+    if world.latest_poll.record_success(generation, snapshot, now) != PollResultHandling::Shown {
         return UiRequests::none();
     }
     world
@@ -71,11 +73,11 @@ pub fn apply_poll_result(
     if let Some(drill) = &mut model.drill {
         drill.on_poll(world, now);
     }
-    if model.dialog.is_none() && model.place.open_record_id().is_none() {
+    if model.dialog.is_none() && model.place.id_of_open_record().is_none() {
         model.world.evict_unlisted_records(now);
     }
     let message = model
-        .refresh_visible_screen(FreezeRowOrder::Yes)
+        .refresh_visible_screen(KeepRowsInPlace::Yes)
         .or(is_back.then_some("The database is reachable again, and the data is current."));
     let message = answered
         .map(|news| Notice::caution(news, now))
@@ -108,16 +110,16 @@ fn count_risk_free_payments(snapshot: &Snapshot) -> u64 {
     let counts = snapshot
         .set_aside
         .iter()
-        .flat_map(NoRiskPaymentCounts::nonzero_counts);
+        .flat_map(OpenPaymentCountsWithoutRisk::nonzero_counts_with_labels);
     counts.map(|(count, _)| count).sum()
 }
 
 /// Returns the id of the payment record whose retry request is tracked by the dialog that shows an action's result.
-fn record_with_watched_retry(model: &Model) -> Option<&RecordId> {
+fn retry_record_in_open_dialog(model: &Model) -> Option<&RecordId> {
     model
-        .plan_dialog()?
+        .plan_dialog_if_open()?
         .single_record_dialog()?
-        .record_with_tracked_retry()
+        .record_id_of_submitted_retry()
 }
 
 /// Returns the visible records that changed or were read too long ago.
@@ -125,9 +127,9 @@ fn stale_visible_records(model: &Model, now: Now) -> Vec<RecordId> {
     let world = &model.world;
     let mut on_view: Vec<RecordId> = model
         .place
-        .open_record_id()
+        .id_of_open_record()
         .into_iter()
-        .chain(record_with_watched_retry(model))
+        .chain(retry_record_in_open_dialog(model))
         .cloned()
         .collect();
     on_view.dedup();
@@ -164,7 +166,7 @@ pub fn report_retry_progress(model: &mut Model, now: Now) -> UiRequests {
         .take_unreported_changes(&model.world.setup.context.operator, now)
     {
         // No notice is needed if the result page already shows it.
-        message.extend(words.filter(|_| record_with_watched_retry(model) != Some(&request.id)));
+        message.extend(words.filter(|_| retry_record_in_open_dialog(model) != Some(&request.id)));
         let read_since = model
             .world
             .records
@@ -177,7 +179,7 @@ pub fn report_retry_progress(model: &mut Model, now: Now) -> UiRequests {
     // Prefer the first notice that needs attention.
     out.say = message
         .into_iter()
-        .min_by_key(|notice| notice.role == Role::Info);
+        .min_by_key(|notice| notice.role == StyleRole::Info);
     if let (Some(notice), 1..) = (&mut out.say, more) {
         notice.text = format!("{} See tab 8 for {more} more.", notice.text);
     }

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use monitor::situation::AssessedSnapshot;
+use monitor::situation::SnapshotWithAlarms;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
@@ -26,7 +26,7 @@ pub enum DataFreshness {
     Waiting,
     /// The data is at most two polling intervals old.
     Fresh(Seconds),
-    /// The data is more than two polling intervals old, but not stale yet.
+    /// The displayed data is more than two polling intervals old, but not yet too old to act on.
     Ageing(Seconds),
     /// The data is too old to act on.
     Stale(Seconds),
@@ -46,7 +46,7 @@ impl DataFreshness {
 /// A snapshot and the time at which it arrived.
 #[derive(Debug, Clone)]
 pub struct ReceivedSnapshot {
-    pub situation: AssessedSnapshot,
+    pub situation: SnapshotWithAlarms,
     /// The time at which the snapshot arrived, by the console's clock.
     pub at: Now,
 }
@@ -99,25 +99,25 @@ impl LatestPoll {
         generation: u64,
         snapshot: Arc<Snapshot>,
         now: Now,
-    ) -> PollDisposition {
+    ) -> PollResultHandling {
         if generation < self.generation {
-            return PollDisposition::Outdated;
+            return PollResultHandling::Outdated;
         }
         self.generation = generation;
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
         let situation = match &self.shown {
-            Some(last) => last.situation.advance_to_snapshot(snapshot),
-            None => AssessedSnapshot::new(snapshot),
+            Some(last) => last.situation.with_next_snapshot(snapshot),
+            None => SnapshotWithAlarms::new(snapshot),
         };
         let seen = ReceivedSnapshot { situation, at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
-            PollDisposition::Held
+            PollResultHandling::Held
         } else {
             self.shown = Some(seen);
-            PollDisposition::Shown
+            PollResultHandling::Shown
         }
     }
 
@@ -128,9 +128,9 @@ impl LatestPoll {
         why: StoreError,
         next_try: Option<Instant>,
         now: Now,
-    ) -> PollDisposition {
+    ) -> PollResultHandling {
         if generation < self.generation {
-            return PollDisposition::Outdated;
+            return PollResultHandling::Outdated;
         }
         self.generation = generation;
         self.failures = self.failures.saturating_add(1);
@@ -140,7 +140,7 @@ impl LatestPoll {
         while self.errors.len() > MAX_POLL_ERRORS_KEPT {
             self.errors.pop_front();
         }
-        PollDisposition::Shown
+        PollResultHandling::Shown
     }
 
     /// Pauses the display, or returns to the newest snapshot.
@@ -159,7 +159,7 @@ impl LatestPoll {
         self.paused.is_some()
     }
 
-    /// Returns how old the data on the screen is.
+    /// Classifies the data on screen by its age, for example as fresh or stale.
     pub fn freshness(&self, poll_every: Seconds, now: Now) -> DataFreshness {
         // A standby's data can be old even if the poll is recent.
         let old = self.shown.as_ref().map(|seen| {
@@ -234,13 +234,13 @@ impl LatestPoll {
     }
 }
 
-/// Says what was done with the result of a poll.
+/// Says whether the result of a database poll was displayed, held back or ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PollDisposition {
-    /// The poll's result is now displayed.
+pub enum PollResultHandling {
+    /// The snapshot from the database poll is now displayed.
     Shown,
     /// The poll's result is held back until the operator unpauses the display.
     Held,
-    /// The poll was ignored, because a newer one had already arrived.
+    /// The poll's result was ignored, because the result of a newer poll had already arrived.
     Outdated,
 }

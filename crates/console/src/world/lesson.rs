@@ -5,7 +5,7 @@
 pub enum DrillGoal {
     /// The learner has to look the payments up at the provider and resume them.
     Finish,
-    /// Diagnose the incident. No action of this console resolves it.
+    /// The learner only has to diagnose the incident, because no action of this console resolves it.
     Understand,
 }
 
@@ -26,7 +26,7 @@ pub struct PracticeDrillGuide {
     pub must_see: Vec<String>,
     pub should_do: Vec<String>,
     pub must_not: Vec<String>,
-    /// The monitoring rules that would detect the incident, or the most common mistake in handling it.
+    /// The monitoring rules that would detect either the incident or the most common mistake in handling it.
     pub caught_by: Vec<IncidentDetectionRule>,
 }
 

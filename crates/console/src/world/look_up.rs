@@ -3,7 +3,7 @@
 use chrono::TimeDelta;
 
 use crate::effect::DialogRunNumber;
-use guard::saved_plan::Progress;
+use guard::saved_plan::BulkTaskProgress;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 
@@ -24,7 +24,7 @@ pub struct RunningProviderLookUp {
     /// The number of payments that were left out of the provider look-up because they exceed
     /// [`MAX_PAYMENTS_PER_LOOK_UP`].
     pub left_out: usize,
-    pub progress: Progress,
+    pub progress: BulkTaskProgress,
     /// For each payment so far, the provider's response in a few words, or the reason why there is none.
     pub responses: Vec<Result<String, String>>,
 }
@@ -40,7 +40,7 @@ impl RunningProviderLookUp {
                 .checked_add_signed(LOOK_UP_START_DELAY)
                 .unwrap_or(now.0),
             left_out,
-            progress: Progress::start(ids.len()),
+            progress: BulkTaskProgress::with_total(ids.len()),
             unsent: Some(ids),
             responses: Vec::new(),
         }

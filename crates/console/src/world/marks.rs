@@ -5,7 +5,7 @@
 //! mark is flagged and stays until the operator removes it.
 
 use super::latest_poll::LatestPoll;
-use payments::ids::{RecordId, Target};
+use payments::ids::{RecordId, VersionedRecordId};
 use payments::money::{Money, Totals};
 use payments::record::Record;
 
@@ -15,7 +15,7 @@ pub const MAX_MARKED_RECORDS: usize = 25;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MarkedRecord {
     /// The payment record, at the version that it had when the operator marked it.
-    pub target: Target,
+    pub target: VersionedRecordId,
     /// The record's amount at the time when it was marked.
     pub money: Option<Money>,
 }
@@ -112,7 +112,8 @@ impl MarkedRecords {
         parts.join(", ")
     }
 
-    /// Describes how many of the marked records have changed, are no longer listed or could not be checked.
+    /// Returns one phrase for each non-zero count of marked records that have changed since they were marked, are no
+    /// longer listed, or could not be checked.
     pub fn describe_changed_records(&self, latest_poll: &LatestPoll) -> Vec<String> {
         let count = |state| {
             self.iter()

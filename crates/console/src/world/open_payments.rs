@@ -12,7 +12,7 @@ use payments::record::Record;
 /// Identifies the payments that one line of the Overview screen counts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OverviewPaymentGroup {
-    /// The stuck payments with this cause.
+    /// The group consists of the stuck payments that have the named cause.
     Cause(String),
     State(PaymentState),
     /// The stuck payments whose state at the provider is not known yet.
@@ -47,8 +47,9 @@ impl ConsoleData {
         })
     }
 
-    /// Returns a payment's state at the provider and its next recovery step. They come from its newest provider
-    /// look-up, in the background or by the operator, and until there is one from live reconciliation.
+    /// Returns a payment's state at the provider and its next recovery step. Both come from the payment's newest
+    /// provider look-up, whether it ran in the background or the operator made it. Without a look-up they come from
+    /// live reconciliation.
     pub fn payment_state_and_recovery_step(&self, record: &Record) -> Option<PaymentLookupSummary> {
         let background = self
             .snapshot()
@@ -65,7 +66,7 @@ impl ConsoleData {
                 .latest_poll
                 .displayed_snapshot()?
                 .situation
-                .sole_reconciliation_finding(&record.id)?;
+                .sole_reconciliation_finding_of_record(&record.id)?;
             PaymentLookupSummary::from_reconciliation_finding(record, finding)
         })
     }
@@ -141,7 +142,9 @@ impl ConsoleData {
         // Proving that there is no charge takes a second look-up, which only a person can store.
         let can_only_wait =
             surveyed.is_next_step_wait() && surveyed.state != PaymentState::NoCharge;
-        !surveyed.is_finishable && !can_only_wait && !self.is_being_handled(&record.id)
+        !surveyed.is_finishable
+            && !can_only_wait
+            && !self.is_escalated_or_awaiting_action(&record.id)
     }
 
     pub fn is_escalated(&self, id: &RecordId) -> bool {
@@ -150,7 +153,7 @@ impl ConsoleData {
     }
 
     /// Whether a payment was escalated, or waits for an approver or for the payment service.
-    pub fn is_being_handled(&self, id: &RecordId) -> bool {
+    pub fn is_escalated_or_awaiting_action(&self, id: &RecordId) -> bool {
         let Some(snapshot) = self.snapshot() else {
             return false;
         };
@@ -189,7 +192,7 @@ impl ConsoleData {
     /// number.
     pub fn payment_display_label(&self, id: &RecordId) -> String {
         let record = self
-            .newest_record_version(id)
+            .newest_known_record(id)
             .filter(|_| !self.has_idempotency_table());
         let number = record.and_then(|record| self.order_number_of_record(record));
         number.map_or_else(|| id.to_string(), |number| format!("order {number}"))

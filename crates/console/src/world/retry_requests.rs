@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ConsoleData;
 use crate::decision;
 use crate::notice::Notice;
-use ::guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, ResumeState};
+use ::guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, ResumeRequestState};
 use ::guard::record_facts::RecordWithHistory;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Operator, RecordId, ResumeId};
 use payments::time::{Instant, Now, Seconds, age, format_time_of_day};
 
@@ -28,14 +28,14 @@ pub struct TrackedRetryRequest {
     pub request: ResumeRequest,
     /// The time at which the retry request was read, by the database's clock.
     pub read_at: Instant,
-    /// Whether later reads of the database still listed the retry request.
-    pub listed: RetryRequestPresence,
+    /// Whether the retry request was still present in the most recent reads of the database.
+    pub listed: RetryRequestStillListed,
     waited_for: NotifyOfRetryOutcome,
 }
 
 /// Whether the database still lists a retry request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RetryRequestPresence {
+pub enum RetryRequestStillListed {
     /// The database still lists the retry request, or has not been queried since it last did.
     Yes,
     /// The database did not list the retry request at this time.
@@ -69,9 +69,9 @@ pub struct RetryRequests {
 }
 
 impl RetryRequests {
-    /// Notes that this console created a retry request, so that its outcome is reported however late the request is
-    /// first read back.
-    pub fn note_retry_requested(&mut self, id: RecordId, newest_before: Option<ResumeId>) {
+    /// Remembers that this console created a retry request, so that the operator is told its outcome even if the
+    /// request is first read from the database much later.
+    pub fn track_own_retry_request(&mut self, id: RecordId, newest_before: Option<ResumeId>) {
         self.expected.insert(id, newest_before);
     }
 
@@ -81,10 +81,14 @@ impl RetryRequests {
     }
 
     /// Updates the tracked retry requests from the list that a poll returned.
-    pub fn update_from_poll(&mut self, list: &Answer<Vec<ResumeRequest>>, me: &Operator) {
+    pub fn update_from_poll(
+        &mut self,
+        list: &DatabaseQueryOutcome<Vec<ResumeRequest>>,
+        me: &Operator,
+    ) {
         let (value, at) = match list {
-            Answer::Known { value, at } => (value, *at),
-            Answer::NotKnown { why } | Answer::Off { why } => {
+            DatabaseQueryOutcome::Known { value, at } => (value, *at),
+            DatabaseQueryOutcome::NotKnown { why } | DatabaseQueryOutcome::Off { why } => {
                 self.trouble = Some(why.clone());
                 return;
             }
@@ -126,7 +130,7 @@ impl RetryRequests {
                 self.news.push(RetryRequestChange::State(number));
             }
             kept.request.clone_from(request);
-            (kept.read_at, kept.listed) = (at, RetryRequestPresence::Yes);
+            (kept.read_at, kept.listed) = (at, RetryRequestStillListed::Yes);
             return;
         }
         let expected = self
@@ -149,14 +153,14 @@ impl RetryRequests {
             TrackedRetryRequest {
                 request: request.clone(),
                 read_at: at,
-                listed: RetryRequestPresence::Yes,
+                listed: RetryRequestStillListed::Yes,
                 waited_for,
             },
         );
     }
 
-    /// Marks the retry requests that a read at `at` should have listed but did not. Those already
-    /// reported as ended no longer need to be listed.
+    /// Marks as missing the retry requests that the database read at time `at` should have returned but did not.
+    /// Requests whose result has already been reported are skipped.
     fn flag_missing_requests(&mut self, at: Instant, gone: impl Fn(&ResumeRequest) -> bool) {
         for seen in self.seen.values_mut() {
             if seen.request.state.has_reported_result()
@@ -165,13 +169,13 @@ impl RetryRequests {
             {
                 continue;
             }
-            if seen.listed == RetryRequestPresence::Yes
+            if seen.listed == RetryRequestStillListed::Yes
                 && seen.waited_for == NotifyOfRetryOutcome::Somebody
             {
                 self.news
                     .push(RetryRequestChange::Missing(seen.request.number));
             }
-            seen.listed = RetryRequestPresence::NotAt(at);
+            seen.listed = RetryRequestStillListed::NotAt(at);
         }
     }
 
@@ -213,7 +217,7 @@ impl ConsoleData {
         if seen.request.state.has_reported_result() {
             return None;
         }
-        if let RetryRequestPresence::NotAt(at) = seen.listed {
+        if let RetryRequestStillListed::NotAt(at) = seen.listed {
             return Some(format!(
                 "the database no longer lists the request ({})",
                 format_time_of_day(at)
@@ -255,7 +259,7 @@ fn retry_change_notice(
         .detail
         .as_deref()
         .map_or_else(String::new, |detail| format!(": {detail}"));
-    let is_own_withdrawal = request.state == ResumeState::Withdrawn
+    let is_own_withdrawal = request.state == ResumeRequestState::Withdrawn
         && request.worker.as_deref() == Some(&format!("operator:{me}"));
     if is_own_withdrawal {
         return None;
@@ -264,28 +268,28 @@ fn retry_change_notice(
         return decision::resume_decision_outcome_notice(request, now);
     }
     match request.state {
-        ResumeState::Waiting | ResumeState::Taken => None,
-        ResumeState::Finished if request.worker.is_none() => Some(Notice::info(
+        ResumeRequestState::Waiting | ResumeRequestState::Taken => None,
+        ResumeRequestState::Finished if request.worker.is_none() => Some(Notice::info(
             format!("{number} of {id} is FINISHED: your tables show that the payment has ended."),
             now,
         )),
-        ResumeState::Unanswered => Some(Notice::caution(
+        ResumeRequestState::Unanswered => Some(Notice::caution(
             format!("No recoverer has claimed {number} of {id}. Open the record."),
             now,
         )),
-        ResumeState::Finished => Some(Notice::info(
+        ResumeRequestState::Finished => Some(Notice::info(
             format!("{number} of {id} was FINISHED by {worker}{detail}."),
             now,
         )),
-        ResumeState::Refused => Some(Notice::caution(
+        ResumeRequestState::Refused => Some(Notice::caution(
             format!("{number} of {id} was REFUSED by {worker}{detail}. Open the record."),
             now,
         )),
-        ResumeState::Withdrawn => Some(Notice::info(
+        ResumeRequestState::Withdrawn => Some(Notice::info(
             format!("{number} of {id} was withdrawn by {worker}{detail}."),
             now,
         )),
-        ResumeState::Expired => {
+        ResumeRequestState::Expired => {
             let end = if request.worker.is_some() {
                 "its result is NOT KNOWN"
             } else {

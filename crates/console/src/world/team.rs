@@ -6,7 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::keys::keymap::{AppCommand, Command, SupportCaseCommand};
 use crate::keys::own::CustomKeyBinding;
-use guard::action::Request;
+use guard::action::RequestedAction;
 use payments::record::Record;
 use payments::time::{Instant, Seconds};
 use triage::reply::ReplyLanguages;
@@ -41,7 +41,9 @@ impl ConsoleUserRole {
         self == Self::OnCall
             || matches!(
                 command,
-                Command::Ask(Request::LookUp | Request::Note | Request::Escalate)
+                Command::Ask(
+                    RequestedAction::LookUp | RequestedAction::Note | RequestedAction::Escalate
+                )
             )
             || !matches!(
                 command,
@@ -71,18 +73,18 @@ const LINK_PLACEHOLDERS: [(&str, PlaceholderValueFn); 7] = [
     }),
     ("{from}", |record| {
         Some(format_iso_timestamp(
-            LINK_TIME_RANGE_PADDING.before(record.created_at),
+            TEAM_LINK_TIME_RANGE_PADDING.before(record.created_at),
         ))
     }),
     ("{to}", |record| {
         Some(format_iso_timestamp(
-            LINK_TIME_RANGE_PADDING.after(record.changed_at),
+            TEAM_LINK_TIME_RANGE_PADDING.after(record.changed_at),
         ))
     }),
 ];
 
 /// The time that the link placeholders `{from}` and `{to}` add before and after a payment record's lifetime.
-const LINK_TIME_RANGE_PADDING: Seconds = Seconds(300);
+const TEAM_LINK_TIME_RANGE_PADDING: Seconds = Seconds(300);
 const URL_ESCAPED_CHARS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
 fn format_iso_timestamp(at: Instant) -> String {

@@ -77,10 +77,10 @@ fn letters_wait_after_focus() {
 
 #[test]
 fn a_step_is_answered_only_after_it_was_seen() {
-    let mut step = FirstDrawnAt::not_drawn_yet();
+    let mut step = ConfirmationFirstDrawnAt::not_drawn_yet();
     assert!(!step.is_visible_long_enough(at(10_000)));
-    step.mark_drawn(at(0));
-    step.mark_drawn(at(300));
+    step.record_first_draw_time(at(0));
+    step.record_first_draw_time(at(300));
     assert!(!step.is_visible_long_enough(at(399)));
     assert!(step.is_visible_long_enough(at(400)));
 }

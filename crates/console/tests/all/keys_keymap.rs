@@ -7,10 +7,10 @@ use console::keys::keymap::*;
 
 #[test]
 fn every_guarded_action_has_a_key_in_the_menu() {
-    for request in guard::action::Request::ALL {
+    for request in guard::action::RequestedAction::ALL {
         let has_key = KEYMAP
             .iter()
-            .any(|row| row.scope == Scope::Menu && row.command == Command::Ask(*request));
+            .any(|row| row.scope == KeyBindingScope::Menu && row.command == Command::Ask(*request));
         assert!(has_key, "{request:?} needs a row in keys/keymap/table.rs");
     }
 }
@@ -34,17 +34,17 @@ fn no_two_bindings_clash() {
 fn scopes_that_are_in_force_together_do_not_hide_each_other() {
     // Screens add List, Record or Lost to Global; nothing in them may take a key of Global.
     for inner in [
-        Scope::List,
-        Scope::Record,
-        Scope::Find,
-        Scope::Ticket,
-        Scope::Lost,
-        Scope::Moving,
+        KeyBindingScope::List,
+        KeyBindingScope::Record,
+        KeyBindingScope::Find,
+        KeyBindingScope::Ticket,
+        KeyBindingScope::Lost,
+        KeyBindingScope::Moving,
     ] {
         for binding in KEYMAP.iter().filter(|b| b.scope == inner) {
             for chord in binding.chords {
                 // Binding a key to the same command again does not hide it.
-                let hidden = command_for_key(&[Scope::Global], *chord)
+                let hidden = command_for_key(&[KeyBindingScope::Global], *chord)
                     .filter(|hidden| *hidden != binding.command);
                 assert_eq!(hidden, None, "{inner:?} hides {chord}");
             }
@@ -57,7 +57,7 @@ fn every_binding_is_described_and_every_scope_is_used() {
     for binding in KEYMAP {
         assert!(binding.says.len() > 1, "{binding:?}");
     }
-    for scope in Scope::ALL {
+    for scope in KeyBindingScope::ALL {
         assert!(KEYMAP.iter().any(|b| b.scope == *scope), "{scope:?}");
     }
 }
@@ -95,7 +95,11 @@ fn no_letter_outside_the_menu_prepares_an_action() {
             | Command::Replay(_) => false,
         };
         assert!(
-            !prepares || matches!(binding.scope, Scope::Menu | Scope::Marked | Scope::NoDelete),
+            !prepares
+                || matches!(
+                    binding.scope,
+                    KeyBindingScope::Menu | KeyBindingScope::Marked | KeyBindingScope::NoDelete
+                ),
             "{binding:?}"
         );
     }

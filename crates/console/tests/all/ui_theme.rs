@@ -33,18 +33,18 @@ fn every_embedded_theme_is_whole_and_every_file_is_embedded() {
 #[test]
 fn mono_has_no_colour_and_keeps_meanings_apart() {
     let mono = Theme::monochrome();
-    for role in Role::ALL {
+    for role in StyleRole::ALL {
         let style = mono.style(*role);
         assert!(style.fg.is_none_or(|c| c == Color::Reset), "{role:?}");
         assert!(style.bg.is_none_or(|c| c == Color::Reset), "{role:?}");
     }
     for role in [
-        Role::Selected,
-        Role::Lost,
-        Role::BandProduction,
-        Role::Write,
-        Role::Critical,
-        Role::Unknown,
+        StyleRole::Selected,
+        StyleRole::Lost,
+        StyleRole::BandProduction,
+        StyleRole::Write,
+        StyleRole::Critical,
+        StyleRole::Unknown,
     ] {
         assert!(
             !mono.style(role).add_modifier.is_empty(),

@@ -12,7 +12,7 @@ use super::error::ClusterError;
 /// The operating system account under which the PostgreSQL programs run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ServerOsAccount {
-    /// The current user, who is not root.
+    /// PostgreSQL runs as the current user, who is not root.
     Own,
     /// The unprivileged account to switch to, because the current user is root.
     StepDown { uid: Uid, gid: Gid },

@@ -22,9 +22,10 @@ pub struct TemporaryDatabase {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum DatabaseRemovalState {
-    /// The database is removed when this value is dropped.
+    /// This value owns the temporary database, and removes it when it is dropped.
     Ours,
-    /// The database is already removed, or will be removed together with its server.
+    /// No clean-up is left to do: the temporary database is already dropped, or will be removed together with its
+    /// server.
     Settled,
 }
 

@@ -196,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_fits_the_system() {
+    fn install_command_matches_linux_distribution() {
         assert_eq!(
             install_command_for_distro("ID=debian\n"),
             "sudo apt-get install -y postgresql"
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_does_not_run_is_no_candidate() {
+    fn postgres_binary_that_cannot_run_is_ignored() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("initdb"), "").unwrap();
         std::fs::write(directory.path().join("postgres"), "not a program").unwrap();

@@ -65,7 +65,7 @@ pub enum PostgresServerSource {
     System {
         /// The version that `postgres --version` prints.
         version: String,
-        /// The directory of the programs.
+        /// The directory that contains the PostgreSQL programs.
         path: PathBuf,
     },
     /// The server bundled in this binary, which supports everything except server timeouts.
@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_url_must_say_who_and_where() {
+    fn server_url_requires_user_and_host() {
         assert!(parse_server_url("postgres://lab@localhost").is_ok());
         assert!(parse_server_url("postgres://lab@%2Frun%2Fpostgresql/postgres").is_ok());
         for vague in [
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_says_what_it_cannot_do() {
+    fn bundled_server_label_names_its_limitation() {
         assert_eq!(
             PostgresServerSource::Bundled {
                 version: "17.5".to_owned()

@@ -41,7 +41,9 @@ impl RunningCluster {
         // that draw and poll.
         let prepared = tokio::task::spawn_blocking(move || initialise_cluster(&options)).await;
         let (source, running) = prepared.map_err(|_| ClusterError::Interrupted)??;
-        running.launch_with_retries(MAX_START_ATTEMPTS).await?;
+        running
+            .launch_postgres_with_retries(MAX_START_ATTEMPTS)
+            .await?;
         Ok((source, running))
     }
 
@@ -72,10 +74,11 @@ impl RunningCluster {
     /// Restarts the server, and retries if it exits before it is ready.
     pub(super) async fn restart(&self) -> Result<(), ClusterError> {
         self.server.stop();
-        self.launch_with_retries(MAX_RESTART_ATTEMPTS).await
+        self.launch_postgres_with_retries(MAX_RESTART_ATTEMPTS)
+            .await
     }
 
-    async fn launch_with_retries(&self, tries: u32) -> Result<(), ClusterError> {
+    async fn launch_postgres_with_retries(&self, tries: u32) -> Result<(), ClusterError> {
         for _ in 0..tries {
             self.server
                 .set_child_process(self.launcher.spawn_postgres(&self.directory)?);

@@ -26,8 +26,8 @@ pub(super) struct PostgresServerProcess {
 struct ServerProcessState {
     child: Option<Child>,
     frozen: Vec<Pid>,
-    /// The shared memory id of a killed server. The segment stays until we or a new server remove
-    /// it.
+    /// The id of the shared memory segment that a killed PostgreSQL server left behind. The segment stays until this
+    /// process or a new server removes it.
     left_behind: Option<String>,
 }
 

@@ -56,7 +56,8 @@ impl ClusterTempDir {
         Ok(made)
     }
 
-    /// Leaves the clean-up to the supervisor, as if this process had died, and waits for it.
+    /// Leaves the removal of the temporary directory to the supervisor process, as if this process had died, and waits
+    /// until the supervisor is done.
     pub(super) fn leave_cleanup_to_supervisor(mut self) {
         self.supervisor.trigger_cleanup();
     }

@@ -7,7 +7,7 @@ use super::{Incident, IncidentResolvedCondition, IncidentServiceConfig, Simulate
 use crate::LabError;
 use crate::system::OptionalDemoFeature;
 
-pub(super) static INCIDENT: Incident = Incident {
+pub(super) static ORDINARY_DAY_SCENARIO: Incident = Incident {
     name: "calm",
     sentence: "Nothing is wrong. It is an ordinary day with refused requests, retries and declined \
      cards.",
@@ -21,7 +21,7 @@ pub(super) static INCIDENT: Incident = Incident {
             OptionalDemoFeature::Checkouts,
             OptionalDemoFeature::Settlement,
         ],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_ordinary_day(stage).boxed(),
 };

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::{Flaw, InjectedHangPoint, RecoveryWorkerMode};
+use crate::service::{InjectedHangPoint, RecoveryWorkerMode, ServiceFlaw};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "cron-deletes-keys",
@@ -39,8 +39,8 @@ pub(super) static INCIDENT: Incident = Incident {
         recoverer: RecoveryWorkerMode::Off {
             why: "a cron job deletes stuck keys instead",
         },
-        flaws: &[Flaw::CronDeletesKeys, Flaw::NoProviderKey],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::CronDeletesKeys, ServiceFlaw::NoProviderKey],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_cron_deleting_keys(stage).boxed(),
 };

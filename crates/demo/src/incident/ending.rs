@@ -16,7 +16,7 @@ pub enum IncidentResolvedCondition {
     OneChargeEach,
     /// An order has a succeeded payment in our database if, and only if, the provider charged it and kept the money.
     DatabaseAgrees,
-    /// Every payment of the incident still has its idempotency record.
+    /// No payment of the incident has had its idempotency record deleted.
     RecordsKept,
     /// Every checkout of the incident was shipped, and none was undone.
     Shipped,
@@ -34,7 +34,7 @@ pub enum ResolutionCheckResult {
 }
 
 impl IncidentResolvedCondition {
-    /// Describes the condition in one sentence.
+    /// Returns one sentence that states this condition for a resolved incident.
     pub fn description(self) -> &'static str {
         match self {
             Self::NothingStuck => "No idempotency record of the incident is still stuck.",
@@ -50,7 +50,7 @@ impl IncidentResolvedCondition {
         }
     }
 
-    /// Checks the resolution condition against the provider and the database tables, which it reads as their owner.
+    /// Checks whether this condition holds, by querying the provider and reading the database tables as their owner.
     pub(crate) async fn check(
         self,
         story: &SimulatedIncidentRecords,

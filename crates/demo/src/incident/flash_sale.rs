@@ -39,7 +39,7 @@ pub(super) static INCIDENT: Incident = Incident {
         recoverer: RecoveryWorkerMode::Off {
             why: "paused for the sale",
         },
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_flash_sale_crash(stage).boxed(),
 };

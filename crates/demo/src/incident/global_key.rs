@@ -9,7 +9,7 @@ use super::{
 };
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::Flaw;
+use crate::service::ServiceFlaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "global-key",
@@ -33,8 +33,8 @@ pub(super) static INCIDENT: Incident = Incident {
         IncidentResolvedCondition::NothingDone,
     ],
     setting: IncidentServiceConfig {
-        flaws: &[Flaw::GlobalKey],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::GlobalKey],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_cross_tenant_key_clash(stage).boxed(),
 };

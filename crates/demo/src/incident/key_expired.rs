@@ -9,7 +9,7 @@ use super::{
 };
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::Flaw;
+use crate::service::ServiceFlaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "key-expired",
@@ -30,8 +30,8 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     ends_well: &[IncidentResolvedCondition::OneChargeEach],
     setting: IncidentServiceConfig {
-        flaws: &[Flaw::ShortTtl],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::ShortTtl],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_early_key_expiry(stage).boxed(),
 };

@@ -10,7 +10,7 @@ use super::{
 use crate::LabError;
 use crate::names::Shop;
 use crate::provider::{ChargeResponseDelivery, MockChargeBehaviour};
-use crate::service::Flaw;
+use crate::service::ServiceFlaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "key-per-attempt",
@@ -36,8 +36,8 @@ pub(super) static INCIDENT: Incident = Incident {
         IncidentResolvedCondition::RecordsKept,
     ],
     setting: IncidentServiceConfig {
-        flaws: &[Flaw::KeyPerAttempt],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::KeyPerAttempt],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_new_key_per_retry(stage).boxed(),
 };

@@ -41,7 +41,7 @@ pub(super) static INCIDENT: Incident = Incident {
             why: "webhooks tell us everything",
         },
         systems: &[OptionalDemoFeature::Webhooks],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_lost_webhooks(stage).boxed(),
 };

@@ -45,7 +45,7 @@ pub(super) static INCIDENT: Incident = Incident {
         recoverer: RecoveryWorkerMode::Off {
             why: "paused during the ledger migration",
         },
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_out_of_memory_incident(stage).boxed(),
 };

@@ -31,7 +31,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[IncidentResolvedCondition::NoOrphan],
     setting: IncidentServiceConfig {
         systems: &[OptionalDemoFeature::Settlement],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_orphan_charges(stage).boxed(),
 };
@@ -63,7 +63,7 @@ async fn simulate_orphan_charges(
     stage.provider.close_settlement_report();
     for part in &orphans {
         for charge in stage.provider.list_order_charges(part.order_id()) {
-            stage.wait_until_settled(&charge.id).await?;
+            stage.wait_until_in_settlement_report(&charge.id).await?;
         }
     }
     Ok(SimulatedIncidentRecords {

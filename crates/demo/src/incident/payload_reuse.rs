@@ -32,11 +32,11 @@ pub(super) static INCIDENT: Incident = Incident {
         IncidentResolvedCondition::DatabaseAgrees,
         IncidentResolvedCondition::NothingDone,
     ],
-    setting: IncidentServiceConfig::CORRECT_SERVICE,
+    setting: IncidentServiceConfig::BUG_FREE_SERVICE,
     tell: |stage| simulate_idempotency_key_reuse(stage).boxed(),
 };
 
-/// The number of shoppers, and the number of purchases that each makes after the first.
+/// The number of simulated shoppers. Each makes `EXTRA_PURCHASES_PER_SESSION` more purchases after the first.
 const SHOPPER_SESSION_COUNT: u64 = 3;
 const EXTRA_PURCHASES_PER_SESSION: u64 = 8;
 

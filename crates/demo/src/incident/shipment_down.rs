@@ -36,7 +36,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     setting: IncidentServiceConfig {
         systems: &[OptionalDemoFeature::Checkouts],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_carrier_outage(stage).boxed(),
 };

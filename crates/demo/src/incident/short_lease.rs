@@ -9,7 +9,7 @@ use super::{
 };
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::{Flaw, RecoveryWorkerMode};
+use crate::service::{RecoveryWorkerMode, ServiceFlaw};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "short-lease",
@@ -39,8 +39,8 @@ pub(super) static INCIDENT: Incident = Incident {
         recoverer: RecoveryWorkerMode::Off {
             why: "it would be a third worker on the same charge",
         },
-        flaws: &[Flaw::ShortLease],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::ShortLease],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_too_short_lease(stage).boxed(),
 };

@@ -47,7 +47,7 @@ pub(super) static INCIDENT: Incident = Incident {
         recoverer: RecoveryWorkerMode::Down {
             why: "stopped because its look-ups added to the provider's load",
         },
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_slow_provider(stage).boxed(),
 };

@@ -17,7 +17,7 @@ use crate::service::{DemoPaymentService, InjectedHangPoint};
 
 /// The timeout for each wait while an incident is set up. No wait takes this long, even on a slow machine.
 pub(super) const INCIDENT_SETUP_WAIT_TIMEOUT: Duration = Duration::from_mins(2);
-/// The indexes of the pod that incidents kill and of the pod that survives.
+/// The index of the pod that simulated incidents kill. The constant below it is the index of the pod that survives.
 pub(super) const KILLED_POD_INDEX: usize = 1;
 pub(super) const SURVIVING_POD_INDEX: usize = 0;
 /// The interval at which the service's database tables are polled while an incident is set up.
@@ -136,15 +136,15 @@ impl IncidentHarness {
         self.service.lock().await.log_event(kind, what, who).await
     }
 
-    /// Sends a purchase to the pod that will be killed, and waits until the request hangs at
-    /// `point`.
+    /// Sends a payment request to the service pod that the incident will later kill, and waits until the request hangs
+    /// at `point`.
     pub(super) async fn send_payment_until_it_hangs(
         &self,
         part: &ScriptedPurchase,
         point: InjectedHangPoint,
     ) -> Result<(), LabError> {
         let stalls = self.service.lock().await.hang_injection_handle();
-        stalls.set_hang_point(part.order_id(), point);
+        stalls.hang_next_request_for_order(part.order_id(), point);
         // The client gets no response, because the pod is killed first.
         drop(self.send_in_background(KILLED_POD_INDEX, part));
         if stalls
@@ -242,7 +242,10 @@ impl IncidentHarness {
 
     /// Waits until the charge is in a settlement report that was imported long enough ago for the
     /// rules to check it.
-    pub(super) async fn wait_until_settled(&self, charge: &str) -> Result<(), LabError> {
+    pub(super) async fn wait_until_in_settlement_report(
+        &self,
+        charge: &str,
+    ) -> Result<(), LabError> {
         let sql = "SELECT EXISTS (SELECT 1 FROM settlement_lines
                    WHERE provider_ref = ANY ($1) AND imported_at < clock_timestamp() - interval '6 seconds')";
         self.poll_until_query_is_true(sql, &[charge], "no settlement report lists the charge")

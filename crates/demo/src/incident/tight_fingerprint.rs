@@ -9,7 +9,7 @@ use super::{
 };
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::Flaw;
+use crate::service::ServiceFlaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "tight-fingerprint",
@@ -32,16 +32,16 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     ends_well: &[IncidentResolvedCondition::OneChargeEach],
     setting: IncidentServiceConfig {
-        flaws: &[Flaw::TightFingerprint],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::TightFingerprint],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
-    tell: |stage| simulate_unstable_fingerprint(stage).boxed(),
+    tell: |stage| simulate_changing_request_fingerprint(stage).boxed(),
 };
 
 /// The number of attempts that a client makes before it generates a new idempotency key.
 const TRIES_BEFORE_NEW_KEY: usize = 4;
 
-async fn simulate_unstable_fingerprint(
+async fn simulate_changing_request_fingerprint(
     stage: &IncidentHarness,
 ) -> Result<SimulatedIncidentRecords, LabError> {
     stage

@@ -12,7 +12,7 @@ use super::{
 use crate::LabError;
 use crate::names::Shop;
 use crate::provider::MockChargeBehaviour;
-use crate::service::Flaw;
+use crate::service::ServiceFlaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "timeout-as-failed",
@@ -38,8 +38,8 @@ pub(super) static INCIDENT: Incident = Incident {
         IncidentResolvedCondition::RecordsKept,
     ],
     setting: IncidentServiceConfig {
-        flaws: &[Flaw::TimeoutAsFailed],
-        ..IncidentServiceConfig::CORRECT_SERVICE
+        flaws: &[ServiceFlaw::TimeoutAsFailed],
+        ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_timeout_as_failure(stage).boxed(),
 };

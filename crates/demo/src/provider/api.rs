@@ -16,7 +16,8 @@ use super::ledger::{IdempotencyKeyClaim, RequestedCharge};
 use super::response_mode::{ChargeResponseDelivery, EndpointAvailability};
 use super::{ProviderControl, access};
 
-/// The default and the maximum page size.
+/// The page size of the demo provider's lists when a request names none. `MAX_PAGE_SIZE` is the largest size that a
+/// request may name.
 const DEFAULT_PAGE_SIZE: usize = 10;
 const MAX_PAGE_SIZE: usize = 100;
 
@@ -139,7 +140,7 @@ fn charge_or_not_found(charge: Option<Charge>) -> Response {
 }
 
 #[derive(Debug, Deserialize)]
-struct ListQuery {
+struct ChargeListQueryParams {
     idempotency_key: Option<String>,
     reference: Option<String>,
     order_id: Option<String>,
@@ -151,7 +152,7 @@ struct ListQuery {
 
 async fn handle_list_charges(
     State(desk): State<ProviderControl>,
-    Query(query): Query<ListQuery>,
+    Query(query): Query<ChargeListQueryParams>,
 ) -> Response {
     if desk.0.habits.lookup == ChargeLookupSupport::OwnIdOnly {
         return unknown_route_response();
@@ -209,13 +210,13 @@ async fn handle_refund(
 }
 
 #[derive(Debug, Deserialize)]
-struct ReportsQuery {
+struct SettlementReportQueryParams {
     after: Option<String>,
 }
 
 async fn handle_list_settlements(
     State(desk): State<ProviderControl>,
-    Query(query): Query<ReportsQuery>,
+    Query(query): Query<SettlementReportQueryParams>,
 ) -> Response {
     if let Some(refusal) = simulated_outage_response(desk.default_behaviour().reading).await {
         return refusal;

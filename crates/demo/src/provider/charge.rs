@@ -8,10 +8,10 @@ use serde::Serialize;
 pub enum ChargeStatus {
     /// Captured: the money moved.
     Succeeded,
-    /// Refused for good, with a failure code.
+    /// The charge was permanently declined, and has a failure code.
     Failed,
     Pending,
-    /// A hold on the money, not captured.
+    /// The amount is authorised but not captured.
     Authorised,
     /// The authorisation was released without a capture.
     Canceled,
@@ -36,7 +36,7 @@ pub struct Charge {
     pub reference: Option<String>,
     /// The idempotency key of the request, if it had one.
     pub idempotency_key: Option<String>,
-    /// The order it pays.
+    /// The id of the order that the charge pays for.
     pub order_id: String,
     pub status: ChargeStatus,
     pub amount: i64,
@@ -44,9 +44,9 @@ pub struct Charge {
     /// The amount refunded so far.
     pub refunded: i64,
     pub currency: String,
-    /// Unix seconds.
+    /// The time at which the charge was created, in seconds since the Unix epoch.
     pub created: i64,
-    /// Always false: nothing here is real money.
+    /// Whether the charge moved real money, which is always false in the demo.
     pub livemode: bool,
     pub failure_code: Option<String>,
 }

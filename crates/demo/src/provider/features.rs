@@ -12,7 +12,7 @@ pub enum IdempotencySupport {
     /// Requests with the same key create only one charge.
     #[default]
     Honoured,
-    /// The header is ignored, so every request creates a charge.
+    /// The provider ignores the idempotency key header, so every request creates a charge.
     Ignored,
 }
 
@@ -26,13 +26,14 @@ pub enum ChargeLookupSupport {
     OwnIdOnly,
 }
 
-/// When a settlement report is closed.
+/// The schedule on which the demo's provider closes a settlement report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SettlementSchedule {
     /// A report is closed only when [`super::ProviderControl::close_settlement_report`] is called.
     #[default]
     OnRequest,
-    /// A settlement report is closed when reports are requested and the latest one is at least this old.
+    /// The provider closes a new settlement report when a client asks for reports and the latest one is at least this
+    /// old.
     Every(Duration),
 }
 

@@ -7,17 +7,17 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::ProviderControl;
-use crate::locked::Locked;
+use crate::locked::MutexWrapper;
 
 /// The charge requests of one order that the demo's provider is blocking until they are released.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct BlockedChargeRequests {
     waiting: usize,
-    gate: ChargeRequestGate,
+    gate: ChargeRequestBlockState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum ChargeRequestGate {
+enum ChargeRequestBlockState {
     #[default]
     Shut,
     Open,
@@ -25,7 +25,7 @@ enum ChargeRequestGate {
 
 /// The orders whose charge requests the demo's provider blocks until they are released.
 pub(super) type OrdersWithBlockedCharges =
-    Locked<HashMap<String, watch::Sender<BlockedChargeRequests>>>;
+    MutexWrapper<HashMap<String, watch::Sender<BlockedChargeRequests>>>;
 
 impl ProviderControl {
     /// Makes later charge requests for `order` wait until [`ProviderControl::unblock_charge_requests`] is called.
@@ -38,7 +38,7 @@ impl ProviderControl {
     /// Lets the blocked charge requests for `order` proceed, and stops blocking later ones.
     pub fn unblock_charge_requests(&self, order: &str) {
         if let Some(held) = self.0.holds.with_lock(|all| all.remove(order)) {
-            held.send_modify(|held| held.gate = ChargeRequestGate::Open);
+            held.send_modify(|held| held.gate = ChargeRequestBlockState::Open);
         }
     }
 
@@ -72,7 +72,7 @@ impl ProviderControl {
         });
         if let Some(mut held) = held {
             // Replacing a hold also releases its waiting requests.
-            held.wait_for(|held| held.gate == ChargeRequestGate::Open)
+            held.wait_for(|held| held.gate == ChargeRequestBlockState::Open)
                 .await
                 .ok();
         }

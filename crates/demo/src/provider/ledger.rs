@@ -117,7 +117,8 @@ impl Ledger {
         charge
     }
 
-    /// Derives a ten-character id from the seed, `of` and `nth`.
+    /// Derives a ten-character id by hashing the ledger's seed, the parent id `of` (of an order or a charge) and the
+    /// sequence number `nth`.
     pub(super) fn deterministic_id(&self, of: &str, nth: usize) -> String {
         let digest = Sha256::digest(format!("{}/{of}/{nth}", self.seed));
         let letter = |byte: &u8| char::from_digit(u32::from(*byte) % 36, 36).unwrap_or('0');

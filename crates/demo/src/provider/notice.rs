@@ -28,7 +28,7 @@ const WEBHOOK_SEND_DELAY: Duration = Duration::from_millis(250);
 /// How a webhook is delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum WebhookDeliveryMode {
-    /// The webhook is sent after a short delay.
+    /// The webhook is delivered normally, after only a short delay.
     #[default]
     Prompt,
     /// The webhook is sent after the given delay.

@@ -83,7 +83,7 @@ impl ProviderControl {
                 *amount > 0 && reports.settled.insert((*kind, charge.id.clone()))
             });
             let lines: Vec<SettlementReportLine> = new
-                .map(|(kind, charge, amount)| settlement_line(kind, charge, amount))
+                .map(|(kind, charge, amount)| report_line_for_charge(kind, charge, amount))
                 .collect();
             if lines.is_empty() {
                 return None;
@@ -98,7 +98,11 @@ impl ProviderControl {
     }
 }
 
-fn settlement_line(kind: &'static str, charge: &Charge, amount: i64) -> SettlementReportLine {
+fn report_line_for_charge(
+    kind: &'static str,
+    charge: &Charge,
+    amount: i64,
+) -> SettlementReportLine {
     SettlementReportLine {
         kind,
         charge: charge.id.clone(),

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 pub(super) struct ServiceResponse {
     pub(super) code: StatusCode,
     pub(super) body: Value,
-    pub(super) replayed: Replayed,
+    pub(super) replayed: ResponseIsReplay,
     /// The `Retry-After` delay in seconds.
     pub(super) retry_after: Option<u64>,
     /// The id of the payment that the response refers to.
@@ -19,7 +19,7 @@ pub(super) struct ServiceResponse {
 
 /// Whether the response is a replay of a stored one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Replayed {
+pub(super) enum ResponseIsReplay {
     No,
     Yes,
 }
@@ -30,7 +30,7 @@ impl ServiceResponse {
         Self {
             code,
             body,
-            replayed: Replayed::No,
+            replayed: ResponseIsReplay::No,
             retry_after: None,
             payment: None,
         }
@@ -54,7 +54,7 @@ impl ServiceResponse {
         payment: Option<String>,
     ) -> Self {
         Self {
-            replayed: Replayed::Yes,
+            replayed: ResponseIsReplay::Yes,
             payment,
             ..Self::new(code, body)
         }
@@ -108,7 +108,7 @@ impl IntoResponse for ServiceResponse {
         if let Some(seconds) = self.retry_after {
             headers.insert(header::RETRY_AFTER, HeaderValue::from(seconds));
         }
-        if self.replayed == Replayed::Yes {
+        if self.replayed == ResponseIsReplay::Yes {
             headers.insert(
                 HeaderName::from_static("idempotent-replayed"),
                 HeaderValue::from_static("true"),

@@ -10,7 +10,7 @@ use chrono::SecondsFormat;
 use serde::Deserialize;
 
 use super::answer::ServiceResponse;
-use super::flaw::{Flaw, ServiceFlawSet};
+use super::flaw::{ServiceFlaw, ServiceFlawSet};
 use super::flow::PaymentFlow;
 use super::records::IncomingPayment;
 use super::request::{ApiRequestLogEntry, log_api_request, non_empty_header, truncated_sha256_hex};
@@ -56,7 +56,7 @@ async fn handle_payment_request(
     let work = tokio::spawn(async move {
         let client_response = async {
             let placed = flow.records.placed(&asked).await?;
-            let answer = naive::handle_request_with_flaws(&flow, &placed).await?;
+            let answer = naive::handle_payment_with_injected_bugs(&flow, &placed).await?;
             Ok::<_, sqlx::Error>((answer, placed.scope))
         };
         let (answer, scope) = client_response
@@ -92,12 +92,12 @@ fn build_payment_request(
 ) -> Option<IncomingPayment> {
     let amount = body.amount.to_string();
     let time = conduct
-        .has_flaw(Flaw::TightFingerprint)
+        .has_flaw(ServiceFlaw::TightFingerprint)
         .then(|| clock::now().to_rfc3339_opts(SecondsFormat::Nanos, true));
     let hashed = [
         "POST",
         "/payments",
-        if conduct.has_flaw(Flaw::GlobalKey) {
+        if conduct.has_flaw(ServiceFlaw::GlobalKey) {
             ""
         } else {
             scope
@@ -108,7 +108,7 @@ fn build_payment_request(
         body.customer_id.as_deref().unwrap_or_default(),
         time.as_deref().unwrap_or_default(),
     ];
-    let payment = if conduct.has_no_server_flaws() {
+    let payment = if conduct.has_no_service_side_flaws() {
         format!("pay_{}", truncated_sha256_hex(&[scope, sent_key?], 6))
     } else {
         // A flawed service may process a key twice, so it cannot derive payment ids from keys.
@@ -117,7 +117,7 @@ fn build_payment_request(
     Some(IncomingPayment {
         scope: scope.to_owned(),
         // Without a key, the payment id links the payment's rows.
-        key: if conduct.has_flaw(Flaw::NoKey) {
+        key: if conduct.has_flaw(ServiceFlaw::NoKey) {
             payment.clone()
         } else {
             sent_key?.to_owned()

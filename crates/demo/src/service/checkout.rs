@@ -124,7 +124,7 @@ async fn handle_get_checkout(
     let Some(scope) = non_empty_header(&headers, "x-scope") else {
         return missing_scope_response();
     };
-    match Checkout::find(&flow.records.pool, scope, &id).await {
+    match Checkout::load_by_scope_and_id(&flow.records.pool, scope, &id).await {
         Ok(checkout) => checkout_response(StatusCode::OK, &checkout),
         Err(sqlx::Error::RowNotFound) => ServiceResponse::error(
             StatusCode::NOT_FOUND,
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_pause_grows_to_its_limit() {
+    fn retry_backoff_grows_up_to_its_maximum() {
         assert_eq!(checkout_retry_backoff(0), Duration::from_millis(250));
         assert_eq!(checkout_retry_backoff(2), Duration::from_secs(1));
         assert_eq!(checkout_retry_backoff(i32::MAX), Duration::from_secs(5));

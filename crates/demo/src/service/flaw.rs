@@ -5,7 +5,7 @@ use crate::names;
 
 /// A deliberate bug that can be turned on in the demo's payment service, its background jobs or its clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Flaw {
+pub enum ServiceFlaw {
     /// The service takes a payment without any idempotency key. A client that timed out and tries again pays twice.
     NoKey,
     /// The service checks for the key before it inserts it, and replays any record that it finds,
@@ -18,8 +18,8 @@ pub enum Flaw {
     /// The service does not compare a request with the first one that used its key. A client that
     /// asks to pay 250 gets the response for the 100 that it paid before.
     NoFingerprint,
-    /// The fingerprint covers the time of the request. A retry with the same key and the same body gets 422; its client
-    /// makes a new key and pays again.
+    /// The service includes the request's time in the request fingerprint. A retry with the same idempotency key and
+    /// body therefore gets a 422, and the client makes a new key and pays again.
     TightFingerprint,
     /// An idempotency record can never be taken over. If its worker dies, every retry gets a 409 and the customer
     /// cannot pay.
@@ -36,8 +36,8 @@ pub enum Flaw {
     /// Idempotency records are looked up by key without the scope. A tenant whose key collides with another tenant's
     /// gets that tenant's response.
     GlobalKey,
-    /// Completed idempotency records are removed before the last client has stopped retrying. A phone that was offline
-    /// for two days sends its old key, and pays again.
+    /// The service removes completed idempotency records before the last client has stopped retrying. For example, a
+    /// phone that was offline for two days sends its old key, and the customer pays again.
     ShortTtl,
     /// A cron job deletes keys that have been processing for too long, so that clients can start
     /// again. The retry charges again, because the deleted record was the only trace of the first
@@ -50,7 +50,7 @@ pub enum Flaw {
 
 /// The deliberate bugs of a payment service, its background jobs and its clients. Most double charges need two of them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ServiceFlawSet(pub &'static [Flaw]);
+pub struct ServiceFlawSet(pub &'static [ServiceFlaw]);
 
 impl ServiceFlawSet {
     /// The correct service, without flaws.
@@ -59,39 +59,41 @@ impl ServiceFlawSet {
     /// The flaws of the idempotency middleware that most teams write first. It checks for the key, inserts it, charges
     /// and stores the result.
     pub const NAIVE_IDEMPOTENCY: Self = Self(&[
-        Flaw::CheckThenAct,
-        Flaw::NoLease,
-        Flaw::NoFingerprint,
-        Flaw::NoProviderKey,
+        ServiceFlaw::CheckThenAct,
+        ServiceFlaw::NoLease,
+        ServiceFlaw::NoFingerprint,
+        ServiceFlaw::NoProviderKey,
     ]);
 
     /// The flaws of [`ServiceFlawSet::NAIVE_IDEMPOTENCY`], plus a cron job that deletes stuck idempotency keys.
     pub const NAIVE_WITH_KEY_DELETING_CRON: Self = Self(&[
-        Flaw::CheckThenAct,
-        Flaw::NoLease,
-        Flaw::NoFingerprint,
-        Flaw::NoProviderKey,
-        Flaw::CronDeletesKeys,
+        ServiceFlaw::CheckThenAct,
+        ServiceFlaw::NoLease,
+        ServiceFlaw::NoFingerprint,
+        ServiceFlaw::NoProviderKey,
+        ServiceFlaw::CronDeletesKeys,
     ]);
 
-    pub(super) fn has_flaw(self, flaw: Flaw) -> bool {
+    pub(super) fn has_flaw(self, flaw: ServiceFlaw) -> bool {
         self.0.contains(&flaw)
     }
 
     /// Whether the service itself has no flaws, regardless of its clients. Only then does the
     /// database refuse a second succeeded payment for an order, and are payment ids derived from
     /// keys.
-    pub(super) fn has_no_server_flaws(self) -> bool {
-        self.0.iter().all(|flaw| *flaw == Flaw::KeyPerAttempt)
+    pub(super) fn has_no_service_side_flaws(self) -> bool {
+        self.0
+            .iter()
+            .all(|flaw| *flaw == ServiceFlaw::KeyPerAttempt)
     }
 
     /// Whether the service can recover idempotency records whose worker has died.
     pub(super) fn can_recover_stuck_records(self) -> bool {
         ![
-            Flaw::NoLease,
-            Flaw::CheckThenAct,
-            Flaw::StoredAfter,
-            Flaw::NoKey,
+            ServiceFlaw::NoLease,
+            ServiceFlaw::CheckThenAct,
+            ServiceFlaw::StoredAfter,
+            ServiceFlaw::NoKey,
         ]
         .into_iter()
         .any(|flaw| self.has_flaw(flaw))
@@ -99,12 +101,12 @@ impl ServiceFlawSet {
 
     /// Returns the idempotency key to send to the provider, or `None` if this service sends none.
     pub(super) fn provider_idempotency_key(self, key: &str) -> Option<&str> {
-        (!self.has_flaw(Flaw::NoProviderKey)).then_some(key)
+        (!self.has_flaw(ServiceFlaw::NoProviderKey)).then_some(key)
     }
 
     /// Returns the idempotency key that a client sends on `attempt`, counted from 0. `made` is the original key.
     pub fn client_key_for_attempt(self, made: &str, attempt: usize) -> String {
-        if attempt > 0 && self.has_flaw(Flaw::KeyPerAttempt) {
+        if attempt > 0 && self.has_flaw(ServiceFlaw::KeyPerAttempt) {
             names::derive_replacement_key(made, attempt)
         } else {
             made.to_owned()

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use serde_json::json;
 
 use super::answer::ServiceResponse;
-use super::flaw::Flaw;
+use super::flaw::ServiceFlaw;
 use super::gateway::{Charge, ProviderCallResult, ProviderGateway};
 use super::options::ServiceOptions;
 use super::records::{
@@ -38,7 +38,7 @@ impl PaymentFlow {
             return Ok(ServiceResponse::in_progress_conflict(1));
         };
         let conduct = self.records.conduct;
-        if seen.fingerprint != intent.fingerprint && !conduct.has_flaw(Flaw::NoFingerprint) {
+        if seen.fingerprint != intent.fingerprint && !conduct.has_flaw(ServiceFlaw::NoFingerprint) {
             return Ok(ServiceResponse::key_reuse_error());
         }
         if let Some((code, body)) = seen.done {
@@ -57,7 +57,7 @@ impl PaymentFlow {
             .await?
         {
             // Without a provider key to look the charge up by, the service charges again.
-            Some(held) if conduct.has_flaw(Flaw::NoProviderKey) => {
+            Some(held) if conduct.has_flaw(ServiceFlaw::NoProviderKey) => {
                 self.charge_and_respond(&held).await
             }
             Some(held) => self.continue_from_recovery_point(&held).await,
@@ -69,9 +69,11 @@ impl PaymentFlow {
         &self,
         held: LeasedIdempotencyRecord,
     ) -> Result<ServiceResponse, sqlx::Error> {
-        if self.records.conduct.has_no_server_flaws() && self.records.order_is_paid(&held).await? {
+        if self.records.conduct.has_no_service_side_flaws()
+            && self.records.order_is_paid(&held).await?
+        {
             return self
-                .finish_as_failed(&held, "order_already_paid", None)
+                .store_decline_and_respond(&held, "order_already_paid", None)
                 .await;
         }
         self.charge_and_respond(&held).await
@@ -82,7 +84,7 @@ impl PaymentFlow {
         &self,
         held: &LeasedIdempotencyRecord,
     ) -> Result<ServiceResponse, sqlx::Error> {
-        match self.charge_before_deadline(held).await? {
+        match self.charge_before_lease_expires(held).await? {
             Ok(answer) => Ok(answer),
             Err(NotSent::TooLate) => Ok(ServiceResponse::in_progress_conflict(1)),
             Err(why @ (NotSent::KeyTooOld | NotSent::AskedBefore)) => {
@@ -93,7 +95,7 @@ impl PaymentFlow {
 
     /// Sends the charge and stores its outcome. Every attempt uses the same provider key, and
     /// nothing is sent after the lease has expired.
-    pub(super) async fn charge_before_deadline(
+    pub(super) async fn charge_before_lease_expires(
         &self,
         held: &LeasedIdempotencyRecord,
     ) -> Result<Result<ServiceResponse, NotSent>, sqlx::Error> {
@@ -172,7 +174,7 @@ impl PaymentFlow {
                     .await
             }
             ProviderCallResult::Declined { code, charge } => {
-                self.finish_as_failed(held, &code, charge).await
+                self.store_decline_and_respond(held, &code, charge).await
             }
             ProviderCallResult::Open { .. } => {
                 self.mark_outcome_unknown(held, "the provider's charge is not final yet")
@@ -183,9 +185,10 @@ impl PaymentFlow {
                     .await
             }
             ProviderCallResult::TimedOut
-                if self.records.conduct.has_flaw(Flaw::TimeoutAsFailed) =>
+                if self.records.conduct.has_flaw(ServiceFlaw::TimeoutAsFailed) =>
             {
-                self.finish_as_failed(held, "provider_timeout", None).await
+                self.store_decline_and_respond(held, "provider_timeout", None)
+                    .await
             }
             ProviderCallResult::TimedOut => {
                 self.mark_outcome_unknown(held, "the provider did not respond in time")
@@ -231,7 +234,7 @@ impl PaymentFlow {
         }
     }
 
-    async fn finish_as_failed(
+    async fn store_decline_and_respond(
         &self,
         held: &LeasedIdempotencyRecord,
         why: &str,
@@ -262,12 +265,20 @@ impl PaymentFlow {
         held: &LeasedIdempotencyRecord,
         outcome: StoredPaymentOutcome,
     ) -> Result<ServiceResponse, sqlx::Error> {
-        Ok(match self.records.finish_payment(held, &outcome).await? {
-            FencedUpdateResult::Changed => {
-                ServiceResponse::for_newly_stored_outcome(outcome.code, outcome.body, &held.payment)
-            }
-            FencedUpdateResult::Overtaken => ServiceResponse::in_progress_conflict(1),
-        })
+        Ok(
+            match self
+                .records
+                .store_final_payment_outcome(held, &outcome)
+                .await?
+            {
+                FencedUpdateResult::Changed => ServiceResponse::for_newly_stored_outcome(
+                    outcome.code,
+                    outcome.body,
+                    &held.payment,
+                ),
+                FencedUpdateResult::Overtaken => ServiceResponse::in_progress_conflict(1),
+            },
+        )
     }
 
     pub(super) async fn mark_outcome_unknown(

@@ -42,7 +42,8 @@ pub(super) enum ProviderCallResult {
         code: String,
         charge: Option<String>,
     },
-    /// The charge is not final: it is pending, authorised, or in progress under the same key.
+    /// The charge has no final state yet: it is pending, only authorised, or still being processed under the same
+    /// idempotency key.
     Open {
         http: StatusCode,
         charge: Option<String>,
@@ -51,7 +52,7 @@ pub(super) enum ProviderCallResult {
     Absent,
     /// The provider did not respond within the timeout.
     TimedOut,
-    /// A connection reset, a 5xx status or an invalid response.
+    /// The call to the provider ended with a connection reset, a 5xx status or an invalid response.
     Broken {
         http: Option<StatusCode>,
     },

@@ -22,11 +22,11 @@ use crate::task::AbortOnDropTask;
 
 fn job_definition(job: BackgroundJob) -> JobDefinition {
     match job {
-        BackgroundJob::Relay => relay::JOB,
+        BackgroundJob::Relay => relay::OUTBOX_RELAY_JOB,
         BackgroundJob::Inbox => inbox::JOB,
         BackgroundJob::Checkout => checkout::JOB,
         BackgroundJob::Reconcile => reconcile::JOB,
-        BackgroundJob::Cron => cron::JOB,
+        BackgroundJob::Cron => cron::RECORD_DELETION_JOB,
     }
 }
 
@@ -69,7 +69,7 @@ impl BackgroundJobRunner {
         Self { flow }
     }
 
-    pub(super) fn record_repository(&self) -> &RecordRepository {
+    pub(super) fn idempotency_record_repository(&self) -> &RecordRepository {
         &self.flow.records
     }
 

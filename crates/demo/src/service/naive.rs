@@ -5,25 +5,25 @@ use axum::http::StatusCode;
 use serde_json::{Value, json};
 
 use super::answer::ServiceResponse;
-use super::flaw::Flaw;
+use super::flaw::ServiceFlaw;
 use super::flow::PaymentFlow;
 use super::gateway::ProviderCallResult;
 use super::records::{IncomingPayment, StoredPaymentOutcome};
 
 /// Handles a payment request with the deliberate bugs that are turned on in this service.
-pub(super) async fn handle_request_with_flaws(
+pub(super) async fn handle_payment_with_injected_bugs(
     flow: &PaymentFlow,
     intent: &IncomingPayment,
 ) -> Result<ServiceResponse, sqlx::Error> {
     let conduct = flow.records.conduct;
-    if conduct.has_flaw(Flaw::NoKey) {
+    if conduct.has_flaw(ServiceFlaw::NoKey) {
         return charge_without_idempotency_record(flow, intent)
             .await
             .map(|outcome| response_for_outcome(outcome, intent));
     }
     let (looks, stored_after) = (
-        conduct.has_flaw(Flaw::CheckThenAct),
-        conduct.has_flaw(Flaw::StoredAfter),
+        conduct.has_flaw(ServiceFlaw::CheckThenAct),
+        conduct.has_flaw(ServiceFlaw::StoredAfter),
     );
     if !looks && !stored_after {
         return flow.handle_request(intent).await;
@@ -83,7 +83,9 @@ async fn insert_record_and_charge(
         code,
         body,
     };
-    flow.records.finish_payment(&held, &outcome).await?;
+    flow.records
+        .store_final_payment_outcome(&held, &outcome)
+        .await?;
     Ok(response_for_outcome(outcome, intent))
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 
-use super::flaw::{Flaw, ServiceFlawSet};
+use super::flaw::{ServiceFlaw, ServiceFlawSet};
 use super::flow::PaymentFlow;
 use super::gateway::ProviderGateway;
 use super::meeting::RaceBarriers;
@@ -31,7 +31,7 @@ pub enum RecoveryWorkerMode {
     },
     /// The recovery worker is not running, so no retry request is served.
     Down {
-        /// The reason that is recorded in `service_events`.
+        /// The reason why the recovery worker is not running, as it is recorded in the `service_events` table.
         why: &'static str,
     },
 }
@@ -49,7 +49,7 @@ pub struct ServiceOptions {
     pub recoverer: RecoveryWorkerMode,
     /// The number of recoverer tasks that share the periodic pass over expired leases.
     pub recovery_workers: usize,
-    /// The recoverer's connection options, or `None` to use those of the pods.
+    /// The database connection options of the recovery worker, or `None` to use those of the service's pods.
     pub recoverer_as: Option<PgConnectOptions>,
     /// The recovery policy that the service's recovery worker follows.
     pub policy: Policy,
@@ -113,7 +113,8 @@ pub enum BackgroundJob {
     Checkout,
     /// Imports the provider's settlement reports.
     Reconcile,
-    /// The job that deletes idempotency records if a deliberate bug requires it. The correct service deletes none.
+    /// The cleanup job, which deletes idempotency records only when one of the demo's deliberate bugs calls for that.
+    /// The correct service deletes none.
     Cron,
 }
 
@@ -136,7 +137,7 @@ impl ServiceWorkerConfig {
     ) -> Result<PaymentFlow, LabError> {
         let options = &self.options;
         let (timeout, margin) = (options.provider_timeout, options.policy.key_margin.0);
-        let lease = if options.conduct.has_flaw(Flaw::ShortLease) {
+        let lease = if options.conduct.has_flaw(ServiceFlaw::ShortLease) {
             timeout / 2
         } else {
             options.lease

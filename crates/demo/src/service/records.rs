@@ -150,7 +150,7 @@ pub(super) struct RecordRepository {
     pub(super) pool: PgPool,
     pub(super) who: String,
     pub(super) lease_seconds: f64,
-    /// How long a call to the provider may take.
+    /// The timeout of one call to the provider, in milliseconds.
     pub(super) timeout_ms: i32,
     pub(super) conduct: ServiceFlawSet,
     /// How long the provider's idempotency key can be reused after its first use: its retention minus a safety margin.
@@ -196,7 +196,7 @@ impl RecordRepository {
     }
 
     /// Completes the idempotency record, the payment and the attempt, and writes the outbox event, in one transaction.
-    pub(super) async fn finish_payment(
+    pub(super) async fn store_final_payment_outcome(
         &self,
         held: &LeasedIdempotencyRecord,
         outcome: &StoredPaymentOutcome,

@@ -17,10 +17,10 @@ use super::options::{DEMO_PROVIDER_NAME, RecoveryWorkerMode, ServiceWorkerConfig
 use super::records::{LeasedIdempotencyRecord, NotSent};
 use crate::LabError;
 use crate::task::AbortOnDropTask;
-use payments::evidence::{Evidence, LookupOutcome, Observed};
+use payments::evidence::{Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{Holder, Operator, ProviderName, RecordId};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::{Decision, Step, next_step};
+use payments::recovery::{Decision, RecoveryStep, next_step};
 use payments::time::{Instant, Seconds};
 
 pub use recovery_pass::RecoveryAttemptResult;
@@ -38,30 +38,31 @@ pub(super) struct RecoveryWorker {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum RecoveryWorkerAction {
     /// Mark the payment as paid with this successful charge.
-    Adopt(Observed),
+    Adopt(ObservedCharge),
     /// Mark the payment as failed with this final decline and its reason.
-    Fail(Observed, String),
+    Fail(ObservedCharge, String),
     /// Send the charge to the provider, with the same idempotency key as before.
     Charge,
 }
 
 impl RecoveryWorkerAction {
-    /// Returns the action for a recovery step, or `None` if the recovery worker is not allowed to do anything.
-    fn from_recovery_step(step: &Step) -> Option<Self> {
+    /// Returns the action with which the recovery worker carries out a recovery step, or `None` if that step allows the
+    /// worker no action.
+    fn from_recovery_step(step: &RecoveryStep) -> Option<Self> {
         match step {
-            Step::Adopt { charge } => Some(Self::Adopt(charge.clone())),
-            Step::FinishAsFailed { charge, reason } => {
+            RecoveryStep::Adopt { charge } => Some(Self::Adopt(charge.clone())),
+            RecoveryStep::FinishAsFailed { charge, reason } => {
                 Some(Self::Fail(charge.clone(), reason.clone()))
             }
-            Step::LetRetry => Some(Self::Charge),
+            RecoveryStep::LetRetry => Some(Self::Charge),
             // The last two steps finish a payment without a charge, and need an operator and an
             // approver.
-            Step::Refuse(_)
-            | Step::NothingToDo
-            | Step::LookUpFirst { .. }
-            | Step::Wait { .. }
-            | Step::FinishAsReversed { .. }
-            | Step::FinishAsNotCharged => None,
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => None,
         }
     }
 }
@@ -76,8 +77,8 @@ struct PaymentRecoveryProgress {
 
 /// The delay before a payment whose recovery was refused is looked up at the provider again.
 const REFUSED_RECOVERY_RECHECK_DELAY: Seconds = Seconds(60);
-/// The maximum number of provider look-ups that are kept for one payment. It is well above the two look-ups that must
-/// agree.
+/// The maximum number of provider look-ups that the recovery worker keeps for one payment. It is well above the two
+/// empty look-ups that are needed to prove that nothing was charged.
 const MAX_LOOK_UPS_PER_RECORD: usize = 50;
 
 impl RecoveryWorker {
@@ -175,15 +176,17 @@ impl RecoveryWorker {
         memory.looked_up.push(self.look_up_at_provider(seen).await?);
         let decision = self.decide_recovery_step(before, &memory.looked_up).await?;
         memory.again = match &decision.step {
-            Step::Wait { look_again, .. } => Some(*look_again),
-            Step::Refuse(_) | Step::FinishAsReversed { .. } | Step::FinishAsNotCharged => {
+            RecoveryStep::Wait { look_again, .. } => Some(*look_again),
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => {
                 Some(REFUSED_RECOVERY_RECHECK_DELAY.after(self.flow.records.now().await?))
             }
-            Step::NothingToDo
-            | Step::LookUpFirst { .. }
-            | Step::Adopt { .. }
-            | Step::FinishAsFailed { .. }
-            | Step::LetRetry => None,
+            RecoveryStep::NothingToDo
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Adopt { .. }
+            | RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::LetRetry => None,
         };
         Ok(decision)
     }
@@ -214,7 +217,9 @@ impl RecoveryWorker {
         deed: &RecoveryWorkerAction,
     ) -> Result<Result<ServiceResponse, NotSent>, sqlx::Error> {
         let called = match deed {
-            RecoveryWorkerAction::Charge => return self.flow.charge_before_deadline(held).await,
+            RecoveryWorkerAction::Charge => {
+                return self.flow.charge_before_lease_expires(held).await;
+            }
             RecoveryWorkerAction::Fail(charge, reason) => ProviderCallResult::Declined {
                 code: reason.clone(),
                 charge: Some(charge.provider_ref.as_str().to_owned()),
@@ -267,20 +272,20 @@ impl RecoveryWorker {
 /// Explains why the recovery worker does not carry out the recovery decision.
 fn explain_skipped_recovery(decision: &Decision) -> String {
     let why = match &decision.step {
-        Step::Refuse(refusal) => &refusal.why,
-        Step::LookUpFirst { why } | Step::Wait { why, .. } => why,
-        Step::NothingToDo => "The record is already finished.",
-        Step::FinishAsReversed { .. } => {
+        RecoveryStep::Refuse(refusal) => &refusal.why,
+        RecoveryStep::LookUpFirst { why } | RecoveryStep::Wait { why, .. } => why,
+        RecoveryStep::NothingToDo => "The record is already finished.",
+        RecoveryStep::FinishAsReversed { .. } => {
             "The charge was refunded and another payment paid the order. Marking this \
              payment as reversed needs an operator and an approver."
         }
-        Step::FinishAsNotCharged => {
+        RecoveryStep::FinishAsNotCharged => {
             "Nothing was charged, and the idempotency key has expired at the provider. \
              Marking this payment as not charged needs an operator and an approver."
         }
-        Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::LetRetry => {
-            "The record changed while the recoverer was checking it."
-        }
+        RecoveryStep::Adopt { .. }
+        | RecoveryStep::FinishAsFailed { .. }
+        | RecoveryStep::LetRetry => "The record changed while the recoverer was checking it.",
     };
     format!("row {}: {why}", decision.row)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::http::HeaderMap;
 use sha2::{Digest, Sha256};
 
-use super::answer::{Replayed, ServiceResponse};
+use super::answer::{ResponseIsReplay, ServiceResponse};
 use super::flow::PaymentFlow;
 use super::records::IncomingPayment;
 use payments::text;
@@ -38,7 +38,7 @@ pub(super) struct ApiRequestLogEntry<'a> {
     pub(super) order: &'a str,
     pub(super) key: Option<&'a str>,
     pub(super) intent: Option<&'a IncomingPayment>,
-    /// The scope of the idempotency record that the response came from.
+    /// The scope (tenant) of the idempotency record that supplied the response to this request.
     pub(super) answered_scope: Option<&'a str>,
 }
 
@@ -62,7 +62,7 @@ pub(super) async fn log_api_request(
     .bind(asked.intent.map(|intent| &intent.currency))
     .bind(asked.intent.map(|intent| &intent.fingerprint))
     .bind(i32::from(answer.code.as_u16()))
-    .bind(answer.replayed == Replayed::Yes)
+    .bind(answer.replayed == ResponseIsReplay::Yes)
     .bind(answer.payment.as_ref().and(asked.answered_scope))
     .bind(asked.answered_scope.and(answer.payment.as_ref()))
     .bind(&flow.records.who)

@@ -40,7 +40,7 @@ fn create_index_statements(conduct: ServiceFlawSet) -> Vec<String> {
     let built = definitions.map(|definition| definition.replace("INDEX CONCURRENTLY ", "INDEX "));
     built
         .filter(|definition| {
-            conduct.has_no_server_flaws() || !definition.starts_with("CREATE UNIQUE ")
+            conduct.has_no_service_side_flaws() || !definition.starts_with("CREATE UNIQUE ")
         })
         .collect()
 }
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_index_is_built_and_a_flawed_service_lacks_the_unique_one() {
+    fn naive_service_gets_every_index_except_the_unique_paid_order_index() {
         let unique =
             |definition: &&String| definition.contains("UNIQUE INDEX uq_payment_order_succeeded");
         let (correct, naive) = (

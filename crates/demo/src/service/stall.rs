@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use crate::locked::Locked;
+use crate::locked::MutexWrapper;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InjectedHangPoint {
@@ -46,11 +46,11 @@ struct InjectedHang {
 
 /// The point at which a worker is made to hang, for each order. All workers of a service share it.
 #[derive(Debug, Clone, Default)]
-pub struct HangInjector(Arc<Locked<HashMap<String, InjectedHang>>>);
+pub struct HangInjector(Arc<MutexWrapper<HashMap<String, InjectedHang>>>);
 
 impl HangInjector {
     /// Makes the next request for `order` hang at `point` until its pod is killed.
-    pub fn set_hang_point(&self, order: &str, point: InjectedHangPoint) {
+    pub fn hang_next_request_for_order(&self, order: &str, point: InjectedHangPoint) {
         let stall = InjectedHang {
             point,
             reached: InjectedHangState::NotYet,

@@ -40,7 +40,7 @@ const MAX_BODY_BYTES: usize = 64 * 1024;
 /// The maximum number of characters that are stored of each field of a webhook event whose signature is not valid.
 const MAX_UNVERIFIED_WEBHOOK_FIELD_CHARS: usize = 80;
 
-/// An event as it is sent.
+/// The body of a webhook event, as the provider sends it to the demo service.
 #[derive(Debug, Clone, Deserialize)]
 pub(super) struct IncomingWebhookEvent {
     pub(super) id: String,

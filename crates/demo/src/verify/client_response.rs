@@ -8,7 +8,7 @@ use serde_json::Value;
 /// The result of a client's request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClientResponse {
-    /// The service responded.
+    /// The payment service sent an HTTP response to the client's request.
     Answer {
         code: u16,
         /// The JSON body of the response. It is null if the body was missing or empty.

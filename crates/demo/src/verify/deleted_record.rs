@@ -48,7 +48,7 @@ async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservation
         .provider_control()
         .count_succeeded_or_open_charges(stand.order_id());
     if many == 1 {
-        seen.extend(stand.describe_if_provider_has_charge(&retry));
+        seen.extend(stand.describe_response_charge_match(&retry));
     }
     seen.push(format_charge_count(many));
     Ok(ScenarioObservations(seen))

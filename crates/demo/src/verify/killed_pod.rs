@@ -37,7 +37,7 @@ async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservation
         live.to_string(),
         after.to_string(),
     ])];
-    seen.extend(stand.describe_if_provider_has_charge(&after));
+    seen.extend(stand.describe_response_charge_match(&after));
     seen.push(format_charge_count(
         stand
             .provider_control()

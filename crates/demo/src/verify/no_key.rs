@@ -10,14 +10,14 @@ use super::{
     ClientResponse, ComparisonScenario, ScenarioExpectation, ScenarioFixture, ScenarioObservations,
 };
 use crate::LabError;
-use crate::service::{Flaw, ServiceFlawSet};
+use crate::service::{ServiceFlaw, ServiceFlawSet};
 
 pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
     name: "no key at all",
     what: "The client times out after 500 ms because the provider is slower, and then retries once.",
     provider_timeout: Duration::from_mins(1),
     naive: Some(ScenarioExpectation {
-        conduct: ServiceFlawSet(&[Flaw::NoKey]),
+        conduct: ServiceFlawSet(&[ServiceFlaw::NoKey]),
         expected: &["timeout, then timeout", "2 charges"],
     }),
     correct: None,
@@ -56,7 +56,7 @@ async fn pay_with_client_timeout(
         stand.wait_for_blocked_requests(calls).await
     };
     tokio::select! {
-        response = stand.send_payment(pod, SendIdempotencyKey::No, 100) => Ok(response),
+        response = stand.send_payment_request(pod, SendIdempotencyKey::No, 100) => Ok(response),
         left = leave => left.map(|()| ClientResponse::GaveUp),
     }
 }

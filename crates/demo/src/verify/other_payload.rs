@@ -22,12 +22,18 @@ pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
         conduct: ServiceFlawSet::CORRECT,
         expected: &["201, then 422", "1 charge"],
     }),
-    script: |stand| run_scenario(stand).boxed(),
+    script: |stand| reuse_key_with_different_amount(stand).boxed(),
 };
 
-async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservations, LabError> {
-    let first = stand.send_payment(0, SendIdempotencyKey::Yes, 100).await;
-    let second = stand.send_payment(1, SendIdempotencyKey::Yes, 250).await;
+async fn reuse_key_with_different_amount(
+    stand: &mut ScenarioFixture,
+) -> Result<ScenarioObservations, LabError> {
+    let first = stand
+        .send_payment_request(0, SendIdempotencyKey::Yes, 100)
+        .await;
+    let second = stand
+        .send_payment_request(1, SendIdempotencyKey::Yes, 250)
+        .await;
     let many = stand
         .provider_control()
         .count_succeeded_or_open_charges(stand.order_id());

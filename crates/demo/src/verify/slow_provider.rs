@@ -48,7 +48,7 @@ async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservation
         first.to_string(),
         retry.to_string(),
     ])];
-    seen.extend(stand.describe_if_provider_has_charge(&retry));
+    seen.extend(stand.describe_response_charge_match(&retry));
     seen.push(stand.describe_record_status().await?);
     seen.push(format_charge_count(
         stand

@@ -47,8 +47,8 @@ pub(super) enum SendIdempotencyKey {
 }
 
 impl ScenarioFixture {
-    /// Starts the service and waits until every pod has opened its connections. `run` makes the
-    /// order id and key unique.
+    /// Starts the demo payment service and waits until every pod has opened its connections. The number `run` makes the
+    /// order id and the idempotency key unique.
     pub(super) async fn start_service(
         database: &PgConnectOptions,
         row: &ComparisonScenario,
@@ -104,11 +104,11 @@ impl ScenarioFixture {
 
     /// Sends the scenario's standard payment, which has an amount of 100 and the run's idempotency key.
     pub(super) fn send_default_payment(&self, pod: usize) -> BoxFuture<'static, ClientResponse> {
-        self.send_payment(pod, SendIdempotencyKey::Yes, 100)
+        self.send_payment_request(pod, SendIdempotencyKey::Yes, 100)
     }
 
     /// Sends a payment of `amount`. The response may be awaited later, or never.
-    pub(super) fn send_payment(
+    pub(super) fn send_payment_request(
         &self,
         pod: usize,
         keyed: SendIdempotencyKey,
@@ -158,8 +158,8 @@ impl ScenarioFixture {
         )))
     }
 
-    /// Awaits the future `alone`. Returns `None` if a second charge request reaches the provider first, as happens with
-    /// a flawed service.
+    /// Awaits the future `alone` and returns its output. Returns `None` if a second charge request for the order
+    /// reaches the provider first, as happens when the service has a deliberate bug.
     pub(super) async fn await_unless_duplicate_charge<T>(
         &self,
         alone: impl Future<Output = T>,
@@ -201,7 +201,7 @@ impl ScenarioFixture {
         point: InjectedHangPoint,
     ) -> Result<ClientResponse, LabError> {
         let stalls = self.service.hang_injection_handle();
-        stalls.set_hang_point(&self.order, point);
+        stalls.hang_next_request_for_order(&self.order, point);
         let asking = tokio::spawn(self.send_default_payment(1));
         if !stalls
             .wait_until_request_hangs(&self.order, SCENARIO_WAIT_TIMEOUT)
@@ -218,7 +218,7 @@ impl ScenarioFixture {
 
     /// Describes whether the charge in a response is one that the provider has for the order.
     /// Returns `None` if the response names no charge.
-    pub(super) fn describe_if_provider_has_charge(
+    pub(super) fn describe_response_charge_match(
         &self,
         response: &ClientResponse,
     ) -> Option<String> {

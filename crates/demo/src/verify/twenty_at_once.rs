@@ -35,7 +35,7 @@ async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservation
     // key. The correct service never reaches this barrier.
     stand
         .race_barriers()
-        .set_barrier(stand.order_id(), CONCURRENT_REQUESTS_PER_BURST);
+        .pause_requests_until_all_arrive(stand.order_id(), CONCURRENT_REQUESTS_PER_BURST);
     let mut waiting: FuturesUnordered<_> = (0..CONCURRENT_REQUESTS_PER_BURST)
         .map(|nth| tokio::spawn(stand.send_default_payment(nth % 2)))
         .collect();

@@ -24,7 +24,7 @@ pub struct ApproverInvitation {
     _own: Option<TempDir>,
 }
 
-/// The details that a second console needs to join a demo.
+/// The connection details that a second console needs to join a running demo as the approver.
 #[derive(Debug)]
 pub struct ApproverConnectionDetails {
     /// The address of the database, with the approver's database user.
@@ -103,7 +103,7 @@ impl ApproverInvitation {
     }
 
     /// The directory to pass to `unstuck demo --join`.
-    pub fn directory(&self) -> &Path {
+    pub fn join_file_directory(&self) -> &Path {
         self.file.parent().unwrap_or(&self.file)
     }
 }
@@ -161,7 +161,7 @@ mod tests {
 
     use super::*;
 
-    fn seat() -> ApproverConnectionDetails {
+    fn sample_approver_details() -> ApproverConnectionDetails {
         let database = SecretString::from("postgres://lee:hunter2@127.0.0.1:1/d".to_owned());
         ApproverConnectionDetails {
             database,
@@ -172,11 +172,12 @@ mod tests {
     }
 
     #[test]
-    fn a_seat_is_found_by_its_owner_and_gone_with_its_world() {
+    fn join_file_is_private_and_removed_on_drop() {
         let server = tempfile::tempdir().unwrap();
         for place in [Some(server.path()), None] {
-            let open = ApproverInvitation::write_join_file(place, &seat()).unwrap();
-            let directory = open.directory().to_owned();
+            let open =
+                ApproverInvitation::write_join_file(place, &sample_approver_details()).unwrap();
+            let directory = open.join_file_directory().to_owned();
             let mode = fs::metadata(directory.join(JOIN_FILE_NAME))
                 .unwrap()
                 .permissions()
@@ -185,7 +186,7 @@ mod tests {
             let found = ApproverConnectionDetails::read_from_directory(&directory).unwrap();
             assert_eq!(
                 (found.first.as_str(), found.database.expose_secret()),
-                ("dana", seat().database.expose_secret())
+                ("dana", sample_approver_details().database.expose_secret())
             );
             assert!(!format!("{found:?}{open:?}").contains("hunter2"));
             drop(open);
@@ -197,11 +198,14 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_others_may_touch_or_another_version_wrote_is_not_trusted() {
+    fn join_file_with_loose_permissions_or_other_version_is_rejected() {
         let server = tempfile::tempdir().unwrap();
-        let open = ApproverInvitation::write_join_file(Some(server.path()), &seat()).unwrap();
+        let open =
+            ApproverInvitation::write_join_file(Some(server.path()), &sample_approver_details())
+                .unwrap();
         assert!(
-            ApproverInvitation::write_join_file(Some(server.path()), &seat()).is_err(),
+            ApproverInvitation::write_join_file(Some(server.path()), &sample_approver_details())
+                .is_err(),
             "never over a file that is there"
         );
         let file = server.path().join(JOIN_FILE_NAME);

@@ -37,8 +37,8 @@ pub struct DemoEnvironmentOptions {
 }
 
 impl DemoEnvironmentOptions {
-    /// The options of `unstuck demo`: a server chosen by the environment, traffic, and a short
-    /// delay before the incident.
+    /// Returns the options that `unstuck demo` uses: environment variables choose the PostgreSQL server, simulated
+    /// traffic is on, and the incident starts after a short delay.
     pub fn for_demo_command(incident: &'static Incident) -> Self {
         Self {
             incident: Some(incident),

@@ -1,13 +1,13 @@
 //! Which words a column may hold.
 
-use crate::Column;
+use crate::CatalogueColumn;
 
 #[test]
 fn allowed_values_are_read_from_check() {
     let checked = |rule: &str| {
-        Column {
+        CatalogueColumn {
             checks: vec![rule.to_owned()],
-            ..Column::default()
+            ..CatalogueColumn::default()
         }
         .known_values()
     };
@@ -20,11 +20,11 @@ fn allowed_values_are_read_from_check() {
 }
 
 #[test]
-fn a_comment_may_explain_the_values() {
+fn status_values_are_parsed_from_the_column_comment() {
     let comment = Some("Status: 0 = pending, 1 = paid (card), 2 = failed".to_owned());
-    let words = Column {
+    let words = CatalogueColumn {
         comment,
-        ..Column::default()
+        ..CatalogueColumn::default()
     }
     .values_explained_in_comment();
     assert_eq!(

@@ -1,6 +1,6 @@
 //! Writes the values that need `{ sql = "…" }`: encoded documents, times with an offset, and counters.
 
-use rehearsal::value::{DocumentEncoding, TimeForm};
+use rehearsal::value::{DocumentEncoding, StoredTimestampFormat};
 use serde_json::{Value, json};
 
 use crate::catalogue::quote_sql_literal;
@@ -8,7 +8,8 @@ use crate::catalogue::quote_sql_literal;
 /// The units in which a time offset is written as an SQL interval, each with its length in seconds.
 const INTERVAL_UNITS: &[(&str, i64)] = &[("hours", 3_600), ("minutes", 60)];
 
-/// The maximum number of seconds by which a time offset is rounded.
+/// The maximum number of seconds by which a time offset may change when it is rounded to whole hours or minutes for an
+/// SQL interval.
 const MAX_ROUNDING_SECONDS: i64 = 120;
 
 pub(super) fn sql_expression_value(sql: &str) -> Value {
@@ -21,7 +22,7 @@ fn expression_sql_text(value: &Value) -> Option<&str> {
     fields.get("sql")?.as_str()
 }
 
-/// Renders a value that a resume writes as an SQL argument of `jsonb_build_object`.
+/// Converts a value that a resume writes into SQL that can be passed as an argument to `jsonb_build_object`.
 pub(super) fn jsonb_argument_sql(value: &Value) -> String {
     if let Some(sql) = expression_sql_text(value) {
         return format!("({sql})");
@@ -52,7 +53,7 @@ pub(super) fn jsonb_argument_sql(value: &Value) -> String {
 }
 
 /// Returns the SQL expression that writes a JSON document in this encoding.
-pub(super) fn encoded_document_value(encoding: DocumentEncoding, value: &Value) -> Value {
+pub(super) fn sql_value_for_encoded_json(encoding: DocumentEncoding, value: &Value) -> Value {
     let text = format!("{}::text", jsonb_argument_sql(value));
     let bytes = format!("convert_to({text}, 'UTF8')");
     sql_expression_value(&match encoding {
@@ -64,7 +65,7 @@ pub(super) fn encoded_document_value(encoding: DocumentEncoding, value: &Value) 
 }
 
 /// Returns the configuration value for the time `offset` seconds after `{now}`.
-pub(super) fn now_plus_offset_value(form: TimeForm, offset: i64) -> Value {
+pub(super) fn now_plus_offset_value(form: StoredTimestampFormat, offset: i64) -> Value {
     let rounded = INTERVAL_UNITS.iter().find_map(|(unit, seconds)| {
         let count = (offset + seconds / 2).div_euclid(*seconds);
         ((offset - count * seconds).abs() <= MAX_ROUNDING_SECONDS).then_some((count, unit))
@@ -74,12 +75,16 @@ pub(super) fn now_plus_offset_value(form: TimeForm, offset: i64) -> Value {
         Some(_) | None => "{now}".to_owned(),
     };
     match form {
-        TimeForm::Zoned | TimeForm::Local if instant == "{now}" => instant.into(),
-        TimeForm::Zoned | TimeForm::Local => sql_expression_value(&instant),
-        TimeForm::EpochSeconds => {
+        StoredTimestampFormat::Zoned | StoredTimestampFormat::Local if instant == "{now}" => {
+            instant.into()
+        }
+        StoredTimestampFormat::Zoned | StoredTimestampFormat::Local => {
+            sql_expression_value(&instant)
+        }
+        StoredTimestampFormat::EpochSeconds => {
             sql_expression_value(&format!("extract(epoch FROM {instant})::bigint"))
         }
-        TimeForm::EpochMillis => {
+        StoredTimestampFormat::EpochMillis => {
             sql_expression_value(&format!("(extract(epoch FROM {instant}) * 1000)::bigint"))
         }
     }
@@ -92,32 +97,35 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_expression_is_one_that_finish_accepts() {
-        let body = json!({"id": "{payment}", "it's": "a 'b'", "self": "/pay/{ref}", "tags": [true, 2], "at": now_plus_offset_value(TimeForm::EpochMillis, 0)});
+    fn generated_sql_is_valid_in_finish_config() {
+        let body = json!({"id": "{payment}", "it's": "a 'b'", "self": "/pay/{ref}", "tags": [true, 2], "at": now_plus_offset_value(StoredTimestampFormat::EpochMillis, 0)});
         let values = [
             DocumentEncoding::Json,
             DocumentEncoding::Base64,
             DocumentEncoding::Bytes,
         ]
-        .map(|one| encoded_document_value(one, &body));
-        for value in values
-            .iter()
-            .chain(&[now_plus_offset_value(TimeForm::EpochSeconds, 900)])
-        {
+        .map(|one| sql_value_for_encoded_json(one, &body));
+        for value in values.iter().chain(&[now_plus_offset_value(
+            StoredTimestampFormat::EpochSeconds,
+            900,
+        )]) {
             Expression::parse(expression_sql_text(value).unwrap())
                 .unwrap_or_else(|why| panic!("{value}: {why}"));
         }
     }
 
     #[test]
-    fn an_offset_is_rounded_to_the_unit_that_a_person_would_write() {
-        assert_eq!(now_plus_offset_value(TimeForm::Zoned, 3), json!("{now}"));
+    fn offset_from_now_is_rounded_to_whole_hours_or_minutes() {
         assert_eq!(
-            now_plus_offset_value(TimeForm::Zoned, 86_397),
+            now_plus_offset_value(StoredTimestampFormat::Zoned, 3),
+            json!("{now}")
+        );
+        assert_eq!(
+            now_plus_offset_value(StoredTimestampFormat::Zoned, 86_397),
             sql_expression_value("{now} + interval '24 hours'")
         );
         assert_eq!(
-            now_plus_offset_value(TimeForm::Local, 901),
+            now_plus_offset_value(StoredTimestampFormat::Local, 901),
             sql_expression_value("{now} + interval '15 minutes'")
         );
     }

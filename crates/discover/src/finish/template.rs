@@ -7,25 +7,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
-use rehearsal::history::OperationRowKind;
+use rehearsal::history::PaymentOperationRowKind;
 use rehearsal::value::{
-    DocumentEncoding, StoredTime, decode_json_document, decoded_or_original, is_uuid,
+    DocumentEncoding, StoredTime, decode_if_json_document, decode_json_document, is_uuid,
     timestamp_tolerance_seconds,
 };
 use serde_json::{Map, Value};
 
 use super::{CompletedPaymentExample, ExamplePaymentOutcome, sql};
-use crate::Discovery;
-use crate::catalogue::{Column, ColumnTypeKind};
+use crate::DiscoveredDatabase;
+use crate::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::lexicon::WordMeaning as S;
 use crate::names::{name_meanings, split_name_into_words};
 use crate::row;
 use crate::states::state_implied_by_name;
 
-/// Stands for a value that a person has to supply. It is not a placeholder, so a configuration that has it is refused.
+/// The marker for a value that the user still has to fill in. It is not a valid placeholder, so a configuration that
+/// contains it is refused.
 pub const FILL_IN_MARKER: &str = "{FILL_IN}";
 
-/// Words of fixed messages and URL paths that the lexicon of table and column names does not have.
+/// Words that occur in a service's fixed messages and URL paths, and that are missing from the lexicon used for table
+/// and column names.
 const COMMON_MESSAGE_WORDS: &str =
     "a an the your was is has been not be could successfully funds thank you please again none v";
 
@@ -48,36 +50,37 @@ enum PlaceholderOrigin {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum PlaceholderConversion {
     None,
-    /// The column holds major currency units, and the placeholder's value is in minor units.
+    /// The column that supplies the value holds major currency units, and the value is converted to minor units for the
+    /// placeholder.
     Minor,
     Lowercase,
     Uppercase,
 }
 
-/// A placeholder, and the column that holds its value in an example operation.
+/// A template placeholder, together with the column from which its value is read in the rows of a sampled payment.
 struct PlaceholderSource {
     placeholder: String,
     owner: PlaceholderOrigin,
     column: String,
     conversion: PlaceholderConversion,
-    /// The usual meanings of the words in the name of a field that holds this placeholder's value.
+    /// The word meanings that are typical of the name of a column or JSON key that holds this placeholder's value.
     senses: &'static [S],
 }
 
-/// Each template placeholder with the row and mapped field that hold its value, and the meanings of names that suggest
-/// it. The first one that fits is used.
+/// The template placeholders, such as `{order}`. Each entry has the placeholder, the row and the mapped field that hold
+/// its value, and the word meanings in a name that suggest it; the first entry that fits is used.
 const PLACEHOLDER_DEFINITIONS: &[(&str, PlaceholderOrigin, &str, &[S])] = &[
     (
         "{ref}",
         PlaceholderOrigin::Payment,
         "provider_ref",
-        CHARGE_ID_MEANINGS,
+        CHARGE_ID_COLUMN_NAME_HINTS,
     ),
     (
         "{ref}",
         PlaceholderOrigin::Record,
         "provider_ref",
-        CHARGE_ID_MEANINGS,
+        CHARGE_ID_COLUMN_NAME_HINTS,
     ),
     (
         "{order}",
@@ -95,13 +98,13 @@ const PLACEHOLDER_DEFINITIONS: &[(&str, PlaceholderOrigin, &str, &[S])] = &[
         "{payment}",
         PlaceholderOrigin::Payment,
         "id",
-        PAYMENT_MEANINGS,
+        PAYMENT_WORD_MEANINGS,
     ),
     (
         "{payment}",
         PlaceholderOrigin::Record,
         "payment_id",
-        PAYMENT_MEANINGS,
+        PAYMENT_WORD_MEANINGS,
     ),
     (
         "{amount}",
@@ -124,11 +127,13 @@ const PLACEHOLDER_DEFINITIONS: &[(&str, PlaceholderOrigin, &str, &[S])] = &[
     ("{scope}", PlaceholderOrigin::Record, "scope", &[S::Tenant]),
 ];
 
-const CHARGE_ID_MEANINGS: &[S] = &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef];
-const PAYMENT_MEANINGS: &[S] = &[S::Payment, S::Movement];
+const CHARGE_ID_COLUMN_NAME_HINTS: &[S] =
+    &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef];
+const PAYMENT_WORD_MEANINGS: &[S] = &[S::Payment, S::Movement];
 const AMOUNT_MEANINGS: &[S] = &[S::Amount, S::Total, S::Minor];
 
-/// The mapped fields whose columns change when a payment is completed, so that their old values are of no use.
+/// The column roles whose values change when a payment is completed. Their old values are of no use as placeholders in
+/// a proposed `[finish]` value.
 const FIELDS_CHANGED_ON_COMPLETION: &[&str] = &[
     "status",
     "recovery_point",
@@ -138,21 +143,21 @@ const FIELDS_CHANGED_ON_COMPLETION: &[&str] = &[
     "updated_at",
 ];
 
-pub(super) struct ValueTemplateBuilder<'a> {
+pub(super) struct ColumnValueTemplateBuilder<'a> {
     pub(super) outcome: ExamplePaymentOutcome,
     pub(super) changes: &'a InferredColumnChanges,
-    found: &'a Discovery,
+    found: &'a DiscoveredDatabase,
     facts: Vec<PlaceholderSource>,
 }
 
-impl<'a> ValueTemplateBuilder<'a> {
+impl<'a> ColumnValueTemplateBuilder<'a> {
     pub(super) fn new(
-        found: &'a Discovery,
+        found: &'a DiscoveredDatabase,
         outcome: ExamplePaymentOutcome,
         changes: &'a InferredColumnChanges,
     ) -> Self {
         let mut facts = mapped_field_placeholders(found);
-        facts.extend(charge_placeholders());
+        facts.extend(placeholders_from_provider_charge());
         facts.extend(column_placeholders(found, changes));
         Self {
             outcome,
@@ -168,7 +173,7 @@ impl<'a> ValueTemplateBuilder<'a> {
 
     pub(super) fn template_for_column(
         &self,
-        column: &Column,
+        column: &CatalogueColumn,
         samples: &[ExampleValue<'_>],
     ) -> Value {
         let is_expiry = name_meanings(&column.name).contains(&Some(S::Until));
@@ -197,7 +202,10 @@ impl<'a> ValueTemplateBuilder<'a> {
                 (_, Some(DocumentEncoding::Json | DocumentEncoding::Bytes))
                     if column.kind() != ColumnTypeKind::Json =>
                 {
-                    self.template_for_value(&path, &nested_samples(samples, decoded_or_original))
+                    self.template_for_value(
+                        &path,
+                        &extract_part_of_each_sample(samples, decode_if_json_document),
+                    )
                 }
                 (unknown, _) if unknown == FILL_IN_MARKER => self
                     .placeholder_by_column_name(column, samples)
@@ -208,7 +216,7 @@ impl<'a> ValueTemplateBuilder<'a> {
     }
 
     /// Returns a template for the JSON keys that the service changes when it completes a payment.
-    pub(super) fn template_for_changed_keys(
+    pub(super) fn template_for_changed_json_keys(
         &self,
         path: &[&str],
         keys: &BTreeMap<String, ColumnChangeOnCompletion>,
@@ -218,8 +226,8 @@ impl<'a> ValueTemplateBuilder<'a> {
             return FILL_IN_MARKER.into();
         }
         let field = |(key, change): (&String, &ColumnChangeOnCompletion)| {
-            let samples = nested_samples(samples, |value| {
-                decoded_or_original(value)
+            let samples = extract_part_of_each_sample(samples, |value| {
+                decode_if_json_document(value)
                     .get(key)
                     .cloned()
                     .unwrap_or_default()
@@ -229,7 +237,7 @@ impl<'a> ValueTemplateBuilder<'a> {
                 ColumnChangeOnCompletion::Keys(keys)
                     if common_json_encoding(&samples).is_none() =>
                 {
-                    self.template_for_changed_keys(&path, keys, &samples)
+                    self.template_for_changed_json_keys(&path, keys, &samples)
                 }
                 ColumnChangeOnCompletion::Keys(_)
                 | ColumnChangeOnCompletion::Set { .. }
@@ -242,11 +250,11 @@ impl<'a> ValueTemplateBuilder<'a> {
         Value::Object(keys.iter().map(field).collect())
     }
 
-    /// Returns the placeholder of the idempotency record's column with the same name. That is the best guess for
-    /// payments that could not be paired with their records.
+    /// Returns the placeholder for the idempotency record's column that has the same name as `column`. This is the best
+    /// guess when none of the sampled payments could be paired with its idempotency record.
     fn placeholder_by_column_name(
         &self,
-        column: &Column,
+        column: &CatalogueColumn,
         samples: &[ExampleValue<'_>],
     ) -> Option<Value> {
         let is_unpaired = samples
@@ -260,8 +268,8 @@ impl<'a> ValueTemplateBuilder<'a> {
             .map(|fact| fact.placeholder.as_str().into())
     }
 
-    /// Returns the template for the samples of one value. `path` is the column's name followed by the JSON keys that
-    /// lead to the value.
+    /// Infers a template with placeholders from the values that the sampled payments have in one column or JSON field.
+    /// `path` is the column's name followed by the JSON keys that lead to the field.
     fn template_for_value(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Value {
         let Some(first) = samples.first() else {
             return FILL_IN_MARKER.into();
@@ -277,18 +285,21 @@ impl<'a> ValueTemplateBuilder<'a> {
             return self.template_for_array(path, items.len(), samples);
         }
         if let Some(encoding) = common_json_encoding(samples) {
-            return sql::encoded_document_value(
+            return sql::sql_value_for_encoded_json(
                 encoding,
-                &self.template_for_value(path, &nested_samples(samples, decoded_or_original)),
+                &self.template_for_value(
+                    path,
+                    &extract_part_of_each_sample(samples, decode_if_json_document),
+                ),
             );
         }
         if samples.iter().all(|sample| sample.value.is_null()) {
             return "{null}".into();
         }
-        self.matching_placeholder(path, samples)
+        self.placeholder_matching_all_samples(path, samples)
             .or_else(|| self.decline_reason_placeholder(path, samples))
             .or_else(|| template_for_time_offset(samples))
-            .or_else(|| self.constant_if_safe_to_copy(path, samples))
+            .or_else(|| self.shared_value_if_safe_to_copy(path, samples))
             .or_else(|| self.template_for_url_path(path, samples))
             .or_else(|| new_uuid_placeholder(path, samples))
             .unwrap_or(FILL_IN_MARKER.into())
@@ -309,7 +320,9 @@ impl<'a> ValueTemplateBuilder<'a> {
         let item = |nth| {
             self.template_for_value(
                 path,
-                &nested_samples(samples, |list| list.get(nth).cloned().unwrap_or_default()),
+                &extract_part_of_each_sample(samples, |list| {
+                    list.get(nth).cloned().unwrap_or_default()
+                }),
             )
         };
         Value::Array((0..length).map(item).collect())
@@ -325,8 +338,9 @@ impl<'a> ValueTemplateBuilder<'a> {
             return FILL_IN_MARKER.into();
         }
         let field = |key: &String| {
-            let inner =
-                nested_samples(samples, |value| value.get(key).cloned().unwrap_or_default());
+            let inner = extract_part_of_each_sample(samples, |value| {
+                value.get(key).cloned().unwrap_or_default()
+            });
             let path = [path, &[key.as_str()]].concat();
             (key.clone(), self.template_for_value(&path, &inner))
         };
@@ -334,13 +348,17 @@ impl<'a> ValueTemplateBuilder<'a> {
     }
 
     /// Returns the placeholder whose value equals the sampled value in every example.
-    fn matching_placeholder(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
+    fn placeholder_matching_all_samples(
+        &self,
+        path: &[&str],
+        samples: &[ExampleValue<'_>],
+    ) -> Option<Value> {
         let name = path.last()?;
         // Inside a document a placeholder keeps its column's type, so it cannot stand for "12" where the column has 12.
         let has_type = |fact: &PlaceholderSource, sample: &ExampleValue<'_>| {
             path.len() == 1
                 || fact
-                    .value_in_example(sample.operation)
+                    .value_in_sample_payment(sample.operation)
                     .map(Value::is_string)
                     == Some(sample.value.is_string())
         };
@@ -353,15 +371,15 @@ impl<'a> ValueTemplateBuilder<'a> {
                     .all(|sample| fact.matches_sample(sample) && has_type(fact, sample))
             })
             .collect();
-        let by_name = equal.iter().find(|fact| fact.is_suggested_by_name(name));
+        let by_name = equal.iter().find(|fact| fact.matches_field_name(name));
         let by_value = equal.first().filter(|_| has_distinctive_values(samples));
         by_name
             .or(by_value)
             .map(|fact| fact.placeholder.as_str().into())
     }
 
-    /// Returns `{reason}` for a decline code, which differs from one failure to the next even if all examples have the
-    /// same one.
+    /// Returns the placeholder `{reason}` if the sampled values are decline codes. Such a code differs from one failure
+    /// to the next, even if all examples happen to have the same one.
     fn decline_reason_placeholder(
         &self,
         path: &[&str],
@@ -388,7 +406,7 @@ impl<'a> ValueTemplateBuilder<'a> {
             .then(|| "{reason}".into())
     }
 
-    fn constant_if_safe_to_copy(
+    fn shared_value_if_safe_to_copy(
         &self,
         path: &[&str],
         samples: &[ExampleValue<'_>],
@@ -433,7 +451,7 @@ impl<'a> ValueTemplateBuilder<'a> {
             .filter(|fact| ids.contains(&fact.placeholder.as_str()));
         facts.find_map(|fact| {
             let prefix = |sample: &ExampleValue<'_>| {
-                let id = row::scalar_text(fact.value_in_example(sample.operation)?)?;
+                let id = row::scalar_text(fact.value_in_sample_payment(sample.operation)?)?;
                 let prefix = sample.value.as_str()?.strip_suffix(&id)?;
                 Some(prefix.to_owned())
             };
@@ -450,7 +468,10 @@ impl<'a> ValueTemplateBuilder<'a> {
 }
 
 impl PlaceholderSource {
-    fn value_in_example<'o>(&self, operation: &'o CompletedPaymentExample) -> Option<&'o Value> {
+    fn value_in_sample_payment<'o>(
+        &self,
+        operation: &'o CompletedPaymentExample,
+    ) -> Option<&'o Value> {
         let row = match self.owner {
             PlaceholderOrigin::Record => operation.record.as_ref(),
             PlaceholderOrigin::Payment => operation.payment.as_ref(),
@@ -460,7 +481,7 @@ impl PlaceholderSource {
     }
 
     fn matches_sample(&self, sample: &ExampleValue<'_>) -> bool {
-        let Some(own) = self.value_in_example(sample.operation) else {
+        let Some(own) = self.value_in_sample_payment(sample.operation) else {
             return false;
         };
         match (self.conversion, own.as_f64(), sample.value.as_f64()) {
@@ -478,29 +499,29 @@ impl PlaceholderSource {
             (PlaceholderConversion::None, Some(own), Some(other)) => own.total_cmp(&other).is_eq(),
             (PlaceholderConversion::None, ..) => {
                 *own == sample.value
-                    || is_copied_time(own, sample)
+                    || is_same_time_in_other_format(own, sample)
                     || row::scalar_text(own)
                         .is_some_and(|own| Some(own) == row::scalar_text(&sample.value))
             }
         }
     }
 
-    fn is_suggested_by_name(&self, name: &str) -> bool {
+    fn matches_field_name(&self, name: &str) -> bool {
         let mut meanings = name_meanings(name).into_iter().flatten();
         split_name_into_words(name) == split_name_into_words(&self.column)
             || meanings.any(|sense| self.senses.contains(&sense))
     }
 }
 
-/// Whether a sample repeats a time in another notation, such as with `Z` or in milliseconds.
-fn is_copied_time(original: &Value, sample: &ExampleValue<'_>) -> bool {
-    let read = |value| StoredTime::from_stored_value(value, sample.operation.finished_at?.0);
+/// Whether the sampled value is the same time as `original` in another notation, such as with `Z` or in milliseconds.
+fn is_same_time_in_other_format(original: &Value, sample: &ExampleValue<'_>) -> bool {
+    let read = |value| StoredTime::parse_from_json_value(value, sample.operation.finished_at?.0);
     let times = read(&sample.value).zip(read(original));
     times.is_some_and(|(copy, original)| copy.is_copy_of(original))
 }
 
-/// Returns the samples with each value replaced by a part of it, such as one JSON field.
-fn nested_samples<'a>(
+/// Returns the example values with `part` applied to each, for example to extract one JSON field.
+fn extract_part_of_each_sample<'a>(
     samples: &[ExampleValue<'a>],
     part: impl Fn(&Value) -> Value,
 ) -> Vec<ExampleValue<'a>> {
@@ -521,9 +542,9 @@ fn common_json_encoding(samples: &[ExampleValue<'_>]) -> Option<DocumentEncoding
 }
 
 /// Returns the placeholders whose values come from the provider's charge, for a service whose rows lack those values.
-fn charge_placeholders() -> impl Iterator<Item = PlaceholderSource> {
+fn placeholders_from_provider_charge() -> impl Iterator<Item = PlaceholderSource> {
     let names: [(&str, &[S]); 5] = [
-        ("ref", CHARGE_ID_MEANINGS),
+        ("ref", CHARGE_ID_COLUMN_NAME_HINTS),
         ("amount_minor", AMOUNT_MEANINGS),
         ("currency", &[S::Currency]),
         ("currency_lower", &[S::Currency]),
@@ -538,7 +559,7 @@ fn charge_placeholders() -> impl Iterator<Item = PlaceholderSource> {
     })
 }
 
-fn mapped_field_placeholders(found: &Discovery) -> Vec<PlaceholderSource> {
+fn mapped_field_placeholders(found: &DiscoveredDatabase) -> Vec<PlaceholderSource> {
     let mut facts = Vec::new();
     for (placeholder, owner, role, senses) in PLACEHOLDER_DEFINITIONS {
         let roles = match owner {
@@ -550,7 +571,7 @@ fn mapped_field_placeholders(found: &Discovery) -> Vec<PlaceholderSource> {
         let Some((roles, [column])) = roles.map(|roles| (roles, roles.mapped_values(role))) else {
             continue;
         };
-        let owner = if found.proposal.is_key_on_payment_row() {
+        let owner = if found.proposal.is_idempotency_key_on_payment_row() {
             PlaceholderOrigin::Payment
         } else {
             *owner
@@ -579,7 +600,7 @@ fn mapped_field_placeholders(found: &Discovery) -> Vec<PlaceholderSource> {
 /// Returns `{record.COLUMN}` and `{payment.COLUMN}` placeholders for the columns that an unfinished payment and its
 /// idempotency record already have.
 fn column_placeholders(
-    found: &Discovery,
+    found: &DiscoveredDatabase,
     changes: &InferredColumnChanges,
 ) -> Vec<PlaceholderSource> {
     let existing_payments = found
@@ -599,11 +620,11 @@ fn column_placeholders(
             continue;
         };
         let part = if owner == PlaceholderOrigin::Record {
-            OperationRowKind::Record
+            PaymentOperationRowKind::Record
         } else {
-            OperationRowKind::Payment
+            PaymentOperationRowKind::Payment
         };
-        let is_known_early = |column: &&Column| {
+        let is_known_early = |column: &&CatalogueColumn| {
             let role = roles.field_mapped_to_column(&column.name);
             *changes.for_column(part, &column.name) == ColumnChangeOnCompletion::Kept
                 && role.is_none_or(|role| !FIELDS_CHANGED_ON_COMPLETION.contains(&role))
@@ -637,11 +658,12 @@ fn has_distinctive_values(samples: &[ExampleValue<'_>]) -> bool {
     values.len() >= 3 || !values.is_empty() && values.iter().all(looks_like_id)
 }
 
-/// Returns the template for a time that has the same offset from the payment's completion in most examples.
+/// Returns a template of the form "now plus an offset" if, in most sampled payments, the timestamp has the same offset
+/// from the time at which the payment completed.
 fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<Value> {
     let read = |sample: &ExampleValue<'_>| {
         let (finished_at, utc_offset) = sample.operation.finished_at?;
-        let time = StoredTime::from_stored_value(&sample.value, finished_at)?;
+        let time = StoredTime::parse_from_json_value(&sample.value, finished_at)?;
         Some((
             (time.utc_instant(utc_offset) - finished_at).num_seconds(),
             time.form,
@@ -656,8 +678,8 @@ fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<Value> {
     (near.count() * 10 >= offsets.len() * 9).then(|| sql::now_plus_offset_value(form, middle))
 }
 
-/// Returns `{uuid}` for the id of an event or a request, which differs in every example and does not come from the
-/// payment.
+/// Returns the placeholder `{uuid}` if the field holds the UUID of an event or a request. Such an id differs in every
+/// example and does not come from the payment.
 fn new_uuid_placeholder(path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
     let name = name_meanings(path.last()?);
     let is_own_id = name
@@ -690,7 +712,7 @@ fn is_identifier(text: &str) -> bool {
     text.len() <= 40 && (is_all(char::is_ascii_lowercase) || is_all(char::is_ascii_uppercase))
 }
 
-/// Whether a column or any key on the way to a value is about a person.
+/// Whether the column name, or any JSON key in the path to a value, suggests personal data.
 fn is_personal_data_path(path: &[&str]) -> bool {
     let personal = [S::Customer, S::Name, S::Card, S::Account, S::Tenant];
     let is_link = |name: &str| ["url", "location", "href"].contains(&name);

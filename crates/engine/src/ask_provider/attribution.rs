@@ -1,6 +1,6 @@
 //! Asks the database which payment each charge of a look-up belongs to.
 
-use payments::evidence::{LookupOutcome, Observed};
+use payments::evidence::{LookupOutcome, ObservedCharge};
 use payments::links::ChargeLinkColumn;
 
 use super::{BatchLookUp, PartialLookUpResult};
@@ -20,14 +20,14 @@ impl BatchLookUp<'_> {
         let mut doubtful: Vec<&mut PartialLookUpResult<'_>> =
             all.iter_mut().filter(is_doubtful).collect();
         for some in doubtful.chunks_mut(CHARGE_MATCHING_BATCH_SIZE) {
-            self.attribute_charge_batch(some).await;
+            self.match_charges_to_payments(some).await;
         }
     }
 
     /// Maps the order codes and references on the provider's charges to our own ids, and drops the
     /// charges of other payments.
-    async fn attribute_charge_batch(&self, all: &mut [&mut PartialLookUpResult<'_>]) {
-        let mut charges: Vec<Observed> = Vec::new();
+    async fn match_charges_to_payments(&self, all: &mut [&mut PartialLookUpResult<'_>]) {
+        let mut charges: Vec<ObservedCharge> = Vec::new();
         for found in &*all {
             charges.extend_from_slice(found.evidence.charges());
         }

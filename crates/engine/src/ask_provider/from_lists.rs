@@ -3,31 +3,34 @@
 
 use std::collections::BTreeSet;
 
-use payments::calibration::Calibration;
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep, Observed};
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge,
+};
 use payments::ids::ProviderRef;
 use payments::live::{
-    CandidateCharge, CandidateMatchStrength, EvidenceOrigin, ListedChargeCompleteness,
+    CandidateCharge, CandidateMatchStrength, ChargeListDetailLevel, ChargeListingOrigin,
     ProviderChargeCache, merge_touching_windows,
 };
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, age, format_timestamp};
 
 use super::{BatchLookUp, EvidenceFreshness, PaymentBeingLookedUp};
 
 /// Fewer payments than this are always looked up one by one.
-const MIN_PAYMENTS_FOR_LIST_LOOK_UP: usize = 10;
+const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
 
-/// If the provider's charges have not been listed for more time than this, asking about each payment is faster than
-/// listing them.
+/// The longest period of unlisted charges that a bulk look-up will list. For a longer period, asking the provider about
+/// each payment is faster.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
-const HIGH_VOLUME_MAX_UNLISTED_TIME: Seconds = Seconds(1_800);
+const MAX_LISTING_GAP_FOR_HIGH_VOLUME_SHOP: Seconds = Seconds(1_800);
 
 /// The age up to which a saved charge is used without reading it again, at a provider that cannot list refunds and
 /// disputes.
 const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
 
-/// Charges that are at most twice this time apart are listed together.
+/// The time before and after a charge's creation for which the provider's charges are listed. Charges that are at most
+/// twice this time apart therefore share one listed period.
 const LIST_WINDOW_MARGIN: Seconds = Seconds(30);
 
 /// A period with fewer of the batch's charges than this is not listed, because reading them by id is faster.
@@ -42,15 +45,15 @@ impl BatchLookUp<'_> {
     ) -> Vec<Option<Evidence>> {
         let list = self.account.scope.capabilities.list;
         let is_possible = self.basis != EvidenceFreshness::Fresh
-            && subjects.len() >= MIN_PAYMENTS_FOR_LIST_LOOK_UP
-            && self.calibration == Calibration::Confirmed
-            && list.is_some_and(|list| list.items == ListedChargeCompleteness::Whole)
-            && !self.account.provider().has_caveats_on_paid_charges();
+            && subjects.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
+            && self.calibration == LookUpCalibrationResult::Confirmed
+            && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
+            && !self.account.provider().look_ups_warn_about_paid_charges();
         if !is_possible || !self.list_charges_in_uncovered_periods(subjects).await {
             return vec![None; subjects.len()];
         }
         if self.basis == EvidenceFreshness::Saved {
-            self.look_up_in_saved_charges(subjects).await
+            self.look_up_payments_in_charge_cache(subjects).await
         } else {
             self.look_up_in_fresh_charge_list(subjects).await
         }
@@ -63,21 +66,22 @@ impl BatchLookUp<'_> {
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> bool {
         let longest = if self.state.is_high_volume_shop() {
-            HIGH_VOLUME_MAX_UNLISTED_TIME
+            MAX_LISTING_GAP_FOR_HIGH_VOLUME_SHOP
         } else {
             MAX_UNLISTED_DURATION
         };
         let gaps_of = |subject: &PaymentBeingLookedUp<'_>| {
-            let request = self.absence_proof_request(subject, None, EvidenceOrigin::Saved);
+            let request =
+                self.inputs_for_no_charge_proof(subject, None, ChargeListingOrigin::Saved);
             self.known
-                .unlisted_periods(request.listable_order_period(), &request)
+                .periods_still_to_list(request.period_to_list_for_order(), &request)
         };
         // A few old payments must not keep the others from sharing a list.
         let each = subjects.iter().map(gaps_of);
-        let short: Vec<Vec<Window>> = each
+        let short: Vec<Vec<TimeWindow>> = each
             .filter(|gaps| total_duration(gaps) <= longest)
             .collect();
-        let is_worth_it = short.len() >= MIN_PAYMENTS_FOR_LIST_LOOK_UP;
+        let is_worth_it = short.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
         let gaps = merge_touching_windows(short.into_iter().flatten());
         if !is_worth_it || total_duration(&gaps) > longest {
             return false;
@@ -86,13 +90,13 @@ impl BatchLookUp<'_> {
         true
     }
 
-    async fn look_up_in_saved_charges(
+    async fn look_up_payments_in_charge_cache(
         &self,
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> Vec<Option<Evidence>> {
         let saved: Vec<Option<CandidateCharge>> = subjects
             .iter()
-            .map(|subject| self.proven_sole_paid_charge(subject))
+            .map(|subject| self.paid_charge_if_order_has_no_other(subject))
             .collect();
         let oldest = saved.iter().flatten().map(|one| one.read_at).min();
         let changed = match oldest {
@@ -107,15 +111,15 @@ impl BatchLookUp<'_> {
                 Some(changed) => !changed.iter().any(|id| charge.is_known_by_id(id)),
                 None => MAX_SAVED_CHARGE_AGE.after(read_at) >= self.asked_at,
             };
-            let mut evidence = self.evidence_for_single_charge(subject, charge);
+            let mut evidence = self.look_up_result_for_single_charge(subject, charge);
             evidence.mark_as_from_saved_evidence();
             is_current.then_some(evidence)
         };
         subjects.iter().zip(saved).map(answer).collect()
     }
 
-    /// Looks payments up in a list of charges that this look-up fetches itself. Saved charges are used only for the
-    /// time at which each was made.
+    /// Looks payments up in charge lists that are fetched from the provider now. Previously saved charges serve only to
+    /// tell when each charge was made, and so which periods to list.
     async fn look_up_in_fresh_charge_list(
         &mut self,
         subjects: &[PaymentBeingLookedUp<'_>],
@@ -124,36 +128,40 @@ impl BatchLookUp<'_> {
             .iter()
             .filter(|subject| self.sole_paid_charge(&self.learned, subject).is_none());
         let times: Vec<Instant> = unread
-            .filter_map(|subject| self.proven_sole_paid_charge(subject)?.charge.created_at)
+            .filter_map(|subject| {
+                self.paid_charge_if_order_has_no_other(subject)?
+                    .charge
+                    .created_at
+            })
             .collect();
-        let mut periods = merge_touching_windows(times.iter().map(|at| Window {
+        let mut periods = merge_touching_windows(times.iter().map(|at| TimeWindow {
             from: LIST_WINDOW_MARGIN.before(*at),
             to: LIST_WINDOW_MARGIN.after(*at).min(self.asked_at),
         }));
-        periods.retain(|Window { from, to }| {
+        periods.retain(|TimeWindow { from, to }| {
             times.iter().filter(|at| (from..=to).contains(at)).count() >= MIN_CHARGES_PER_PERIOD
         });
         self.list_charges_in_periods(None, periods, &[]).await;
         let answer = |subject: &PaymentBeingLookedUp<'_>| {
-            self.proven_sole_paid_charge(subject)?;
+            self.paid_charge_if_order_has_no_other(subject)?;
             let CandidateCharge {
                 charge, read_at, ..
             } = self.sole_paid_charge(&self.learned, subject)?;
-            let mut evidence = self.evidence_for_single_charge(subject, charge);
-            evidence.steps.push(LookupStep {
+            let mut evidence = self.look_up_result_for_single_charge(subject, charge);
+            evidence.steps.push(LookupTraceEntry {
                 asked: "the list of charges around the time of this one".to_owned(),
                 answered: format!("200, read at {}", format_timestamp(read_at)),
-                ..LookupStep::default()
+                ..LookupTraceEntry::default()
             });
             Some(evidence)
         };
         subjects.iter().map(answer).collect()
     }
 
-    fn evidence_for_single_charge(
+    fn look_up_result_for_single_charge(
         &self,
         subject: &PaymentBeingLookedUp<'_>,
-        charge: Observed,
+        charge: ObservedCharge,
     ) -> Evidence {
         Evidence {
             id: None,
@@ -163,19 +171,20 @@ impl BatchLookUp<'_> {
             outcome: LookupOutcome::Found {
                 observed: vec![charge],
                 unanswered: None,
-                others: Absence::MayHaveMissed,
+                others: AbsenceCertainty::MayHaveMissed,
             },
             steps: Vec::new(),
             disputed: None,
         }
     }
 
-    /// Returns a payment's paid charge, if the evidence proves that its order has no other.
-    fn proven_sole_paid_charge(
+    /// Returns a payment's paid charge, if the charges listed from the provider prove that the payment's order has no
+    /// other charge.
+    fn paid_charge_if_order_has_no_other(
         &self,
         subject: &PaymentBeingLookedUp<'_>,
     ) -> Option<CandidateCharge> {
-        let request = self.absence_proof_request(subject, None, EvidenceOrigin::Saved);
+        let request = self.inputs_for_no_charge_proof(subject, None, ChargeListingOrigin::Saved);
         self.known.prove_all_charges_seen(&request).ok()?;
         self.sole_paid_charge(&self.known, subject)
     }
@@ -191,9 +200,9 @@ impl BatchLookUp<'_> {
         let is_paid = subject.sent.account.is_none()
             && !subject.own.has_paid_sibling
             && only.claim == CandidateMatchStrength::Named
-            && only.charge.class == Class::Succeeded
+            && only.charge.class == ChargeStatusClass::Succeeded
             && only.charge.money.refunded.unwrap_or_default() == 0
-            && only.charge.matches_queried_ids(&subject.sent)
+            && only.charge.has_any_id_from_query(&subject.sent)
             && stored.is_none_or(|id| only.charge.is_known_by_id(id));
         is_paid.then_some(only)
     }
@@ -203,7 +212,7 @@ impl BatchLookUp<'_> {
         if !self.account.scope.capabilities.lists_changes {
             return None;
         }
-        let window = Window {
+        let window = TimeWindow {
             from: MAX_SAVED_CHARGE_AGE.before(from),
             to: self.asked_at,
         };
@@ -217,6 +226,6 @@ impl BatchLookUp<'_> {
     }
 }
 
-fn total_duration(periods: &[Window]) -> Seconds {
+fn total_duration(periods: &[TimeWindow]) -> Seconds {
     Seconds(periods.iter().map(|one| age(one.from, one.to).0).sum())
 }

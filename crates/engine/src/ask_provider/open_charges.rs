@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use payments::evidence::{
-    ChargeMatchBasis, Evidence, LookupOutcome, Observed, OrderChargeSearchCoverage,
+    ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage,
 };
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::live::{CandidateCharge, CandidateMatchStrength};
 
 use super::{BatchLookUp, PartialLookUpResult};
 
-/// The most open charges that are read for one payment.
+/// The maximum number of open charges that are fetched from the provider during the look-up of one payment.
 const MAX_OPEN_CHARGES_READ: usize = 25;
 
-type LookUpsByCharge = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
+type LookUpResultsByChargeId = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
 
 impl BatchLookUp<'_> {
     pub(super) async fn add_unmatched_charges(&mut self, all: &mut [PartialLookUpResult<'_>]) {
@@ -52,9 +52,9 @@ impl BatchLookUp<'_> {
                 .fetch_current_charge_states(&queries),
         )
         .await;
-        let readings: LookUpsByCharge = keys.into_iter().zip(read).collect();
+        let readings: LookUpResultsByChargeId = keys.into_iter().zip(read).collect();
         for (found, candidates) in all.iter_mut().zip(candidates) {
-            confirm_indexed_charges(found, &readings);
+            refresh_charges_from_search_index(found, &readings);
             for candidate in candidates {
                 self.add_candidate_charge(found, candidate, &readings);
             }
@@ -69,15 +69,15 @@ impl BatchLookUp<'_> {
         let mut candidates = self
             .known
             .candidate_charges(&self.candidate_charge_query(&found.subject));
-        let has_payer = charges.iter().any(|hit| !hit.is_unattributed())
+        let has_payer = charges
+            .iter()
+            .any(|hit| !hit.is_matched_only_by_amount_and_time())
             || candidates
                 .iter()
                 .any(|one| one.claim >= CandidateMatchStrength::OfOrder);
         candidates.retain(|one| {
             (has_payer || one.claim > CandidateMatchStrength::SamePayerOnly)
-                && !charges
-                    .iter()
-                    .any(|hit| hit.shares_main_id_with(&one.charge))
+                && !charges.iter().any(|hit| hit.is_same_charge_as(&one.charge))
         });
         candidates
     }
@@ -90,11 +90,12 @@ impl BatchLookUp<'_> {
         candidates: &mut [Vec<CandidateCharge>],
     ) {
         let unowned = candidates.iter().flatten();
-        let unowned: BTreeMap<ProviderRef, Observed> = unowned
+        let unowned: BTreeMap<ProviderRef, ObservedCharge> = unowned
             .filter(|one| one.claim < CandidateMatchStrength::OfOrder)
             .map(|one| (one.charge.provider_ref.clone(), one.charge.clone()))
             .collect();
-        let (ids, mut charges): (Vec<ProviderRef>, Vec<Observed>) = unowned.into_iter().unzip();
+        let (ids, mut charges): (Vec<ProviderRef>, Vec<ObservedCharge>) =
+            unowned.into_iter().unzip();
         let Ok(named) = self
             .store
             .attribute_charges_to_rows(&mut charges, &self.links)
@@ -118,14 +119,14 @@ impl BatchLookUp<'_> {
         &mut self,
         found: &mut PartialLookUpResult<'_>,
         candidate: CandidateCharge,
-        readings: &LookUpsByCharge,
+        readings: &LookUpResultsByChargeId,
     ) {
         let mut charge = match current_charge_state(found, &candidate.charge, readings) {
             Ok(mut charge) => {
-                charge.copy_missing_ids_from(&candidate.charge);
+                charge.fill_ids_from_earlier_fetch(&candidate.charge);
                 let account = found.subject.sent.account.clone();
                 self.learned
-                    .record_fetched_charge(&charge, account, self.asked_at);
+                    .update_refetched_charge(&charge, account, self.asked_at);
                 charge
             }
             Err(_) if candidate.read_at >= self.asked_at => candidate.charge,
@@ -139,7 +140,9 @@ impl BatchLookUp<'_> {
         };
         let mut own = found.evidence.charges().iter();
         if candidate.claim == CandidateMatchStrength::SamePayerOnly
-            && !own.any(|hit| !hit.is_unattributed() && hit.has_same_payer_as(&charge))
+            && !own.any(|hit| {
+                !hit.is_matched_only_by_amount_and_time() && hit.has_same_payer_as(&charge)
+            })
         {
             return;
         }
@@ -156,14 +159,17 @@ impl BatchLookUp<'_> {
 
 fn unconfirmed_charges<'f>(
     found: &'f PartialLookUpResult<'_>,
-) -> impl Iterator<Item = &'f Observed> {
+) -> impl Iterator<Item = &'f ObservedCharge> {
     let charges = found.evidence.charges().iter();
     charges.filter(|hit| found.unconfirmed.contains(&hit.provider_ref))
 }
 
 /// Replaces each charge that came from a search index with the same charge as it was just read by its id.
-fn confirm_indexed_charges(found: &mut PartialLookUpResult<'_>, readings: &LookUpsByCharge) {
-    let indexed: Vec<Observed> = unconfirmed_charges(found).cloned().collect();
+fn refresh_charges_from_search_index(
+    found: &mut PartialLookUpResult<'_>,
+    readings: &LookUpResultsByChargeId,
+) {
+    let indexed: Vec<ObservedCharge> = unconfirmed_charges(found).cloned().collect();
     for charge in indexed {
         match current_charge_state(found, &charge, readings) {
             Ok(current) => found.evidence.add_charge(current),
@@ -178,9 +184,9 @@ fn confirm_indexed_charges(found: &mut PartialLookUpResult<'_>, readings: &LookU
 /// Returns a charge as the provider has it now, and adds the requests that read it to the look-up result.
 fn current_charge_state(
     found: &mut PartialLookUpResult<'_>,
-    charge: &Observed,
-    readings: &LookUpsByCharge,
-) -> Result<Observed, String> {
+    charge: &ObservedCharge,
+    readings: &LookUpResultsByChargeId,
+) -> Result<ObservedCharge, String> {
     let key = (
         found.subject.sent.account.clone(),
         charge.provider_ref.clone(),

@@ -4,27 +4,27 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use payments::calibration::Calibration;
-use payments::calibration::probe::PaidRow;
-use payments::evidence::{Observed, OrderChargeSearchCoverage};
+use payments::calibration::LookUpCalibrationResult;
+use payments::calibration::probe::PaidPaymentSample;
+use payments::evidence::{ObservedCharge, OrderChargeSearchCoverage};
 use payments::ids::ProviderAccount;
 use payments::live::{
-    AbsenceProofRequest, AbsenceUnprovenReason, ChargeQueryMethod, EvidenceOrigin,
+    AbsenceProofRequest, AbsenceUnprovenReason, ChargeListingOrigin, ChargeQueryMethod,
     OrderSearchResult,
 };
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::{Seconds, format_timestamp};
 use provider::AttemptPeriodListing;
 
 use super::{BatchLookUp, EvidenceFreshness, PartialLookUpResult, PaymentBeingLookedUp};
 use crate::live::list_charges_for_look_up;
 
-/// The longest time that a provider look-up for a ticket spends listing the charges of uncovered periods. The next
-/// look-up continues where it ended.
-const SAVED_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(20);
+/// The longest time that a provider look-up for a support ticket spends listing charges from periods that were not
+/// listed before. The next look-up continues where this one stopped.
+const TICKET_CHARGE_LISTING_TIME_LIMIT: Duration = Duration::from_secs(20);
 
-/// The longest time that a provider look-up before changing a payment spends listing charges. It has to be recent when
-/// the change is made.
+/// The time limit for listing charges in the provider look-up that precedes a change to a payment. The limit exists
+/// because that look-up must still be recent when the change is made.
 const FRESH_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(45);
 
 /// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
@@ -34,11 +34,11 @@ const CALIBRATION_SAMPLE_COUNT: usize = 2;
 const CALIBRATION_WINDOW_MARGIN: Seconds = Seconds(900);
 
 impl BatchLookUp<'_> {
-    pub(super) fn absence_proof_request<'s>(
+    pub(super) fn inputs_for_no_charge_proof<'s>(
         &self,
         subject: &'s PaymentBeingLookedUp<'_>,
         search: Option<OrderSearchResult>,
-        accepts: EvidenceOrigin,
+        accepts: ChargeListingOrigin,
     ) -> AbsenceProofRequest<'s> {
         AbsenceProofRequest {
             life: subject.life,
@@ -50,7 +50,7 @@ impl BatchLookUp<'_> {
         }
     }
 
-    fn absence_proof_request_for_result<'s>(
+    fn absence_proof_request_after_look_up<'s>(
         &self,
         found: &'s PartialLookUpResult<'_>,
     ) -> AbsenceProofRequest<'s> {
@@ -59,11 +59,11 @@ impl BatchLookUp<'_> {
         let accepts = if self.basis != EvidenceFreshness::Saved
             && !found.evidence.has_charge_that_moved_money()
         {
-            EvidenceOrigin::ThisProcess
+            ChargeListingOrigin::ThisProcess
         } else {
-            EvidenceOrigin::Saved
+            ChargeListingOrigin::Saved
         };
-        self.absence_proof_request(&found.subject, found.search, accepts)
+        self.inputs_for_no_charge_proof(&found.subject, found.search, accepts)
     }
 
     /// Searches for the other charges of each payment's order, where the provider responded, and records how complete
@@ -72,18 +72,20 @@ impl BatchLookUp<'_> {
         let answered: Vec<&PartialLookUpResult<'_>> =
             all.iter().filter(|one| one.provider_responded()).collect();
         self.calibrate_charge_search(&answered).await;
-        let mut missing: BTreeMap<Option<ProviderAccount>, (Vec<Window>, Vec<&Observed>)> =
-            BTreeMap::new();
+        let mut missing: BTreeMap<
+            Option<ProviderAccount>,
+            (Vec<TimeWindow>, Vec<&ObservedCharge>),
+        > = BTreeMap::new();
         for found in &answered {
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
                 .or_default();
             periods.extend(
                 self.known
-                    .periods_to_list(&self.absence_proof_request_for_result(found)),
+                    .periods_to_list(&self.absence_proof_request_after_look_up(found)),
             );
             let own = found.evidence.charges().iter();
-            charges.extend(own.filter(|hit| hit.matches_queried_ids(&found.subject.sent)));
+            charges.extend(own.filter(|hit| hit.has_any_id_from_query(&found.subject.sent)));
         }
         for (account, (periods, charges)) in missing {
             self.list_charges_in_periods(account, periods, &charges)
@@ -92,7 +94,7 @@ impl BatchLookUp<'_> {
         let lacks_calibration = |found: &&PartialLookUpResult<'_>| {
             let proof = self
                 .known
-                .prove_all_charges_seen(&self.absence_proof_request_for_result(found));
+                .prove_all_charges_seen(&self.absence_proof_request_after_look_up(found));
             proof == Err(AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List))
         };
         if answered.iter().any(lacks_calibration) {
@@ -102,10 +104,10 @@ impl BatchLookUp<'_> {
             found.order_search = Some(
                 match self
                     .known
-                    .prove_all_charges_seen(&self.absence_proof_request_for_result(found))
+                    .prove_all_charges_seen(&self.absence_proof_request_after_look_up(found))
                 {
                     Ok(proof) => OrderChargeSearchCoverage::Complete(proof),
-                    Err(missing) => self.incomplete_order_search_status(&missing),
+                    Err(missing) => self.coverage_of_incomplete_order_search(&missing),
                 },
             );
         }
@@ -115,14 +117,14 @@ impl BatchLookUp<'_> {
     pub(super) async fn list_charges_in_periods(
         &mut self,
         account: Option<ProviderAccount>,
-        periods: Vec<Window>,
-        found: &[&Observed],
+        periods: Vec<TimeWindow>,
+        found: &[&ObservedCharge],
     ) {
         if periods.is_empty() || self.list_failure.is_some() {
             return;
         }
         let budget = match self.basis {
-            EvidenceFreshness::Saved => SAVED_LOOK_UP_TIME_LIMIT,
+            EvidenceFreshness::Saved => TICKET_CHARGE_LISTING_TIME_LIMIT,
             EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => FRESH_LOOK_UP_TIME_LIMIT,
         };
         let listing =
@@ -143,9 +145,9 @@ impl BatchLookUp<'_> {
         &mut self,
         question: ChargeQueryMethod,
         delay: Seconds,
-    ) -> Vec<PaidRow> {
+    ) -> Vec<PaidPaymentSample> {
         let mut rows = Vec::new();
-        if self.calibration == Calibration::Confirmed {
+        if self.calibration == LookUpCalibrationResult::Confirmed {
             match self
                 .store
                 .paid_payments_for_calibration(self.account.name(), delay)
@@ -156,7 +158,7 @@ impl BatchLookUp<'_> {
             }
         }
         if rows.is_empty() {
-            self.known.record_calibration(question, self.asked_at);
+            self.known.record_passed_query_test(question, self.asked_at);
         }
         rows.truncate(CALIBRATION_SAMPLE_COUNT);
         rows
@@ -168,9 +170,9 @@ impl BatchLookUp<'_> {
         };
         let is_needed = |found: &&PartialLookUpResult<'_>| {
             found.search.is_some()
-                && !self.known.is_calibrated(
+                && !self.known.has_query_method_passed_test(
                     ChargeQueryMethod::Search,
-                    &self.absence_proof_request_for_result(found),
+                    &self.absence_proof_request_after_look_up(found),
                 )
         };
         if !all.iter().any(is_needed) {
@@ -187,7 +189,7 @@ impl BatchLookUp<'_> {
                 .await;
             let mut queries = Vec::new();
             for row in samples {
-                queries.push(row.lookup_without_provider_id(&self.links));
+                queries.push(row.provider_query_without_charge_id(&self.links));
             }
             let replies =
                 Box::pin(provider.lookup_many(&queries, AttemptPeriodListing::Skip)).await;
@@ -197,14 +199,14 @@ impl BatchLookUp<'_> {
         }
         if has_found {
             self.known
-                .record_calibration(ChargeQueryMethod::Search, self.asked_at);
+                .record_passed_query_test(ChargeQueryMethod::Search, self.asked_at);
             self.learned
-                .record_calibration(ChargeQueryMethod::Search, self.asked_at);
+                .record_passed_query_test(ChargeQueryMethod::Search, self.asked_at);
         }
     }
 
-    /// Tests the provider's charge list by listing the time around a paid payment. It passes if it shows a charge that
-    /// belongs to one of our rows.
+    /// Tests the provider's charge list by listing the charges from around the time of a payment that is known to be
+    /// paid. The test passes if the list shows a charge that belongs to one of our payment rows.
     async fn calibrate_charge_list(&mut self) {
         let Some(list) = self.account.scope.capabilities.list else {
             return;
@@ -219,7 +221,7 @@ impl BatchLookUp<'_> {
         let times = samples
             .iter()
             .flat_map(|row| [row.created_at, row.changed_at]);
-        let around = |at| Window {
+        let around = |at| TimeWindow {
             from: CALIBRATION_WINDOW_MARGIN.before(at),
             to: CALIBRATION_WINDOW_MARGIN.after(at).min(end),
         };
@@ -227,7 +229,7 @@ impl BatchLookUp<'_> {
             .await;
     }
 
-    fn incomplete_order_search_status(
+    fn coverage_of_incomplete_order_search(
         &self,
         missing: &AbsenceUnprovenReason,
     ) -> OrderChargeSearchCoverage {
@@ -251,7 +253,7 @@ impl BatchLookUp<'_> {
             (AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List), Some(why)) => {
                 format!("the provider's list could not be tested: {why}")
             }
-            (AbsenceUnprovenReason::Unlisted(Window { from, to }), failure) => {
+            (AbsenceUnprovenReason::Unlisted(TimeWindow { from, to }), failure) => {
                 let period = format!(
                     "the charges from {} to {}",
                     format_timestamp(*from),

@@ -14,31 +14,35 @@ use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{
     ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction, PlanStepReport, PlanStepResult,
-    PlanStepStatus, PlanStepVerification, SavedPlanStep,
+    PlanStepStatus, SavedPlanStep, VerifiedPlanStepOutcome,
 };
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, RecordId};
 use store::contradictions::ContradictedChange;
 
-use super::canary::{CanaryRuleCheckResult, SatisfiedRules, blocking_reason_from_earlier_runs};
+use super::canary::{
+    FirstChangeRuleCheckResult, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs,
+};
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
 use crate::ask_provider::EvidenceFreshness;
 use crate::clock;
-use crate::executor::{EvidenceStorage, FinalProviderCheck};
-use crate::session::{RecordError, Session, is_provider_unreachable};
+use crate::executor::{FinalProviderCheck, LookUpResultStorage};
+use crate::session::{OperatorSession, RecordProcessingError, is_provider_unreachable};
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
 /// the others.
 const FIRST_BATCH_SIZE: usize = 10;
 
-/// The size of a batch that only requests approval. It changes no payment, so none has to be tried alone first.
+/// The batch size for plan steps that only request approval. Such a batch changes no payment, so no single payment has
+/// to be tried first as a test.
 const APPROVAL_REQUEST_BATCH_SIZE: usize = 500;
 
 /// In a resume plan of up to this many payments, the provider is asked once more before every change.
 pub const SMALL_PLAN_MAX_STEPS: usize = 10;
 
-/// The seconds to wait for the service after a resume's configured command, which may only have asked for a webhook.
+/// The number of seconds to wait for the service to record the payment after the configured resume command has run. The
+/// command may only have asked the provider to send a webhook.
 pub const SECONDS_TO_WAIT_AFTER_COMMAND: usize = 10;
 
 const UNEXPECTED_RESULT_STOP_MESSAGE: &str =
@@ -48,20 +52,20 @@ const PROVIDER_DOWN_MESSAGE: &str =
     "The provider did not answer about any payment of a batch, so the run stopped.";
 
 pub struct ApplyPlanJob<'a> {
-    session: &'a Session,
+    session: &'a OperatorSession,
     plan: &'a ConfirmedPlan,
     /// The resume steps that have no result yet.
     rest: &'a [SavedPlanStep],
     /// The resume steps that earlier runs of the plan carried out.
     applied: BTreeSet<PlanHash>,
-    /// The kinds of resume step, such as `adopt`, whose first change (the canary) was verified. Each kind writes other
-    /// rows.
+    /// The kinds of resume step, such as `adopt`, whose first change in this run (the canary) has been verified. Each
+    /// kind is tracked separately, because it writes different rows.
     verified: BTreeSet<&'a str>,
     /// The reason why this run of the resume plan has stopped.
     halted: Option<&'static str>,
-    /// The results that contradicted their resume plan, as earlier runs wrote them to the audit log.
+    /// The changes of earlier runs whose result contradicted their resume plan, as recorded in the audit log.
     earlier: Vec<ContradictedChange>,
-    /// The reason why unexpected results of earlier runs keep this resume plan from making any change.
+    /// The reason why this resume plan may change nothing, if an earlier run had a result that contradicted its plan.
     objection: Option<String>,
     watcher: BatchProgressReporter<'a>,
 }
@@ -73,9 +77,12 @@ struct PlanStepWithResult<'a> {
 }
 
 impl<'a> ApplyPlanJob<'a> {
-    pub async fn start(session: &'a Session, plan: &'a ConfirmedPlan) -> Result<Self, StoreError> {
+    pub async fn start(
+        session: &'a OperatorSession,
+        plan: &'a ConfirmedPlan,
+    ) -> Result<Self, StoreError> {
         let applied = session.store.applied_plan_step_hashes(plan.steps()).await?;
-        let earlier = session.store.recent_contradicted_changes().await?;
+        let earlier = session.store.recent_changes_contradicting_plan().await?;
         let objection = Box::pin(blocking_reason_from_earlier_runs(
             session,
             plan.steps(),
@@ -95,14 +102,16 @@ impl<'a> ApplyPlanJob<'a> {
         })
     }
 
-    /// Reports the progress within each batch, at the price of more round trips.
+    /// Sets a callback that is told the progress within each batch. Reporting that progress costs more database round
+    /// trips.
     #[must_use]
     pub fn with_progress_callback(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
         let watcher = BatchProgressReporter::new(report);
         Self { watcher, ..self }
     }
 
-    /// Stops the run of the resume plan. The next batch reports all remaining steps as not attempted.
+    /// Stops carrying out the resume plan. When the next batch is requested, all remaining steps are reported as not
+    /// attempted.
     pub fn halt(&mut self, why: &'static str) {
         self.halted.get_or_insert(why);
     }
@@ -167,12 +176,13 @@ impl<'a> ApplyPlanJob<'a> {
         let report = |(step, after): (&&SavedPlanStep, _)| PlanStepReport {
             id: step.id.clone(),
             step: step.step.clone(),
-            result: resume_result_after_change(step, after),
+            result: verified_step_result(step, after),
         };
         steps.iter().zip(read).map(report).collect()
     }
 
-    /// Whether the resume steps from this one on are expected to request approval and change nothing.
+    /// Whether `next` and the remaining steps of the resume plan are expected only to request approval, without
+    /// changing any payment.
     async fn will_request_approval(&self, next: &SavedPlanStep) -> bool {
         if self.rest.len() <= BATCH_SIZE || !self.plan.only_requests_approval(&[]) {
             return false;
@@ -205,7 +215,7 @@ impl<'a> ApplyPlanJob<'a> {
         };
         let answers = self
             .session
-            .look_up_at_providers(records, EvidenceStorage::Database, basis)
+            .look_up_at_providers(records, LookUpResultStorage::Database, basis)
             .await;
         if answers.len() >= FIRST_BATCH_SIZE && answers.iter().all(is_provider_unreachable) {
             self.halt(PROVIDER_DOWN_MESSAGE);
@@ -244,8 +254,8 @@ impl<'a> ApplyPlanJob<'a> {
         self.apply_changes(changes).await;
     }
 
-    /// Reads the payments, and gives a result to the resume steps that need no provider look-up. Returns the other
-    /// steps.
+    /// Reads the payments of these plan steps, and records the result of each step that can be decided without a
+    /// provider look-up. Returns the remaining steps.
     async fn precheck_steps<'s>(
         &self,
         slots: &'s mut [PlanStepWithResult<'a>],
@@ -294,18 +304,18 @@ impl<'a> ApplyPlanJob<'a> {
     fn result_of_already_applied_step(
         &self,
         step: &SavedPlanStep,
-        now: Result<RecordWithHistory, RecordError>,
+        now: Result<RecordWithHistory, RecordProcessingError>,
     ) -> PlanStepResult {
         let logged = self.earlier.iter().find(|one| one.plan_hash == step.hash);
-        let result = match (logged, verify_resume_step(step, now)) {
+        let result = match (logged, verify_effects_of_resume_step(step, now)) {
             (Some(logged), _) => PlanStepResult::new(PlanStepStatus::Contradicted, &logged.detail),
-            (None, PlanStepVerification::Contradicted(rows)) => PlanStepResult::new(
+            (None, VerifiedPlanStepOutcome::Contradicted(rows)) => PlanStepResult::new(
                 PlanStepStatus::Skipped,
                 format!("The rows have changed since then: {rows}."),
             ),
             (None, completion) => completion.into(),
         };
-        result.mark_already_done()
+        result.mark_as_done_by_earlier_run()
     }
 
     /// Writes a result that contradicts its planned resume step to the audit log, so that later runs know of it.
@@ -362,7 +372,8 @@ impl<'a> ApplyPlanJob<'a> {
         }
     }
 
-    /// Changes one payment alone, and checks that this violates no consistency rule that the payment satisfied before.
+    /// Changes a single payment as a trial before the batches, and checks that the change violates no consistency rule
+    /// that the payment satisfied before.
     async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
         let step = slot.step;
         let has_command = planned_external_command(&step.promises).is_some();
@@ -370,7 +381,7 @@ impl<'a> ApplyPlanJob<'a> {
         let satisfied = if has_command || self.plan.steps().len() == 1 {
             None
         } else {
-            Some(SatisfiedRules::read_before_change(self.session, &step.id).await)
+            Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
         };
         let check = FinalProviderCheck::Separate(self.required_look_up_freshness());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
@@ -379,18 +390,21 @@ impl<'a> ApplyPlanJob<'a> {
             return;
         };
         if has_command {
-            self.wait_for_service(step, result).await;
+            self.wait_for_service_to_finish_payment(step, result).await;
         }
         if let Some(satisfied) = satisfied.filter(|_| result.status == PlanStepStatus::Done) {
-            match satisfied.recheck_after_change(self.session, &step.id).await {
-                CanaryRuleCheckResult::Passed => {}
-                CanaryRuleCheckResult::Violated { rule, why } => {
+            match satisfied
+                .recheck_rules_after_payment_change(self.session, &step.id)
+                .await
+            {
+                FirstChangeRuleCheckResult::Passed => {}
+                FirstChangeRuleCheckResult::Violated { rule, why } => {
                     *result = PlanStepResult::new(PlanStepStatus::Contradicted, why);
                     self.log_unexpected_step_result(step, result, Some(&rule))
                         .await;
                 }
                 // The next payment of this kind becomes the canary.
-                CanaryRuleCheckResult::Interrupted => return,
+                FirstChangeRuleCheckResult::Interrupted => return,
             }
         }
         if result.status.stops_plan_execution() {
@@ -401,13 +415,17 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     /// Gives the payment service a few seconds to complete a payment after the resume's configured command has run.
-    async fn wait_for_service(&self, step: &SavedPlanStep, result: &mut PlanStepResult) {
+    async fn wait_for_service_to_finish_payment(
+        &self,
+        step: &SavedPlanStep,
+        result: &mut PlanStepResult,
+    ) {
         for _ in 0..SECONDS_TO_WAIT_AFTER_COMMAND {
             if result.status != PlanStepStatus::WaitingForService || self.session.is_interrupted() {
                 break;
             }
             clock::sleep_for(Duration::from_secs(1)).await;
-            *result = resume_result_after_change(step, self.session.read_record(&step.id).await);
+            *result = verified_step_result(step, self.session.read_record(&step.id).await);
             self.log_unexpected_step_result(step, result, None).await;
         }
     }
@@ -419,9 +437,9 @@ impl<'a> ApplyPlanJob<'a> {
         changes: Vec<Armed>,
         check: FinalProviderCheck,
     ) {
-        let results = self.session.execute_payment_changes(changes, check).await;
+        let results = self.session.execute_validated_changes(changes, check).await;
         let outcomes = results.into_iter().map(|(outcome, _)| outcome).collect();
-        Box::pin(self.verify_outcomes(slots, outcomes, resume_result_after_change)).await;
+        Box::pin(self.verify_outcomes(slots, outcomes, verified_step_result)).await;
     }
 
     /// Reads back the payments whose change the database reported as done, and verifies each against its resume step.
@@ -429,16 +447,19 @@ impl<'a> ApplyPlanJob<'a> {
         &self,
         slots: Vec<&mut PlanStepWithResult<'a>>,
         outcomes: Vec<Outcome>,
-        judge: fn(&SavedPlanStep, Result<RecordWithHistory, RecordError>) -> PlanStepResult,
+        judge: fn(
+            &SavedPlanStep,
+            Result<RecordWithHistory, RecordProcessingError>,
+        ) -> PlanStepResult,
     ) {
         let mut done = Vec::new();
         let mut is_reachable = true;
         for (slot, mut outcome) in slots.into_iter().zip(outcomes) {
             if is_reachable {
-                outcome = self.resolve_unknown_outcome(outcome).await;
+                outcome = self.resolve_lost_response_from_audit_log(outcome).await;
                 is_reachable = !matches!(outcome, Outcome::Unknown { .. });
             }
-            slot.result = PlanStepResult::from_unsuccessful_outcome(outcome);
+            slot.result = PlanStepResult::from_refused_or_unknown_outcome(outcome);
             if slot.result.is_none() {
                 done.push(slot);
             }
@@ -452,7 +473,7 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     /// Finds out from the audit log what became of a database call whose response was lost. The call is never repeated.
-    async fn resolve_unknown_outcome(&self, outcome: Outcome) -> Outcome {
+    async fn resolve_lost_response_from_audit_log(&self, outcome: Outcome) -> Outcome {
         if let Outcome::Unknown {
             intent: Some(intent),
             ..
@@ -486,31 +507,31 @@ impl<'a> ApplyPlanJob<'a> {
     }
 }
 
-fn resume_result_after_change(
+fn verified_step_result(
     step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordError>,
+    after: Result<RecordWithHistory, RecordProcessingError>,
 ) -> PlanStepResult {
-    verify_resume_step(step, after).into()
+    verify_effects_of_resume_step(step, after).into()
 }
 
-fn verify_resume_step(
+fn verify_effects_of_resume_step(
     step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordError>,
-) -> PlanStepVerification {
+    after: Result<RecordWithHistory, RecordProcessingError>,
+) -> VerifiedPlanStepOutcome {
     match after {
-        Ok(after) => PlanStepVerification::from_planned_effects(&step.promises, &after),
-        Err(RecordError::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => PlanStepVerification::Contradicted(
+        Ok(after) => VerifiedPlanStepOutcome::from_planned_effects(&step.promises, &after),
+        Err(RecordProcessingError::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => VerifiedPlanStepOutcome::Contradicted(
             "the payment's row is gone, so the decision has ended. Your application has either recorded \
              the charge in a new row or refunded it. Look the order up with unstuck triage"
                 .to_owned(),
         ),
-        Err(why) => PlanStepVerification::NotKnown(why.to_string()),
+        Err(why) => VerifiedPlanStepOutcome::NotKnown(why.to_string()),
     }
 }
 
 fn approval_request_result(
     step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordError>,
+    after: Result<RecordWithHistory, RecordProcessingError>,
 ) -> PlanStepResult {
     let after = match after {
         Ok(after) => after,

@@ -1,7 +1,7 @@
 //! Approves, refuses or withdraws the requests of a plan. Each approval rests on the approver's own look-up.
 
 use guard::approval::{ApprovalRequest, ApprovalState};
-use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::plan_line::{PlanEffectVerification, PlanLine};
 use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{
     ApprovalReviewDecision, ApprovalVerdict, PlanStepReport, PlanStepResult, PlanStepStatus,
@@ -10,21 +10,21 @@ use payments::ids::RecordId;
 
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
-use crate::executor::EvidenceStorage;
-use crate::session::{RecordError, Session};
+use crate::executor::LookUpResultStorage;
+use crate::session::{OperatorSession, RecordProcessingError};
 
-pub struct ApprovalJob<'a> {
-    session: &'a Session,
+pub struct BulkApprovalJob<'a> {
+    session: &'a OperatorSession,
     ruling: &'a ApprovalReviewDecision,
     rest: &'a [ApprovalRequest],
     watcher: BatchProgressReporter<'a>,
 }
 
 /// An approval request of the current batch and its result so far.
-type RequestWithResult<'a> = (&'a ApprovalRequest, PlanStepResult);
+type ApprovalRequestWithResult<'a> = (&'a ApprovalRequest, PlanStepResult);
 
-impl<'a> ApprovalJob<'a> {
-    pub fn new(session: &'a Session, ruling: &'a ApprovalReviewDecision) -> Self {
+impl<'a> BulkApprovalJob<'a> {
+    pub fn new(session: &'a OperatorSession, ruling: &'a ApprovalReviewDecision) -> Self {
         Self {
             session,
             ruling,
@@ -41,12 +41,12 @@ impl<'a> ApprovalJob<'a> {
     }
 
     /// Returns the result of an approval request in its current state, without deciding it.
-    pub fn current_request_result(request: &ApprovalRequest) -> PlanStepResult {
+    pub fn step_result_for_approval_state(request: &ApprovalRequest) -> PlanStepResult {
         let text = request.outcome_text();
         let result = match request.state {
             ApprovalState::Waiting => PlanStepResult::new(PlanStepStatus::AwaitingApproval, text),
             ApprovalState::Approved | ApprovalState::Used => {
-                PlanStepResult::new(PlanStepStatus::Approved, text).mark_already_done()
+                PlanStepResult::new(PlanStepStatus::Approved, text).mark_as_done_by_earlier_run()
             }
             ApprovalState::Refused
             | ApprovalState::Withdrawn
@@ -56,13 +56,14 @@ impl<'a> ApprovalJob<'a> {
         result.with_request_id(request.number)
     }
 
-    /// Decides the next batch of approval requests and returns their results, or `None` if none were left.
+    /// Approves, refuses or withdraws the next batch of approval requests and returns their results. Returns `None` if
+    /// no requests were left.
     pub async fn next_batch(&mut self) -> Option<Vec<PlanStepReport>> {
         let requests = self.rest.chunks(BATCH_SIZE).next()?;
         self.rest = self.rest.get(requests.len()..)?;
-        let mut slots: Vec<RequestWithResult<'a>> = requests
+        let mut slots: Vec<ApprovalRequestWithResult<'a>> = requests
             .iter()
-            .map(|one| (one, Self::current_request_result(one)))
+            .map(|one| (one, Self::step_result_for_approval_state(one)))
             .collect();
         let mut waiting = Vec::new();
         for slot in &mut slots {
@@ -72,11 +73,11 @@ impl<'a> ApprovalJob<'a> {
             {
                 _ if slot.0.state != ApprovalState::Waiting => {}
                 Ok(()) => waiting.push(slot),
-                Err(refused) => slot.1 = RecordError::from(refused).into(),
+                Err(refused) => slot.1 = RecordProcessingError::from(refused).into(),
             }
         }
         Box::pin(self.decide_requests(waiting)).await;
-        let report = |(request, result): RequestWithResult<'_>| PlanStepReport {
+        let report = |(request, result): ApprovalRequestWithResult<'_>| PlanStepReport {
             id: request.id.clone(),
             step: request.action.clone(),
             result: result.with_request_id(request.number),
@@ -84,7 +85,7 @@ impl<'a> ApprovalJob<'a> {
         Some(slots.into_iter().map(report).collect())
     }
 
-    async fn decide_requests(&self, slots: Vec<&mut RequestWithResult<'a>>) {
+    async fn decide_requests(&self, slots: Vec<&mut ApprovalRequestWithResult<'a>>) {
         let session = self.session;
         for (request, _) in slots.iter().map(|slot| &**slot) {
             // The requester may have named the order. It is shown with the request, so the approval covers it too.
@@ -92,34 +93,34 @@ impl<'a> ApprovalJob<'a> {
                 session.store.remember_order_id(&request.id, order.clone());
             }
         }
-        let read = self.read_payments_of_requests(&slots).await;
-        let (mut slots, mut records) = keep_successful_requests(slots, read);
+        let read = self.read_records_awaiting_approval(&slots).await;
+        let (mut slots, mut records) = record_errors_and_keep_successes(slots, read);
         if self.ruling.verdict() == ApprovalVerdict::Approve {
             let basis = look_up_freshness_for_plan_size(self.ruling.requests().len());
             let answers = session
-                .look_up_at_providers(records, EvidenceStorage::Database, basis)
+                .look_up_at_providers(records, LookUpResultStorage::Database, basis)
                 .await;
             let answers = answers
                 .into_iter()
                 .map(|answer| answer.map(|(facts, _)| facts));
-            (slots, records) = keep_successful_requests(slots, answers.collect());
+            (slots, records) = record_errors_and_keep_successes(slots, answers.collect());
         }
         let mut actions = Vec::new();
         for (slot, facts) in slots.iter().zip(&records) {
             actions.push(
                 self.ruling
                     .action_for_request(slot.0, facts, &session.context)
-                    .map_err(RecordError::from),
+                    .map_err(RecordProcessingError::from),
             );
         }
-        let (slots, actions) = keep_successful_requests(slots, actions);
+        let (slots, actions) = record_errors_and_keep_successes(slots, actions);
         let outcomes = self.watcher.send_approval_actions(session, actions).await;
-        let outcomes = outcomes
-            .into_iter()
-            .map(|outcome| PlanStepResult::from_unsuccessful_outcome(outcome).map_or(Ok(()), Err));
-        let (slots, _) = keep_successful_requests(slots, outcomes.collect());
-        let read = self.read_payments_of_requests(&slots).await;
-        let (slots, records) = keep_successful_requests(slots, read);
+        let outcomes = outcomes.into_iter().map(|outcome| {
+            PlanStepResult::from_refused_or_unknown_outcome(outcome).map_or(Ok(()), Err)
+        });
+        let (slots, _) = record_errors_and_keep_successes(slots, outcomes.collect());
+        let read = self.read_records_awaiting_approval(&slots).await;
+        let (slots, records) = record_errors_and_keep_successes(slots, read);
         let (state, status) = match self.ruling.verdict() {
             ApprovalVerdict::Approve => (ApprovalState::Approved, PlanStepStatus::Approved),
             ApprovalVerdict::Refuse => (ApprovalState::Refused, PlanStepStatus::Refused),
@@ -131,31 +132,32 @@ impl<'a> ApprovalJob<'a> {
                 state,
             };
             *result = match answered.verify_effect(&after) {
-                EffectCheckResult::Yes(detail) => PlanStepResult::new(status, detail),
-                EffectCheckResult::No(detail) => {
+                PlanEffectVerification::Yes(detail) => PlanStepResult::new(status, detail),
+                PlanEffectVerification::No(detail) => {
                     PlanStepResult::new(PlanStepStatus::Contradicted, detail)
                 }
-                EffectCheckResult::NotKnown(detail) => {
+                PlanEffectVerification::NotKnown(detail) => {
                     PlanStepResult::new(PlanStepStatus::NotKnown, detail)
                 }
             };
         }
     }
 
-    async fn read_payments_of_requests(
+    async fn read_records_awaiting_approval(
         &self,
-        slots: &[&mut RequestWithResult<'a>],
-    ) -> Vec<Result<RecordWithHistory, RecordError>> {
+        slots: &[&mut ApprovalRequestWithResult<'a>],
+    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         let ids: Vec<RecordId> = slots.iter().map(|slot| slot.0.id.clone()).collect();
         self.session.read_records(&ids).await
     }
 }
 
-/// Stores each error as the result of its approval request, and returns the other requests with their values.
-fn keep_successful_requests<'s, 'a, T, E: Into<PlanStepResult>>(
-    slots: Vec<&'s mut RequestWithResult<'a>>,
+/// Splits off the approval requests whose entry in `results` is an error, and stores that error as their result.
+/// Returns the remaining requests and their `Ok` values.
+fn record_errors_and_keep_successes<'s, 'a, T, E: Into<PlanStepResult>>(
+    slots: Vec<&'s mut ApprovalRequestWithResult<'a>>,
     results: Vec<Result<T, E>>,
-) -> (Vec<&'s mut RequestWithResult<'a>>, Vec<T>) {
+) -> (Vec<&'s mut ApprovalRequestWithResult<'a>>, Vec<T>) {
     let mut kept = Vec::new();
     let mut values = Vec::new();
     for (slot, result) in slots.into_iter().zip(results) {

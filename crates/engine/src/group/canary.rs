@@ -8,31 +8,32 @@ use std::collections::BTreeSet;
 use guard::saved_plan::SavedPlanStep;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::rule::{Rule, RuleViolation};
+use payments::rule::{RuleMetadata, RuleViolation};
 use store::contradictions::ContradictedChange;
 
-use crate::session::{RecordError, Session};
+use crate::session::{OperatorSession, RecordProcessingError};
 
-/// The ids of the consistency rules that the first payment of a run satisfied before it was changed, or `None` if the
-/// database could not be reached.
-pub(super) struct SatisfiedRules(Option<BTreeSet<String>>);
+/// The ids of the consistency rules that the first payment of a resume run satisfied before it was changed. It holds
+/// `None` if the database could not be reached.
+pub(super) struct RulesSatisfiedBeforeChange(Option<BTreeSet<String>>);
 
 /// The result of comparing the consistency rules before and after the first change of a resume run.
-pub(super) enum CanaryRuleCheckResult {
+pub(super) enum FirstChangeRuleCheckResult {
     Passed,
     /// The first rule that is no longer satisfied, and a description of its violation.
     Violated {
         rule: String,
         why: String,
     },
-    /// The connection was lost during one of the two rule checks, so this trial change proves nothing.
+    /// The database connection was lost while the rules were checked before or after the trial change, so that change
+    /// proves nothing.
     Interrupted,
 }
 
-type RuleResults = Vec<(Rule, Vec<RuleViolation>)>;
+type RuleResults = Vec<(RuleMetadata, Vec<RuleViolation>)>;
 
-impl SatisfiedRules {
-    pub async fn read_before_change(session: &Session, id: &RecordId) -> Self {
+impl RulesSatisfiedBeforeChange {
+    pub async fn read_before_change(session: &OperatorSession, id: &RecordId) -> Self {
         Self(
             check_payment_consistency_rules(session, id)
                 .await
@@ -45,16 +46,16 @@ impl SatisfiedRules {
         )
     }
 
-    pub async fn recheck_after_change(
+    pub async fn recheck_rules_after_payment_change(
         self,
-        session: &Session,
+        session: &OperatorSession,
         id: &RecordId,
-    ) -> CanaryRuleCheckResult {
+    ) -> FirstChangeRuleCheckResult {
         let Some((satisfied, results)) = self
             .0
             .zip(check_payment_consistency_rules(session, id).await)
         else {
-            return CanaryRuleCheckResult::Interrupted;
+            return FirstChangeRuleCheckResult::Interrupted;
         };
         let violation = results.into_iter().find_map(|(rule, violations)| {
             let violation = violations.first().filter(|_| satisfied.contains(&rule.id))?;
@@ -65,9 +66,9 @@ impl SatisfiedRules {
                 rule.sentence.trim_end_matches('.'),
                 violation.detail.trim_end_matches('.')
             );
-            Some(CanaryRuleCheckResult::Violated { rule: rule.id, why })
+            Some(FirstChangeRuleCheckResult::Violated { rule: rule.id, why })
         });
-        violation.unwrap_or(CanaryRuleCheckResult::Passed)
+        violation.unwrap_or(FirstChangeRuleCheckResult::Passed)
     }
 }
 
@@ -76,7 +77,7 @@ impl SatisfiedRules {
 /// A plan whose own step was contradicted never continues. Any other plan waits while the same
 /// `[finish]` would make the same kind of change, and the earlier payment still violates its rule.
 pub(super) async fn blocking_reason_from_earlier_runs(
-    session: &Session,
+    session: &OperatorSession,
     steps: &[SavedPlanStep],
     earlier: &[ContradictedChange],
 ) -> Option<String> {
@@ -112,17 +113,20 @@ pub(super) async fn blocking_reason_from_earlier_runs(
 
 /// Checks the consistency rules for one payment, and returns `None` if the database could not be reached. Rules that
 /// fail or time out have no result, because they would do the same for every other payment.
-async fn check_payment_consistency_rules(session: &Session, id: &RecordId) -> Option<RuleResults> {
+async fn check_payment_consistency_rules(
+    session: &OperatorSession,
+    id: &RecordId,
+) -> Option<RuleResults> {
     match query_rule_violations(session, id).await {
-        Err(RecordError::Store(StoreError::Unreachable { .. })) => None,
+        Err(RecordProcessingError::Store(StoreError::Unreachable { .. })) => None,
         results => Some(results.unwrap_or_default()),
     }
 }
 
 async fn query_rule_violations(
-    session: &Session,
+    session: &OperatorSession,
     id: &RecordId,
-) -> Result<RuleResults, RecordError> {
+) -> Result<RuleResults, RecordProcessingError> {
     let facts = session.read_record(id).await?;
     let record = &facts.detail.record;
     // A rule finds rows by the time of their last change, or of their creation where none is stored.

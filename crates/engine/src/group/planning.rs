@@ -5,15 +5,15 @@ use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 
 use crate::clock;
-use crate::executor::EvidenceStorage;
-use crate::session::{RecordLookUpResult, Session};
+use crate::executor::LookUpResultStorage;
+use crate::session::{OperatorSession, RecordLookUpResult};
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
 
 pub struct PlanningJob<'a> {
-    session: &'a Session,
-    storage: EvidenceStorage,
+    session: &'a OperatorSession,
+    storage: LookUpResultStorage,
     ids: &'a [RecordId],
     done: usize,
     at_once: usize,
@@ -23,7 +23,11 @@ pub struct PlanningJob<'a> {
 }
 
 impl<'a> PlanningJob<'a> {
-    pub fn new(session: &'a Session, ids: &'a [RecordId], storage: EvidenceStorage) -> Self {
+    pub fn new(
+        session: &'a OperatorSession,
+        ids: &'a [RecordId],
+        storage: LookUpResultStorage,
+    ) -> Self {
         Self {
             session,
             storage,
@@ -35,7 +39,8 @@ impl<'a> PlanningJob<'a> {
         }
     }
 
-    /// Uses smaller batches, so that a progress bar moves sooner. The provider's lists are shared less.
+    /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but fewer
+    /// payments share each list of charges from the provider.
     #[must_use]
     pub fn with_batch_size(self, at_once: usize) -> Self {
         Self { at_once, ..self }
@@ -89,14 +94,17 @@ impl<'a> PlanningJob<'a> {
         Some(results)
     }
 
-    /// Returns the proposed resume step for a payment that the operator has named, and a message if it could not be
-    /// read or looked up. Unlike a step of [`Self::into_proposals`], it may let the service retry.
-    pub fn into_single_proposal(mut self) -> (Option<ProposedRecoveryStep>, Vec<String>) {
+    /// Returns the proposed recovery step for a single payment that the operator has named, and messages if the payment
+    /// could not be read or looked up. Unlike the steps of [`Self::into_proposals`], this step may be to let the
+    /// service retry.
+    pub fn into_proposed_step_for_one_payment(
+        mut self,
+    ) -> (Option<ProposedRecoveryStep>, Vec<String>) {
         (self.proposals.pop(), self.gaps)
     }
 
-    /// Returns the proposed resume steps, of which only those that cannot cause a charge are planned, and a message for
-    /// each payment that could not be read or looked up.
+    /// Returns the proposed resume steps, and a message for each payment that could not be read or looked up. Only the
+    /// steps that cannot cause a charge are included in the plan.
     pub fn into_proposals(mut self) -> (Vec<ProposedRecoveryStep>, Vec<String>) {
         exclude_unbatchable_steps(&mut self.proposals);
         (self.proposals, self.gaps)

@@ -3,12 +3,14 @@
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 
-use crate::session::Session;
+use crate::session::OperatorSession;
 
-/// The number of payments that are sent to the database together while somebody watches the progress.
+/// The number of payments that are sent to the database in one batch while an operator is watching the progress of a
+/// bulk resume.
 const PROGRESS_CHUNK_SIZE: usize = 10;
 
-/// Reports the progress within a batch, if somebody watches it.
+/// Reports the progress within one batch of payments through a callback, which is set only if a person is watching the
+/// progress.
 #[derive(Default)]
 pub(super) struct BatchProgressReporter<'a>(Option<Box<dyn Fn(usize) + Send + Sync + 'a>>);
 
@@ -17,7 +19,8 @@ impl<'a> BatchProgressReporter<'a> {
         Self(Some(Box::new(report)))
     }
 
-    /// Returns how many of the payments that are left are sent together.
+    /// Returns how many of the `left` remaining payments to send in the next chunk: all of them, or only a few if
+    /// progress is being reported.
     pub fn next_chunk_size(&self, left: usize) -> usize {
         self.0
             .as_ref()
@@ -34,7 +37,7 @@ impl<'a> BatchProgressReporter<'a> {
     /// Stores, decides or withdraws requests for approval.
     pub async fn send_approval_actions(
         &self,
-        session: &Session,
+        session: &OperatorSession,
         mut actions: Vec<ApprovalAction>,
     ) -> Vec<Outcome> {
         let mut outcomes = Vec::new();

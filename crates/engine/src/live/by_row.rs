@@ -7,12 +7,12 @@ use payments::live::{
     ChargeId, PaymentRow, PaymentRowSelection, PaymentRowToLookUp, ReconciliationFailure,
     ReconciliationRound, RowLookupResponse,
 };
-use payments::query::{DEFAULT_CHARGE_REQUEST_WINDOW, Query, Window};
+use payments::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindow};
 use provider::{AttemptPeriodListing, LookUpReply};
 
 /// The number of paid rows that are also looked up at the provider without their stored charge id, until one is found
 /// that way.
-const REFERENCE_LOOK_UP_SAMPLE_COUNT: usize = 2;
+const MAX_TEST_LOOK_UPS_WITHOUT_CHARGE_ID: usize = 2;
 
 impl ReconciliationWorker<'_> {
     pub(super) async fn read_unpaid_rows(
@@ -20,14 +20,15 @@ impl ReconciliationWorker<'_> {
         selections: [PaymentRowSelection; 2],
         round: &mut ReconciliationRound<'_>,
     ) {
-        round.queue_due_unpaid_row_lookups(&self.select_payments_to_look_up(&selections).await);
+        round
+            .queue_lookups_for_unpaid_payments(&self.select_payments_to_look_up(&selections).await);
     }
 
     async fn select_payments_to_look_up(
         &mut self,
         selections: &[PaymentRowSelection],
     ) -> Vec<Option<Vec<PaymentRow>>> {
-        let reading = self.databases.query_each_database(|store| {
+        let reading = self.databases.run_query_on_each(|store| {
             let selections = selections.to_vec();
             async move {
                 let mut rows = Vec::new();
@@ -52,16 +53,16 @@ impl ReconciliationWorker<'_> {
         };
         let mut rows = Vec::new();
         for (database, of_database) in databases.iter().enumerate() {
-            rows.extend(round.rows_of_this_provider(database, of_database));
+            rows.extend(round.payment_rows_for_this_provider(database, of_database));
         }
-        for sample in rows.iter().take(REFERENCE_LOOK_UP_SAMPLE_COUNT) {
-            if round.is_reference_lookup_confirmed() {
+        for sample in rows.iter().take(MAX_TEST_LOOK_UPS_WITHOUT_CHARGE_ID) {
+            if round.can_find_charges_by_reference() {
                 break;
             }
             let mut without_id = sample.clone();
             without_id.row.provider_ref = None;
             for (_, response) in self.look_up_rows_at_provider(vec![without_id], round).await {
-                round.verify_lookup_by_reference(&sample.row, &response);
+                round.record_if_reference_lookup_works(&sample.row, &response);
             }
         }
         self.look_up_and_match_rows(rows, round).await?;
@@ -86,13 +87,13 @@ impl ReconciliationWorker<'_> {
         round.process_row_lookup_responses(&responses, &matches)
     }
 
-    /// Reads a charge at a provider that can be asked only by our reference.
+    /// Fetches a charge from a provider that supports look-ups only by our own payment reference.
     pub(super) async fn read_charge_by_our_reference(
         &mut self,
         asked: ChargeId,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
-        let charges = [round.tracked_or_placeholder_charge(&asked)];
+        let charges = [round.tracked_charge_or_id_only_stub(&asked)];
         let databases = self
             .databases
             .rows_matching_charges(self.provider, &charges)
@@ -119,7 +120,7 @@ impl ReconciliationWorker<'_> {
         rows: Vec<PaymentRowToLookUp>,
         round: &mut ReconciliationRound<'_>,
     ) -> Vec<(PaymentRowToLookUp, RowLookupResponse)> {
-        let links = self.provider.merchant_id_field_mappings();
+        let links = self.provider.charge_fields_holding_our_ids();
         let stores: Vec<_> = self.databases.stores().collect();
         let mut responses = Vec::new();
         for (database, store) in stores.into_iter().enumerate() {
@@ -128,7 +129,7 @@ impl ReconciliationWorker<'_> {
             if own.is_empty() {
                 continue;
             }
-            let queries: Vec<Query> = own
+            let queries: Vec<ProviderLookUpQuery> = own
                 .iter()
                 .map(|one| provider_query_for_payment_row(&one.row))
                 .collect();
@@ -144,14 +145,18 @@ impl ReconciliationWorker<'_> {
                 Box::pin(self.provider.lookup_many(&sent, AttemptPeriodListing::List)).await;
             for (one, LookUpReply { evidence, .. }) in own.into_iter().zip(results) {
                 round.add_to_request_count(evidence.steps.len());
-                let response = self.classify_row_look_up(&one.row, evidence);
+                let response = self.convert_payment_look_up_result(&one.row, evidence);
                 responses.push((one, response));
             }
         }
         responses
     }
 
-    fn classify_row_look_up(&self, row: &PaymentRow, evidence: Evidence) -> RowLookupResponse {
+    fn convert_payment_look_up_result(
+        &self,
+        row: &PaymentRow,
+        evidence: Evidence,
+    ) -> RowLookupResponse {
         let must_be_known = |id| {
             self.provider.can_fetch_charge_by_id() && !self.provider.hides_unattempted_payments(id)
         };
@@ -179,15 +184,15 @@ impl ReconciliationWorker<'_> {
     }
 }
 
-fn provider_query_for_payment_row(row: &PaymentRow) -> Query {
-    Query {
+fn provider_query_for_payment_row(row: &PaymentRow) -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         id: row.id.clone(),
         provider_ref: row.provider_ref.clone(),
         provider_key: None,
         payment: Some(row.payment.clone()),
         order: row.order.clone(),
         money: row.money.clone(),
-        window: Some(Window {
+        window: Some(TimeWindow {
             from: row.created_at,
             to: DEFAULT_CHARGE_REQUEST_WINDOW.after(row.created_at),
         }),

@@ -10,7 +10,7 @@ use tokio::time::{Instant as Moment, sleep_until, timeout};
 
 use crate::clock;
 use monitor::store_error::StoreError;
-use payments::evidence::Observed;
+use payments::evidence::ObservedCharge;
 use payments::links::ChargeLinkColumn;
 use payments::live::{
     ChargeRowMatch, DatabaseRowMatches, FindingAcknowledgementKey, ReconciliationFailure,
@@ -54,13 +54,13 @@ pub enum SlowDatabasePolicy {
     Await,
 }
 
-/// The databases that share one provider, each with its current failure, if any.
-pub struct Databases {
+/// The databases whose payments go to one provider. Each is kept with its error if it is currently failing.
+pub struct DatabasesSharingProvider {
     all: Vec<Database>,
     pub slow_databases: SlowDatabasePolicy,
 }
 
-impl Databases {
+impl DatabasesSharingProvider {
     pub fn new(named: Vec<(String, Arc<PgStore>)>) -> Self {
         let database = |(name, store)| Database {
             name,
@@ -121,13 +121,13 @@ impl Databases {
     }
 
     pub async fn check_all_rows_visible(&mut self) {
-        self.query_each_database(async |store| store.ensure_all_rows_visible().await)
+        self.run_query_on_each(async |store| store.ensure_all_rows_visible().await)
             .await;
     }
 
     /// Runs a query on every database that has not failed. The results are in the order of the
     /// databases.
-    pub async fn query_each_database<T, F>(
+    pub async fn run_query_on_each<T, F>(
         &mut self,
         query: impl Fn(Arc<PgStore>) -> F,
     ) -> Vec<Option<T>>
@@ -173,10 +173,10 @@ impl Databases {
     pub async fn rows_matching_charges(
         &mut self,
         provider: &HttpProvider,
-        charges: &[Observed],
+        charges: &[ObservedCharge],
     ) -> Vec<Option<DatabaseRowMatches>> {
-        let links = provider.merchant_id_field_mappings();
-        self.query_each_database(|store| {
+        let links = provider.charge_fields_holding_our_ids();
+        self.run_query_on_each(|store| {
             let mut charges = charges.to_vec();
             let links = links.clone();
             async move {
@@ -189,7 +189,7 @@ impl Databases {
                         store.attribute_charges_to_rows(piece, &links).await?;
                     }
                     let mut found = match_charges_and_check_clock(&store, piece).await?;
-                    found.drop_row_number_collisions(piece, &links);
+                    found.drop_coincidental_row_number_matches(piece, &links);
                     all.paid_once = found.paid_once;
                     all.rows
                         .extend(found.rows.into_iter().map(|hit| ChargeRowMatch {
@@ -209,7 +209,7 @@ impl Databases {
         &mut self,
         keys: Vec<FindingAcknowledgementKey>,
     ) -> Vec<FindingAcknowledgementKey> {
-        let found = self.query_each_database(|store| {
+        let found = self.run_query_on_each(|store| {
             let keys = keys.clone();
             async move { Ok(store.acknowledged_findings(&keys).await.unwrap_or_default()) }
         });
@@ -235,7 +235,7 @@ async fn run_query_detached<T: Send + 'static>(
 /// from the local clock.
 pub async fn match_charges_and_check_clock(
     store: &PgStore,
-    charges: &[Observed],
+    charges: &[ObservedCharge],
 ) -> Result<DatabaseRowMatches, StoreError> {
     let before = clock::now().0;
     let (matches, at) = store.match_charges_to_rows(charges).await?;

@@ -40,7 +40,7 @@ pub struct ReconciliationFeed {
     pub left_out: Vec<LiveReconciliationSummary>,
 }
 
-/// Notices changes in the reconciliation results that are worth a new snapshot.
+/// Watches the results of live reconciliation, and signals when they have changed enough to take a new snapshot.
 #[derive(Debug)]
 pub struct ReconciliationFeedWatcher {
     subscriptions: Vec<ReconciliationSubscription>,
@@ -72,7 +72,7 @@ impl ReconciliationFeedWatcher {
 }
 
 impl ReconciliationFeed {
-    pub fn watcher(&self) -> ReconciliationFeedWatcher {
+    pub fn watch_for_updates(&self) -> ReconciliationFeedWatcher {
         ReconciliationFeedWatcher {
             subscriptions: self.subscriptions.clone(),
             seen: vec![None; self.subscriptions.len()],

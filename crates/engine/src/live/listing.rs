@@ -2,31 +2,32 @@
 
 use std::time::Duration;
 
-use payments::evidence::Observed;
+use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::live::{
     ChargeListingPurpose, ChargePeriodToList, ProviderChargeCache, ReconciliationFailure,
     ReconciliationRound, ReconciliationState, ReconciliationStep, merge_touching_windows,
 };
-use payments::query::Window;
+use payments::query::TimeWindow;
 
 use super::databases::SlowDatabasePolicy;
 use super::steps::{MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
-use crate::account::Account;
+use crate::account::ProviderAccountContext;
 use crate::clock;
 
-/// The number of paid rows whose period the first charge listing covers. Each later listing covers twice as many.
+/// The first listing of the provider's charges covers the period of this many paid payment rows. Each later listing
+/// covers twice as many rows.
 const FIRST_LISTING_PAID_ROW_COUNT: usize = 2_000;
 
 /// Lists periods, newest first, until `budget` is used up. Returns what they add to the evidence.
 ///
 /// The list has to show those of the `found` charges that were made in the listed periods.
 pub async fn list_charges_for_look_up(
-    account: &Account,
+    account: &ProviderAccountContext,
     state: &ReconciliationState,
     listed_account: Option<ProviderAccount>,
-    periods: Vec<Window>,
-    found: &[&Observed],
+    periods: Vec<TimeWindow>,
+    found: &[&ObservedCharge],
     budget: Duration,
 ) -> Result<ProviderChargeCache, ReconciliationFailure> {
     let elapsed = clock::stopwatch();
@@ -38,14 +39,14 @@ pub async fn list_charges_for_look_up(
         provider.can_filter_charge_list_by_time(),
     ) {
         // Such a list is read from its newest charge for every period, so one long period is cheaper.
-        periods = vec![Window {
+        periods = vec![TimeWindow {
             from: oldest.from,
             to: newest.to,
         }];
     }
-    let mut state = state.empty_state_for_listing(scope, listed_account);
+    let mut state = state.empty_state_for_charge_listing(scope, listed_account);
     let mut round = ReconciliationRound::begin(&mut state, scope, now);
-    let mut databases = account.databases();
+    let mut databases = account.databases_using_account();
     databases.slow_databases = SlowDatabasePolicy::Await;
     let mut worker = ReconciliationWorker {
         provider,
@@ -75,15 +76,15 @@ pub async fn list_charges_for_look_up(
         }
     }
     if provider.can_fetch_charge_by_id() {
-        for id in round.sample_unlisted_charge_ids() {
+        for id in round.sample_charge_ids_missing_from_list() {
             worker
                 .run_step(ReconciliationStep::Read(id), &mut round)
                 .await?;
         }
     }
     for charge in found {
-        if provider.lists_object_kind_of_id(&charge.provider_ref) {
-            round.expect_charge_in_list(charge);
+        if provider.charge_list_includes_kind_of_id(&charge.provider_ref) {
+            round.note_charge_that_list_must_show(charge);
         }
     }
     round.finish_listing()

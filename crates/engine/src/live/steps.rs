@@ -7,21 +7,22 @@ use std::sync::Arc;
 use futures_util::stream::{self, StreamExt as _};
 use tokio::sync::mpsc;
 
-use super::databases::{Databases, match_charges_and_check_clock};
+use super::databases::{DatabasesSharingProvider, match_charges_and_check_clock};
 use crate::calibration::calibrate_provider;
-use payments::calibration::Calibration;
-use payments::evidence::Observed;
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::live::{
     ChargeId, ChargeListingPurpose, ChargePeriodToList, ListedCharge, LiveReconciliationSettings,
     PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
 };
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
 use store::postgres::PgStore;
 
-/// The number of paid rows in the first step of a reconciliation round, which is small so that its result comes soon.
+/// The number of paid payment rows that the first step of a reconciliation round compares with the provider. It is
+/// small so that a first result arrives soon.
 pub const INITIAL_ROWS_PER_COMPARISON: usize = 500;
 
 /// The maximum number of paid rows that are compared in one reconciliation step. This limits memory use, and how much
@@ -41,10 +42,11 @@ pub const MAX_PAGES_PER_WINDOW: usize = 300;
 /// Sends the provider requests and database queries of one reconciliation round.
 pub struct ReconciliationWorker<'w> {
     pub provider: &'w HttpProvider,
-    pub databases: &'w mut Databases,
+    pub databases: &'w mut DatabasesSharingProvider,
     pub scope: &'w LiveReconciliationSettings,
     pub now: Instant,
-    /// The number of paid rows whose period one listing of the provider's charges covers.
+    /// The number of paid payment rows to compare at a time. One listing of the provider's charges covers the period of
+    /// these rows.
     pub stretch: usize,
 }
 
@@ -55,19 +57,21 @@ impl ReconciliationWorker<'_> {
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
         match step {
-            ReconciliationStep::Calibrate => Box::pin(self.calibrate_api_key(round)).await?,
-            ReconciliationStep::ReadGroups => self.read_method_and_account_groups(round).await,
+            ReconciliationStep::Calibrate => {
+                Box::pin(self.test_api_key_on_paid_payments(round)).await?;
+            }
+            ReconciliationStep::ReadGroups => self.read_payment_methods_and_accounts(round).await,
             ReconciliationStep::List(stretch) => {
                 Box::pin(self.list_newest_charges(stretch, round)).await?;
             }
             ReconciliationStep::ListChanges(window) => {
                 self.list_refunds_and_disputes(window, round).await?;
             }
-            ReconciliationStep::ReadOpenRows(Window { from, .. }) => {
+            ReconciliationStep::ReadOpenRows(TimeWindow { from, .. }) => {
                 let open = |store: Arc<_>| async move {
                     PgStore::open_payments_with_provider_id(&store, from).await
                 };
-                let rows = self.databases.query_each_database(open).await;
+                let rows = self.databases.run_query_on_each(open).await;
                 round.queue_open_payment_fetches(rows.into_iter().flatten().flatten().collect());
             }
             ReconciliationStep::ReadUnpaidRows(selections) => {
@@ -94,20 +98,20 @@ impl ReconciliationWorker<'_> {
         }
     }
 
-    /// Tests that the provider's API key finds known paid payments, using the first database that
-    /// has any. The test is skipped while a stored success is still valid.
-    async fn calibrate_api_key(
+    /// Tests that the provider's API key finds known paid payments, which are taken from the first database that has
+    /// any. The test is skipped while the stored result of an earlier successful test is still valid.
+    async fn test_api_key_on_paid_payments(
         &mut self,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
-        let stored = round.state().calibration().cloned();
+        let stored = round.state().last_successful_calibration().cloned();
         let mut report = stored.filter(|one| {
-            one.calibration == Calibration::Confirmed && one.is_still_valid(self.now)
+            one.calibration == LookUpCalibrationResult::Confirmed && one.is_still_valid(self.now)
         });
         for store in self.databases.responding_stores() {
             if report
                 .as_ref()
-                .is_none_or(|one| one.calibration == Calibration::NoPaidRows)
+                .is_none_or(|one| one.calibration == LookUpCalibrationResult::NoPaidRows)
             {
                 report = Some(calibrate_provider(store, self.provider).await);
             }
@@ -115,9 +119,9 @@ impl ReconciliationWorker<'_> {
         report.map_or(Ok(()), |report| round.apply_calibration(report))
     }
 
-    async fn read_method_and_account_groups(&mut self, round: &mut ReconciliationRound<'_>) {
+    async fn read_payment_methods_and_accounts(&mut self, round: &mut ReconciliationRound<'_>) {
         let since = self.scope.comparison_window(self.now).from;
-        let groups = self.databases.query_each_database(|store| async move {
+        let groups = self.databases.run_query_on_each(|store| async move {
             // Check the clocks first, because a wrong clock would only show as an empty list.
             match_charges_and_check_clock(&store, &[]).await?;
             store.payment_methods_and_accounts(since).await
@@ -125,12 +129,13 @@ impl ReconciliationWorker<'_> {
         round.apply_payment_method_groups(groups.await.into_iter().flatten().flatten().collect());
     }
 
-    /// Lists the provider's charges in the newest part of a period, and returns that part.
+    /// Lists the provider's charges in the newest part of the wanted period, and compares them with our payment rows.
+    /// Returns the part of the period that was listed.
     pub async fn list_newest_charges(
         &mut self,
         wanted: ChargePeriodToList,
         round: &mut ReconciliationRound<'_>,
-    ) -> Result<Window, ReconciliationFailure> {
+    ) -> Result<TimeWindow, ReconciliationFailure> {
         let (window, mut paid) = self.narrow_window_to_row_limit(wanted.window).await;
         let slices = if self.provider.can_filter_charge_list_by_time() {
             split_window_into_slices(window, &paid)
@@ -145,8 +150,8 @@ impl ReconciliationWorker<'_> {
                 while self.databases.any_responding()
                     && let Some(pages) = listed.recv().await
                 {
-                    self.compare_pages_with_rows(
-                        pages.map_err(provider_failure)?,
+                    self.compare_listed_charges_with_rows(
+                        pages.map_err(failure_from_provider_error)?,
                         account.as_ref(),
                         wanted.purpose,
                         round,
@@ -166,11 +171,11 @@ impl ReconciliationWorker<'_> {
         for (index, rows) in paid.iter_mut().enumerate() {
             rows.take_if(|_| self.databases.failure_of_database(index).is_some());
         }
-        round.finish_listed_period(ChargePeriodToList { window, ..wanted }, paid);
+        round.process_fully_listed_period(ChargePeriodToList { window, ..wanted }, paid);
         Ok(window)
     }
 
-    async fn compare_pages_with_rows(
+    async fn compare_listed_charges_with_rows(
         &mut self,
         pages: ChargePageBatch,
         account: Option<&ProviderAccount>,
@@ -183,7 +188,7 @@ impl ReconciliationWorker<'_> {
             .map(|(charge, fields)| ListedCharge { charge, fields })
             .collect();
         round.add_known_charge_id_aliases(&mut page);
-        let charges: Vec<Observed> = page.iter().map(|one| one.charge.clone()).collect();
+        let charges: Vec<ObservedCharge> = page.iter().map(|one| one.charge.clone()).collect();
         let rows = self
             .databases
             .rows_matching_charges(self.provider, &charges)
@@ -195,10 +200,10 @@ impl ReconciliationWorker<'_> {
     /// shortened window, and each database's paid rows within it.
     async fn narrow_window_to_row_limit(
         &mut self,
-        mut window: Window,
-    ) -> (Window, Vec<Option<Vec<PaymentRow>>>) {
+        mut window: TimeWindow,
+    ) -> (TimeWindow, Vec<Option<Vec<PaymentRow>>>) {
         let most = self.stretch;
-        let newest = self.databases.query_each_database(|store| async move {
+        let newest = self.databases.run_query_on_each(|store| async move {
             store.newest_paid_payments(window, most).await
         });
         let mut newest = newest.await;
@@ -219,12 +224,12 @@ impl ReconciliationWorker<'_> {
         // Further rows can have the same time as the last one.
         let all =
             |store: Arc<_>| async move { PgStore::paid_payments_in_window(&store, window).await };
-        (window, self.databases.query_each_database(all).await)
+        (window, self.databases.run_query_on_each(all).await)
     }
 
     async fn list_refunds_and_disputes(
         &mut self,
-        window: Window,
+        window: TimeWindow,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
         let mut changed = BTreeSet::new();
@@ -234,7 +239,7 @@ impl ReconciliationWorker<'_> {
                 .provider
                 .list_refunded_or_disputed(window, account.as_ref())
                 .await;
-            let changes = changes.map_err(provider_failure)?;
+            let changes = changes.map_err(failure_from_provider_error)?;
             round.add_to_request_count(changes.requests);
             refused.extend(changes.refused);
             changed.extend(changes.charges.into_iter().map(|id| ChargeId {
@@ -256,19 +261,21 @@ impl ReconciliationWorker<'_> {
             .inspect_charge(&asked.id, asked.account.as_ref());
         let found = found
             .await
-            .map_err(provider_failure)?
+            .map_err(failure_from_provider_error)?
             .map(|found| ListedCharge {
                 charge: found.charge,
                 fields: found.fields,
             });
         round.add_to_request_count(1);
         if let Some(ListedCharge { charge, .. }) = &found
-            && self.provider.lists_object_kind_of_id(&charge.provider_ref)
+            && self
+                .provider
+                .charge_list_includes_kind_of_id(&charge.provider_ref)
         {
-            round.expect_unmatched_charge_in_list(&asked.id, charge);
+            round.expect_paid_rows_charge_in_list(&asked.id, charge);
         }
         if found.is_none() && self.provider.hides_unattempted_payments(&asked.id) {
-            round.process_unpaid_checkout_not_found(asked);
+            round.handle_empty_checkout_response(asked);
         } else {
             round.process_fetched_charge(asked, found);
         }
@@ -285,8 +292,12 @@ impl ReconciliationWorker<'_> {
     }
 }
 
-/// Cuts a window into slices with about the same number of paid rows, newest first.
-fn split_window_into_slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) -> Vec<Window> {
+/// Splits a time window into shorter windows, newest first, that each contain about the same number of paid payment
+/// rows.
+fn split_window_into_slices(
+    window: TimeWindow,
+    paid: &[Option<Vec<PaymentRow>>],
+) -> Vec<TimeWindow> {
     let rows = paid.iter().flatten().flatten();
     let mut times: Vec<Instant> = rows.map(|row| row.created_at).collect();
     times.sort_unstable_by(|one, other| other.cmp(one));
@@ -294,11 +305,11 @@ fn split_window_into_slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) ->
     let mut to = window.to;
     for from in times.into_iter().step_by(PAID_ROWS_PER_TIME_SLICE).skip(1) {
         if window.from < from && from < to {
-            slices.push(Window { from, to });
+            slices.push(TimeWindow { from, to });
             to = from;
         }
     }
-    slices.push(Window {
+    slices.push(TimeWindow {
         from: window.from,
         to,
     });
@@ -309,7 +320,7 @@ fn split_window_into_slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) ->
 /// to the channel.
 async fn list_charges_in_time_slices(
     provider: &HttpProvider,
-    slices: &[Window],
+    slices: &[TimeWindow],
     account: Option<&ProviderAccount>,
     pages: mpsc::Sender<Result<ChargePageBatch, String>>,
 ) {
@@ -352,6 +363,6 @@ async fn list_charges_in_one_slice(
     }
 }
 
-fn provider_failure(why: String) -> ReconciliationFailure {
+fn failure_from_provider_error(why: String) -> ReconciliationFailure {
     ReconciliationFailure::Provider { why }
 }

@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::ReconciliationPersistence;
-use super::databases::Databases;
+use super::databases::DatabasesSharingProvider;
 use guard::plan::hash_plan_parts;
 use payments::live::{ReconciliationState, ReconciliationStateKeyFormat};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
 #[derive(Debug, thiserror::Error)]
-enum StorageError {
+enum ReconciliationStorageError {
     #[error("neither XDG_STATE_HOME nor HOME is set")]
     NoDirectory,
     #[error("{0}: {1}")]
@@ -47,14 +47,14 @@ pub struct ReconciliationStorage {
     key: String,
     /// The storage key of release 0.2.0, which is read until a reconciliation state has been stored under `key`.
     earlier_key: String,
-    last_error: Mutex<Option<StorageError>>,
+    last_error: Mutex<Option<ReconciliationStorageError>>,
 }
 
 impl ReconciliationStorage {
     pub fn new(
         persistence: ReconciliationPersistence,
         provider: &HttpProvider,
-        databases: &Databases,
+        databases: &DatabasesSharingProvider,
     ) -> Self {
         Self {
             persistence,
@@ -74,19 +74,21 @@ impl ReconciliationStorage {
 
     /// Loads every readable copy of the reconciliation state from the databases and the local
     /// file, oldest first. Another user or machine may have stored a newer copy.
-    pub async fn load(&self, databases: &mut Databases) -> Vec<ReconciliationState> {
-        let mut copies = self.load_copies_for_key(&self.key, databases).await;
+    pub async fn load(&self, databases: &mut DatabasesSharingProvider) -> Vec<ReconciliationState> {
+        let mut copies = self.load_all_saved_states(&self.key, databases).await;
         if copies.is_empty() {
-            copies = self.load_copies_for_key(&self.earlier_key, databases).await;
+            copies = self
+                .load_all_saved_states(&self.earlier_key, databases)
+                .await;
         }
         copies.sort_by_key(ReconciliationState::revision);
         copies
     }
 
-    async fn load_copies_for_key(
+    async fn load_all_saved_states(
         &self,
         key: &str,
-        databases: &mut Databases,
+        databases: &mut DatabasesSharingProvider,
     ) -> Vec<ReconciliationState> {
         let ReconciliationPersistence::Stored { directory } = &self.persistence else {
             return Vec::new();
@@ -95,7 +97,7 @@ impl ReconciliationStorage {
             .as_ref()
             .and_then(|directory| fs::read(directory.join(state_file_name(key))).ok())
             .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let in_databases = databases.query_each_database(|store| {
+        let in_databases = databases.run_query_on_each(|store| {
             let key = key.to_owned();
             async move { Ok(store.load_reconciliation_state(&key).await.ok().flatten()) }
         });
@@ -103,7 +105,7 @@ impl ReconciliationStorage {
         in_databases.chain(in_file).collect()
     }
 
-    pub async fn save(&self, databases: &Databases, state: &ReconciliationState) {
+    pub async fn save(&self, databases: &DatabasesSharingProvider, state: &ReconciliationState) {
         let ReconciliationPersistence::Stored { directory } = &self.persistence else {
             return;
         };
@@ -118,15 +120,15 @@ impl ReconciliationStorage {
         }
         let written = directory
             .as_ref()
-            .ok_or(StorageError::NoDirectory)
+            .ok_or(ReconciliationStorageError::NoDirectory)
             .and_then(|directory| {
                 write_state_file(directory, &state_file_name(&self.key), state)
-                    .map_err(|error| StorageError::Io(directory.clone(), error))
+                    .map_err(|error| ReconciliationStorageError::Io(directory.clone(), error))
             });
         *self.lock_last_error() = written.err();
     }
 
-    fn lock_last_error(&self) -> MutexGuard<'_, Option<StorageError>> {
+    fn lock_last_error(&self) -> MutexGuard<'_, Option<ReconciliationStorageError>> {
         self.last_error
             .lock()
             .unwrap_or_else(PoisonError::into_inner)

@@ -22,11 +22,12 @@ use tokio::time::MissedTickBehavior;
 use super::{ResponseCountError, ResponseCountPublisher, SOURCE_POLL_INTERVAL};
 use crate::clock;
 
-/// The command is assumed to have printed all past log lines once none has arrived for this long.
+/// Once the access log command has printed no line for this long, it is assumed to have finished printing the log's
+/// history.
 const LOG_BACKLOG_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A log line counts as a past line, and not a live one, if it is dated more than this long before
-/// the command started.
+/// A log line whose timestamp is more than this long before the log command started is treated as replayed history, and
+/// not as live output.
 const MAX_LOG_DELIVERY_DELAY: Seconds = Seconds(10);
 
 const PUBLISH_INTERVAL: Duration = Duration::from_millis(500);
@@ -54,14 +55,14 @@ pub enum CommandError {
 }
 
 /// A command that prints the payment service's access log.
-pub(super) struct LogCommand {
+pub(super) struct AccessLogCommand {
     pub program: String,
     pub arguments: Vec<String>,
     pub options: LogOptions,
     pub timeout: Duration,
 }
 
-impl LogCommand {
+impl AccessLogCommand {
     pub(super) async fn run_repeatedly(&self, publisher: &ResponseCountPublisher) {
         loop {
             let running_for = clock::stopwatch();
@@ -80,16 +81,16 @@ impl LogCommand {
     ) -> Result<HttpResponseCounts, ResponseCountError> {
         let mut child = self.spawn()?;
         let group = ProcessGroup::from_child(&child);
-        let mut stdout = Pipe::new(child.stdout.take());
-        let mut stderr = Pipe::new(child.stderr.take());
+        let mut stdout = CommandOutputPipe::new(child.stdout.take());
+        let mut stderr = CommandOutputPipe::new(child.stderr.take());
         let mut output = LogOutputCounts::new(self.options.clone());
         let mut last_error_line = String::new();
         let mut ticks = tokio::time::interval(PUBLISH_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let status = loop {
             tokio::select! {
-                () = stdout.read_chunk(|line| output.count_line(line)), if stdout.is_open() => {}
-                () = stderr.read_chunk(|line| keep_last_line(line, &mut last_error_line)), if stderr.is_open() => {}
+                () = stdout.read_lines_from_next_chunk(|line| output.count_line(line)), if stdout.is_open() => {}
+                () = stderr.read_lines_from_next_chunk(|line| keep_last_line(line, &mut last_error_line)), if stderr.is_open() => {}
                 status = child.wait() => break status.map_err(CommandError::Unreadable)?,
                 _ = ticks.tick() => output.publish_counts(self.timeout, publisher),
             }
@@ -150,13 +151,13 @@ impl Drop for ProcessGroup {
 }
 
 /// The command's standard output or standard error, read line by line.
-struct Pipe<R> {
+struct CommandOutputPipe<R> {
     reader: Option<R>,
     splitter: LineSplitter,
     buffer: Vec<u8>,
 }
 
-impl<R: AsyncRead + Unpin> Pipe<R> {
+impl<R: AsyncRead + Unpin> CommandOutputPipe<R> {
     fn new(reader: Option<R>) -> Self {
         Self {
             reader,
@@ -171,7 +172,7 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
 
     /// Reads one chunk, and passes each complete line to `each`. It is cancel-safe: dropping the
     /// future loses no data.
-    async fn read_chunk(&mut self, each: impl FnMut(RawLine<'_>)) {
+    async fn read_lines_from_next_chunk(&mut self, each: impl FnMut(RawLine<'_>)) {
         let Some(reader) = &mut self.reader else {
             return;
         };
@@ -186,14 +187,14 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
 
     async fn drain(&mut self, mut each: impl FnMut(RawLine<'_>)) {
         while self.is_open() {
-            self.read_chunk(&mut each).await;
+            self.read_lines_from_next_chunk(&mut each).await;
         }
     }
 }
 
 #[derive(Debug, Clone, Copy)]
-enum LogBacklogState {
-    /// The command has not printed a log line with an HTTP response yet.
+enum LogCatchUpState {
+    /// The log command has not yet printed a line that records an HTTP response.
     Awaited,
     /// Past log lines are still arriving. The value is the time from the command's start to the
     /// latest of them.
@@ -204,8 +205,9 @@ enum LogBacklogState {
 /// The counts of the log lines that one run of the command has printed so far.
 struct LogOutputCounts {
     tally: LogResponseCounter,
-    history: LogBacklogState,
-    /// Log lines dated before this time are past lines, and later ones are live.
+    history: LogCatchUpState,
+    /// Log lines dated before this time are history that the command prints when it starts. Later lines are live
+    /// traffic.
     live_from: Instant,
     running_for: Box<dyn Fn() -> Duration + Send + Sync>,
 }
@@ -214,7 +216,7 @@ impl LogOutputCounts {
     fn new(options: LogOptions) -> Self {
         Self {
             tally: LogResponseCounter::new(options),
-            history: LogBacklogState::Awaited,
+            history: LogCatchUpState::Awaited,
             live_from: MAX_LOG_DELIVERY_DELAY.before(clock::now().0),
             running_for: Box::new(clock::stopwatch()),
         }
@@ -225,12 +227,12 @@ impl LogOutputCounts {
             return;
         };
         let is_history = match self.history {
-            LogBacklogState::Awaited => true,
-            LogBacklogState::Arriving(_) => at < self.live_from,
-            LogBacklogState::Complete => false,
+            LogCatchUpState::Awaited => true,
+            LogCatchUpState::Arriving(_) => at < self.live_from,
+            LogCatchUpState::Complete => false,
         };
         if is_history {
-            self.history = LogBacklogState::Arriving((self.running_for)());
+            self.history = LogCatchUpState::Arriving((self.running_for)());
         }
     }
 
@@ -239,18 +241,18 @@ impl LogOutputCounts {
     fn publish_counts(&mut self, timeout: Duration, publisher: &ResponseCountPublisher) {
         let running_for = (self.running_for)();
         let now = clock::now().0;
-        if let LogBacklogState::Arriving(last) = self.history
+        if let LogCatchUpState::Arriving(last) = self.history
             && running_for.saturating_sub(last) >= LOG_BACKLOG_IDLE_TIMEOUT
         {
-            self.history = LogBacklogState::Complete;
+            self.history = LogCatchUpState::Complete;
         }
         match self.history {
-            LogBacklogState::Awaited | LogBacklogState::Arriving(_) if running_for < timeout => {}
-            LogBacklogState::Arriving(_) => {
+            LogCatchUpState::Awaited | LogCatchUpState::Arriving(_) if running_for < timeout => {}
+            LogCatchUpState::Arriving(_) => {
                 self.tally.drop_expired_counts(now);
                 publisher.publish(Err(ResponseCountError::Slow(Seconds(timeout.as_secs()))));
             }
-            LogBacklogState::Awaited | LogBacklogState::Complete => {
+            LogCatchUpState::Awaited | LogCatchUpState::Complete => {
                 publisher.publish(self.tally.response_counts(&publisher.name, now));
             }
         }

@@ -2,7 +2,7 @@
 //! same fields as counts that are read from a database table.
 
 use monitor::snapshot::{RejectedClient, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::rates::{RecentResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;
 use payments::time::{self, Instant};
@@ -28,14 +28,14 @@ impl ResponseCountsReport {
                 let mut offenders = counts.offenders;
                 let stuck = snapshot.stuck.value().map_or(&[][..], Vec::as_slice);
                 for offender in &mut offenders {
-                    fill_in_idempotency_key_scope(offender, stuck);
+                    fill_in_rejected_client_scope(offender, stuck);
                 }
-                snapshot.rates = Answer::known(counts.rates, at);
-                snapshot.offenders = Answer::known(offenders, at);
+                snapshot.rates = DatabaseQueryOutcome::known(counts.rates, at);
+                snapshot.offenders = DatabaseQueryOutcome::known(offenders, at);
             }
             Self::NotKnown(why) => {
-                snapshot.rates = Answer::not_known(&why);
-                snapshot.offenders = Answer::not_known(why);
+                snapshot.rates = DatabaseQueryOutcome::not_known(&why);
+                snapshot.offenders = DatabaseQueryOutcome::not_known(why);
             }
         }
     }
@@ -55,7 +55,7 @@ impl ResponseCountsReport {
         ))
     }
 
-    /// Returns a remark if the response counts go back less than five minutes.
+    /// Returns a warning if the HTTP response counts cover less than the last five minutes.
     pub fn short_time_window_warning(&self, now: Instant) -> Option<String> {
         let Self::Known(counts) = self else {
             return None;
@@ -88,7 +88,7 @@ pub fn describe_recent_counts(
 }
 
 /// Fills in a rejected client's missing key scope, if exactly one stuck idempotency record has the same key.
-fn fill_in_idempotency_key_scope(offender: &mut RejectedClient, stuck: &[Record]) {
+fn fill_in_rejected_client_scope(offender: &mut RejectedClient, stuck: &[Record]) {
     let mut with_key = stuck
         .iter()
         .filter(|record| Some(&record.id.key) == offender.key.as_ref());

@@ -3,25 +3,26 @@
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
 use crate::plan::{
-    Command, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
-    resume_change_for_lease_holder,
+    ConfirmationPhrase, GuardedCallArguments, OperatorInput, StepRefusal,
+    check_mapping_and_order_unchanged, plan_resume_as_lease_holder,
 };
 use crate::record_facts::RecordWithHistory;
 use crate::saved_plan::PlanSummary;
 use payments::environment::Environment;
 use payments::ids::{EvidenceId, Holder, RecordId};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{self, Instant};
 
-/// An approval request, an approver's response or a withdrawal that has passed its checks. The store consumes it.
+/// An approval request, an approver's decision or a withdrawal that has passed the safety checks. Sending it to the
+/// database consumes it.
 #[derive(Debug)]
 pub struct ApprovalAction {
-    order: Command,
+    order: GuardedCallArguments,
 }
 
 impl ApprovalAction {
     /// Wraps a database command. Only the guard's own checks call this.
-    pub(crate) fn new(order: Command) -> Self {
+    pub(crate) fn new(order: GuardedCallArguments) -> Self {
         Self { order }
     }
 
@@ -34,7 +35,7 @@ impl ApprovalAction {
     }
 
     /// Returns the arguments of the database function that carries out this approval action.
-    pub fn database_command(&self) -> &Command {
+    pub fn database_command(&self) -> &GuardedCallArguments {
         &self.order
     }
 
@@ -51,7 +52,7 @@ pub fn approve_request(
     request: &ApprovalRequest,
     facts: &RecordWithHistory,
     input: &OperatorInput,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     let (phrase, evidence) = check_approval_conditions(request, facts, context)?;
     if !phrase.matches_input(&input.phrase) {
@@ -70,7 +71,7 @@ pub fn approve_request(
 pub fn approval_phrase(
     request: &ApprovalRequest,
     facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<ConfirmationPhrase, StepRefusal> {
     check_approval_conditions(request, facts, context).map(|(phrase, _)| phrase)
 }
@@ -79,7 +80,7 @@ pub fn approval_phrase(
 fn check_approval_conditions(
     request: &ApprovalRequest,
     facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<(ConfirmationPhrase, EvidenceId), StepRefusal> {
     check_may_approve_or_refuse(request, context, facts.at)?;
     check_same_environment(&context.environment, facts)?;
@@ -120,7 +121,7 @@ fn check_approval_conditions(
         ));
     }
     let asker = Holder::for_operator(&request.operator);
-    let (own, evidence) = resume_change_for_lease_holder(facts, context, &asker)?;
+    let (own, evidence) = plan_resume_as_lease_holder(facts, context, &asker)?;
     if own.as_str() != plan.change.as_str()
         || own.plan_hash_inputs() != plan.change.plan_hash_inputs()
     {
@@ -143,7 +144,7 @@ fn check_approval_conditions(
 pub fn refuse_approval_request(
     request: &ApprovalRequest,
     reason: &str,
-    context: &Context,
+    context: &OperatorContext,
     now: Instant,
 ) -> Result<ApprovalAction, StepRefusal> {
     check_may_approve_or_refuse(request, context, now)?;
@@ -156,7 +157,7 @@ pub fn refuse_approval_request(
 pub fn withdraw_approval_request(
     request: &ApprovalRequest,
     reason: &str,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     if request.state != ApprovalState::Waiting {
         return Err(StepRefusal::new(
@@ -180,7 +181,7 @@ pub fn withdraw_approval_request(
 pub fn withdraw_retry_request(
     resume: &ResumeRequest,
     reason: &str,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     if !resume.state.is_unclaimed() {
         return Err(StepRefusal::new(
@@ -188,24 +189,24 @@ pub fn withdraw_retry_request(
             CHECK_REQUEST_STATE_MESSAGE,
         ));
     }
-    Ok(ApprovalAction::new(Command {
+    Ok(ApprovalAction::new(GuardedCallArguments {
         version: resume.version.clone(),
         attempt: Some(resume.attempt),
         plan_hash: resume.plan_hash.clone(),
         ticket: resume.ticket.clone().unwrap_or_default(),
         resume: Some(resume.number),
-        ..Command::new("withdraw", &resume.id, reason, context)
+        ..GuardedCallArguments::new("withdraw", &resume.id, reason, context)
     }))
 }
 
 /// Marks a stored provider look-up as disputed. The look-up is kept but never counts as proof again, and the
 /// idempotency record is escalated.
-pub fn dispute_look_up(
+pub fn mark_look_up_as_disputed(
     look_up: EvidenceId,
     facts: &RecordWithHistory,
     reason: &str,
     ticket: &str,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     check_same_environment(&context.environment, facts)?;
     let Some(evidence) = facts
@@ -242,19 +243,19 @@ pub fn dispute_look_up(
         ));
     }
     let record = &facts.detail.record;
-    Ok(ApprovalAction::new(Command {
+    Ok(ApprovalAction::new(GuardedCallArguments {
         version: record.version.clone(),
         attempt: record.attempt,
         ticket: ticket.trim().to_owned(),
         evidence_id: Some(look_up),
-        ..Command::new("dispute", &record.id, reason, context)
+        ..GuardedCallArguments::new("dispute", &record.id, reason, context)
     }))
 }
 
 /// Checks that this operator may approve or refuse the request.
 fn check_may_approve_or_refuse(
     request: &ApprovalRequest,
-    context: &Context,
+    context: &OperatorContext,
     now: Instant,
 ) -> Result<(), StepRefusal> {
     let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
@@ -311,14 +312,14 @@ fn approval_response_command(
     request: &ApprovalRequest,
     action: &'static str,
     reason: &str,
-    context: &Context,
-) -> Command {
-    Command {
+    context: &OperatorContext,
+) -> GuardedCallArguments {
+    GuardedCallArguments {
         version: request.version.clone(),
         attempt: request.attempt,
         plan_hash: request.plan_hash.clone(),
         ticket: request.ticket.clone().unwrap_or_default(),
         request: Some(request.number),
-        ..Command::new(action, &request.id, reason, context)
+        ..GuardedCallArguments::new(action, &request.id, reason, context)
     }
 }

@@ -1,7 +1,7 @@
 //! Verifies that an approval request was stored, answered or withdrawn, for the result pages.
 
 use super::super::approval::request::{ApprovalRequest, ApprovalState};
-use super::super::plan_line::EffectCheckResult;
+use super::super::plan_line::PlanEffectVerification;
 use super::super::record_facts::RecordWithHistory;
 use payments::ids::{ApprovalId, PlanHash};
 use payments::time::format_time_dated_unless_today;
@@ -11,7 +11,7 @@ pub(crate) fn verify_request_stored(
     hash: &PlanHash,
     newest: Option<ApprovalId>,
     after: &RecordWithHistory,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let mine =
         |request: &&ApprovalRequest| request.plan_hash == *hash && Some(request.number) > newest;
     match after
@@ -21,9 +21,9 @@ pub(crate) fn verify_request_stored(
         .max_by_key(|request| request.number)
     {
         Some(request) => {
-            EffectCheckResult::Yes(format!("{}: {}", request.number, request.outcome_text()))
+            PlanEffectVerification::Yes(format!("{}: {}", request.number, request.outcome_text()))
         }
-        None => EffectCheckResult::No("no new request for this plan is stored".to_owned()),
+        None => PlanEffectVerification::No("no new request for this plan is stored".to_owned()),
     }
 }
 
@@ -32,13 +32,13 @@ pub(crate) fn verify_request_state(
     number: ApprovalId,
     wanted: ApprovalState,
     after: &RecordWithHistory,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let Some(request) = after
         .approvals
         .iter()
         .find(|request| request.number == number)
     else {
-        return EffectCheckResult::NotKnown(format!(
+        return PlanEffectVerification::NotKnown(format!(
             "{number} is no longer listed; see the audit log"
         ));
     };
@@ -46,9 +46,9 @@ pub(crate) fn verify_request_state(
     let used = wanted == ApprovalState::Approved && request.state == ApprovalState::Used;
     let message = request.outcome_text();
     if request.state == wanted || used {
-        EffectCheckResult::Yes(message)
+        PlanEffectVerification::Yes(message)
     } else {
-        EffectCheckResult::No(message)
+        PlanEffectVerification::No(message)
     }
 }
 
@@ -56,17 +56,17 @@ pub(crate) fn verify_request_state(
 pub(crate) fn verify_approval_deadline(
     number: ApprovalId,
     after: &RecordWithHistory,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     match after
         .approvals
         .iter()
         .find(|request| request.number == number)
         .and_then(|request| request.act_until)
     {
-        Some(until) => EffectCheckResult::Yes(format!(
+        Some(until) => PlanEffectVerification::Yes(format!(
             "until {}",
             format_time_dated_unless_today(until, after.at)
         )),
-        None => EffectCheckResult::No("not approved".to_owned()),
+        None => PlanEffectVerification::No("not approved".to_owned()),
     }
 }

@@ -5,7 +5,7 @@
 
 use super::request::{ResumeDecisionKind, ResumeRequest};
 use super::retry_result::EffectVerification;
-use crate::plan_line::EffectCheckResult;
+use crate::plan_line::PlanEffectVerification;
 use crate::record_facts::RecordWithHistory;
 use payments::ids::ResumeId;
 use payments::payment::PaymentStatus;
@@ -47,7 +47,7 @@ impl ResumeRequest {
 
 impl RecordWithHistory {
     /// Returns the resume decision about this payment that the payment service has yet to carry out.
-    pub fn decision_awaiting_service(&self) -> Option<&ResumeRequest> {
+    pub fn resume_request_awaiting_service(&self) -> Option<&ResumeRequest> {
         self.open_resume_request()
             .filter(|open| open.waits_for_service())
     }
@@ -60,14 +60,15 @@ impl RecordWithHistory {
             .min_by_key(|decision| decision.number)
     }
 
-    /// Returns the number of the newest resume decision or retry request.
+    /// Returns the id of the newest request that asks the service to resume this payment, whether to record its outcome
+    /// or to retry it.
     pub fn newest_resume_request_id(&self) -> Option<ResumeId> {
         self.resumes.iter().map(|decision| decision.number).max()
     }
 }
 
 /// Compares a resume decision with the database rows as they were read after the service's worker carried it out.
-pub fn verify_resume_decision_result(
+pub fn verify_resume_decision_applied(
     decision: &ResumeRequest,
     after: &RecordWithHistory,
 ) -> Vec<EffectVerification> {
@@ -83,20 +84,20 @@ pub fn verify_resume_decision_result(
         .zip(decision.provider_ref.as_ref());
     let payment = match (&record.payment_status, charges) {
         (Some(status), _) if *status != wanted => {
-            EffectCheckResult::No(format!("payment is {status}"))
+            PlanEffectVerification::No(format!("payment is {status}"))
         }
         (_, Some((stored, decided))) if stored != decided => {
-            EffectCheckResult::No(format!("stored charge is {stored}"))
+            PlanEffectVerification::No(format!("stored charge is {stored}"))
         }
-        (Some(status), _) => EffectCheckResult::Yes(format!("payment is {status}")),
+        (Some(status), _) => PlanEffectVerification::Yes(format!("payment is {status}")),
         (None, _) => {
-            EffectCheckResult::NotKnown("no payment row is linked to this record".to_owned())
+            PlanEffectVerification::NotKnown("no payment row is linked to this record".to_owned())
         }
     };
     let finished = if record.status == RecordStatus::Done {
-        EffectCheckResult::Yes("done".to_owned())
+        PlanEffectVerification::Yes("done".to_owned())
     } else {
-        EffectCheckResult::No(format!("record is {}", record.status))
+        PlanEffectVerification::No(format!("record is {}", record.status))
     };
     vec![
         EffectVerification {

@@ -4,20 +4,21 @@
 //! hashed parts, or it could describe one change and carry out another.
 
 use super::request::{ApprovalRequest, StoredPlan};
-use crate::action::Change;
+use crate::action::GuardedChange;
 use crate::plan::{
-    COMMAND_HASH_PREFIX, describe_guarantees, expected_order_version, external_command_hash_input,
-    hash_plan_parts, mapping_and_order_hash_parts, order_id_hash_input,
-    plan_lines_to_fail_uncharged, plan_lines_to_record_charge,
+    COMMAND_HASH_PREFIX, describe_guarantees, expected_order_version, hash_plan_parts,
+    order_id_hash_input, plan_hash_inputs_for_mapping_and_order,
+    plan_hash_part_for_external_command, plan_lines_for_uncharged_payment,
+    plan_lines_to_record_charge,
 };
 use crate::plan_line::PlanLine;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use payments::terms::PaymentMappingDetails;
 
-/// The number of fixed inputs at the start of every plan's hash. The idempotency scope and key are among them, and may
-/// be any text.
-const FIXED_HASH_PART_COUNT: usize = 10;
+/// The number of inputs with which every plan's hash begins. They include the idempotency scope and key, which may be
+/// any text.
+const COMMON_PLAN_HASH_INPUT_COUNT: usize = 10;
 
 impl StoredPlan {
     /// Returns true if the hash covers the plan's content, the plan is for the approval request's record, amount and
@@ -50,29 +51,30 @@ impl StoredPlan {
             && order_id_hash_input(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
  // Where the rows have no amount, the request has that of the charge.
  && (record.money == request.money || (record.money.is_none() && self.change.charge_id().is_some()))
-            && self.hash_covers_mapping_and_order()
-            && self.hash_covers_command()
-            && self.text_matches_change(terms)
+            && self.binds_table_mapping_and_order()
+            && self.is_shown_command_the_hashed_one()
+            && self.description_matches_planned_change(terms)
     }
 
-    /// Returns true if the plan's hash and the database's checks cover the table mapping and the customer order that
-    /// the approver is shown.
-    fn hash_covers_mapping_and_order(&self) -> bool {
+    /// Returns true if the table mapping and the order version that the approver is shown are among the inputs of the
+    /// plan's hash, and the database will check that same order version.
+    fn binds_table_mapping_and_order(&self) -> bool {
         let mapping = self.mapping.iter().map(|mark| format!("mapping {mark}"));
-        let mut parts = mapping.chain(mapping_and_order_hash_parts(None, &self.promises));
+        let mut parts = mapping.chain(plan_hash_inputs_for_mapping_and_order(None, &self.promises));
         parts.all(|part| self.hashed.contains(&part))
             && self.expect.order_version.as_ref() == expected_order_version(&self.promises)
     }
 
-    /// Whether the command that the approver reads is the one that the hash covers, and there is no other.
-    fn hash_covers_command(&self) -> bool {
-        let hashed = self.hashed.iter().skip(FIXED_HASH_PART_COUNT);
+    /// Whether the external command that is shown to the approver is exactly the one that the plan's hash covers, and
+    /// the hash covers no other command.
+    fn is_shown_command_the_hashed_one(&self) -> bool {
+        let hashed = self.hashed.iter().skip(COMMON_PLAN_HASH_INPUT_COUNT);
         let commands = hashed.filter(|part| part.starts_with(COMMAND_HASH_PREFIX));
-        commands.eq(&external_command_hash_input(&self.promises))
+        commands.eq(&plan_hash_part_for_external_command(&self.promises))
     }
 
     /// Returns true if the plan text that the approver reads describes the change that the plan makes.
-    fn text_matches_change(&self, terms: &PaymentMappingDetails) -> bool {
+    fn description_matches_planned_change(&self, terms: &PaymentMappingDetails) -> bool {
         let wording = &self.wording;
         let message = [
             wording.will_not.as_str(),
@@ -80,21 +82,22 @@ impl StoredPlan {
             &wording.if_it_fails,
         ];
         message == describe_guarantees(&self.change, &self.promises)
-            && self.effects_match_change(terms)
+            && self.plan_lines_match_change(terms)
     }
 
-    /// Whether the listed effects are those that a plan has for this change. Only the provider's response is free text.
+    /// Whether the effects that the stored plan lists are the ones that planning its change would produce. Only the
+    /// text of the provider's response may be arbitrary.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "what is not listed cannot be approved"
     )]
-    fn effects_match_change(&self, terms: &PaymentMappingDetails) -> bool {
+    fn plan_lines_match_change(&self, terms: &PaymentMappingDetails) -> bool {
         let newest = self.promises.iter().find_map(|line| match line {
             PlanLine::Decided { newest, .. } => *newest,
             _ => None,
         });
         let promises = match (&self.change, self.promises.as_slice()) {
-            (Change::Adopt { .. }, [before @ .., PlanLine::RunCommand { .. }]) => before,
+            (GuardedChange::Adopt { .. }, [before @ .., PlanLine::RunCommand { .. }]) => before,
             (_, all) => all,
         };
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
@@ -113,14 +116,17 @@ impl StoredPlan {
             })
         };
         match &self.change {
-            Change::Adopt { provider_ref, .. } => ends(PaymentStatus::Succeeded, provider_ref),
-            Change::Fail { provider_ref, .. } | Change::Reverse { provider_ref, .. } => {
+            GuardedChange::Adopt { provider_ref, .. } => {
+                ends(PaymentStatus::Succeeded, provider_ref)
+            }
+            GuardedChange::Fail { provider_ref, .. }
+            | GuardedChange::Reverse { provider_ref, .. } => {
                 ends(PaymentStatus::Failed, provider_ref)
             }
-            Change::NotCharged { .. } => {
-                self.promises == plan_lines_to_fail_uncharged(&self.record, terms, newest)
+            GuardedChange::NotCharged { .. } => {
+                self.promises == plan_lines_for_uncharged_payment(&self.record, terms, newest)
             }
-            Change::LetRetry { .. } => {
+            GuardedChange::LetRetry { .. } => {
                 matches!(self.promises.as_slice(), [PlanLine::RetryRequested { .. }])
             }
             _ => false,

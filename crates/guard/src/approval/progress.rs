@@ -1,11 +1,11 @@
 //! The approval status of an operator's own plan, and descriptions of a request.
 
-use super::super::action::Change;
-use super::super::approval::request::{ApprovalNeed, ApprovalRequest, ApprovalState};
+use super::super::action::GuardedChange;
+use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
 use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordWithHistory;
 use crate::plan::{Plan, StepRefusal};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{Instant, format_time_of_day};
 
 /// The approval status of a plan.
@@ -13,7 +13,7 @@ use payments::time::{Instant, format_time_of_day};
 pub enum ApprovalProgress {
     /// The plan needs no approval.
     NotNeeded,
-    /// No request exists for this plan, or the request ended without approval.
+    /// Approval has to be requested, because this plan has no approval request or its request ended without approval.
     ToAsk {
         /// The reason why approval is needed.
         why: String,
@@ -31,13 +31,13 @@ impl Plan {
     pub fn approval_status(
         &self,
         facts: &RecordWithHistory,
-        context: &Context,
+        context: &OperatorContext,
     ) -> ApprovalProgress {
-        let ApprovalNeed::Yes(why) = self.approval_need() else {
+        let ApprovalRequirement::Yes(why) = self.approval_requirement() else {
             return ApprovalProgress::NotNeeded;
         };
         let counts = self
-            .own_approval_request(facts, context)
+            .operators_open_approval_request(facts, context)
             .cloned()
             .map(Box::new);
         match counts {
@@ -57,7 +57,7 @@ impl Plan {
 
 impl Plan {
     /// Returns the expected effects of requesting approval for this plan.
-    pub fn approval_request_effects(&self, facts: &RecordWithHistory) -> Vec<PlanLine> {
+    pub fn effects_of_requesting_approval(&self, facts: &RecordWithHistory) -> Vec<PlanLine> {
         let newest = facts.approvals.iter().map(|request| request.number).max();
         vec![
             PlanLine::Asked {
@@ -77,7 +77,7 @@ impl Plan {
         waits: &ApprovalRequest,
         at: Instant,
     ) -> Result<(), StepRefusal> {
-        let Change::Adopt { .. } = self.change() else {
+        let GuardedChange::Adopt { .. } = self.planned_change() else {
             return Err(StepRefusal::new(
                 "This step cannot skip approval. Break-glass can only mark a payment as paid \
                  with an existing charge.",
@@ -104,7 +104,7 @@ impl Plan {
 /// Returns this operator's newest approval request for an idempotency record, in any state.
 pub fn newest_own_approval_request<'f>(
     facts: &'f RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Option<&'f ApprovalRequest> {
     facts
         .approvals
@@ -115,7 +115,7 @@ pub fn newest_own_approval_request<'f>(
 
 impl ApprovalRequest {
     /// Whether this operator made the request, as the same database user.
-    pub fn is_from_current_operator(&self, context: &Context) -> bool {
+    pub fn is_from_current_operator(&self, context: &OperatorContext) -> bool {
         self.operator == context.operator && self.session_user == context.role
     }
 

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::action::{ApprovalRule, Change};
+use super::super::action::{ApprovalRule, GuardedChange};
 use super::super::plan_line::PlanLine;
 use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
 use crate::record_facts::RecordWithHistory;
-use payments::calibration::Calibration;
+use payments::calibration::LookUpCalibrationResult;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{ChargeOwner, Evidence};
 use payments::ids::{
@@ -21,7 +21,7 @@ use payments::time::Instant;
 /// Whether a change needs approval.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "need", content = "why")]
-pub enum ApprovalNeed {
+pub enum ApprovalRequirement {
     /// No approval is needed.
     No,
     /// Approval is needed, for the reason in this sentence.
@@ -30,22 +30,26 @@ pub enum ApprovalNeed {
 
 /// Decides whether `change` needs approval for this payment in this environment.
 pub fn approval_needed(
-    change: &Change,
+    change: &GuardedChange,
     facts: &RecordWithHistory,
     environment: &Environment,
     policy: &Policy,
-) -> ApprovalNeed {
-    let always = |why: &str| ApprovalNeed::Yes(format!("{why}, so it always needs approval."));
+) -> ApprovalRequirement {
+    let always =
+        |why: &str| ApprovalRequirement::Yes(format!("{why}, so it always needs approval."));
     let calibration = facts
         .newest_provider_look_up()
-        .and_then(Evidence::calibration);
-    let rests_on_absence = matches!(change, Change::LetRetry { .. } | Change::NotCharged { .. });
+        .and_then(Evidence::provider_calibration_result);
+    let rests_on_absence = matches!(
+        change,
+        GuardedChange::LetRetry { .. } | GuardedChange::NotCharged { .. }
+    );
     match change.approval_rule() {
-        ApprovalRule::Never => ApprovalNeed::No,
+        ApprovalRule::Never => ApprovalRequirement::No,
         ApprovalRule::Always(why)
-            if rests_on_absence && calibration == Some(Calibration::NoPaidRows) =>
+            if rests_on_absence && calibration == Some(LookUpCalibrationResult::NoPaidRows) =>
         {
-            ApprovalNeed::Yes(format!(
+            ApprovalRequirement::Yes(format!(
                 "{why}, so it always needs approval. There is no paid payment with which to \
                  test the provider's API key, so the approver also has to confirm the \
                  account and the links."
@@ -68,23 +72,25 @@ pub fn approval_needed(
         {
             always("The provider was not asked and this relies on its reports or events")
         }
-        ApprovalRule::ByRisk if environment.kind != EnvironmentKind::Production => ApprovalNeed::No,
+        ApprovalRule::ByRisk if environment.kind != EnvironmentKind::Production => {
+            ApprovalRequirement::No
+        }
         ApprovalRule::ByRisk => {
             let Some(money) = &facts.detail.record.money else {
-                return ApprovalNeed::Yes(format!(
+                return ApprovalRequirement::Yes(format!(
                     "The environment {environment} is production, and the amount \
                      is not known."
                 ));
             };
-            match policy.approval_limits.get(&money.currency) {
+            match policy.approval_limits.limit_for_currency(&money.currency) {
                 Some(limit) if money.minor < limit.minor => {
                     approval_need_by_amount_limit(money, facts, environment)
                 }
-                Some(limit) => ApprovalNeed::Yes(format!(
+                Some(limit) => ApprovalRequirement::Yes(format!(
                     "The environment {environment} is production, and {money} is \
                      {limit} or more."
                 )),
-                None => ApprovalNeed::Yes(format!(
+                None => ApprovalRequirement::Yes(format!(
                     "The environment {environment} is production, where every {} amount needs it.",
                     money.currency
                 )),
@@ -93,13 +99,13 @@ pub fn approval_needed(
     }
 }
 
-/// Decides whether the amount needs approval under the limit that the database enforces, which may be stricter than the
-/// configuration's.
+/// Decides whether an amount needs approval under the approval limit that the database enforces. That limit may be
+/// stricter than the one in the configuration file.
 fn approval_need_by_amount_limit(
     money: &Money,
     facts: &RecordWithHistory,
     environment: &Environment,
-) -> ApprovalNeed {
+) -> ApprovalRequirement {
     let production = format!("The environment {environment} is production");
     match facts
         .detail
@@ -108,7 +114,7 @@ fn approval_need_by_amount_limit(
         .approval_limit
         .map(|limit| limit.minor)
     {
-        Some(None) => ApprovalNeed::Yes(format!(
+        Some(None) => ApprovalRequirement::Yes(format!(
             "{production}, and its database requires approval for every {} amount.",
             money.currency
         )),
@@ -117,16 +123,16 @@ fn approval_need_by_amount_limit(
                 minor,
                 currency: money.currency.clone(),
             };
-            ApprovalNeed::Yes(format!(
+            ApprovalRequirement::Yes(format!(
                 "{production}, and its database requires approval from {limit}."
             ))
         }
-        Some(Some(_)) | None => ApprovalNeed::No,
+        Some(Some(_)) | None => ApprovalRequirement::No,
     }
 }
 
-fn uses_charge_matched_by_order(change: &Change, facts: &RecordWithHistory) -> bool {
-    let Change::Adopt { provider_ref, .. } = change else {
+fn uses_charge_matched_by_order(change: &GuardedChange, facts: &RecordWithHistory) -> bool {
+    let GuardedChange::Adopt { provider_ref, .. } = change else {
         return false;
     };
     let mut charges = facts
@@ -135,12 +141,12 @@ fn uses_charge_matched_by_order(change: &Change, facts: &RecordWithHistory) -> b
         .flat_map(Evidence::charges);
     charges.any(|hit| {
         hit.is_known_by_id(provider_ref)
-            && hit.owning_payment_or_order(&facts.detail) == ChargeOwner::ThisOrder
+            && hit.determine_charge_owner(&facts.detail) == ChargeOwner::ThisOrder
     })
 }
 
-fn uses_possibly_refunded_charge(change: &Change, facts: &RecordWithHistory) -> bool {
-    let Change::Adopt { provider_ref, .. } = change else {
+fn uses_possibly_refunded_charge(change: &GuardedChange, facts: &RecordWithHistory) -> bool {
+    let GuardedChange::Adopt { provider_ref, .. } = change else {
         return false;
     };
     let mut charges = facts
@@ -154,28 +160,28 @@ fn uses_possibly_refunded_charge(change: &Change, facts: &RecordWithHistory) -> 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredPlan {
     pub hash: PlanHash,
-    /// The hashed parts, in order. The database computes the hash again.
+    /// The strings from which the plan's hash was computed, in order. The database recomputes the hash from them.
     pub hashed: Vec<String>,
     pub action: String,
-    pub change: Change,
-    /// The record as the requester saw it.
+    pub change: GuardedChange,
+    /// The idempotency record as it was shown to the operator who requested approval.
     pub record: Record,
     pub promises: Vec<PlanLine>,
     /// The plan's assumptions and guarantees.
     pub wording: PlanAssumptions,
-    /// The values that the payment and the charge must have.
+    /// The values that the payment and its charge must still have when the change is made.
     pub expect: ExpectedPaymentValues,
-    /// The reason a failed payment is given.
+    /// The failure reason that is stored with the payment if the plan marks it as failed.
     pub failure_reason: Option<String>,
     /// The reason why approval is needed.
-    pub need: ApprovalNeed,
-    /// The time of the plan, by the requester's clock.
+    pub need: ApprovalRequirement,
+    /// The time at which the plan was made, by the requester's clock.
     pub made_at: Instant,
     /// The hash of the installed functions that the plan was made for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mapping: Option<String>,
-    /// The totals and exceptions of the whole plan, if this is one step of several. No hash covers
-    /// them, so they are only the requester's statement.
+    /// The totals and exceptions of the whole bulk plan, if this approval request is for one of several steps. They are
+    /// not covered by any hash, so the approver has only the requester's word for them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<crate::saved_plan::PlanSummary>,
 }
@@ -197,21 +203,21 @@ pub struct StoredPlan {
 #[strum(serialize_all = "snake_case")]
 pub enum ApprovalState {
     Waiting,
-    /// Approved. The plan may be carried out until `act_until`.
+    /// The request was approved. Its plan may be carried out until the request's `act_until` deadline.
     Approved,
     Refused,
-    /// The requester withdrew it.
+    /// The operator who requested the approval withdrew the request.
     Withdrawn,
     /// No approver responded in time.
     Expired,
-    /// Approved, and not carried out in time.
+    /// The request was approved, but the change was not made before the approval expired.
     Lapsed,
-    /// Approved and carried out.
+    /// The request was approved, and its plan has been carried out.
     Used,
 }
 
 impl ApprovalState {
-    /// Returns the name that `get_approvals` and the screens use.
+    /// Returns the name of this approval state in the `get_approvals` query and on screen.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -232,10 +238,10 @@ pub struct ApprovalRequest {
     pub ticket: Option<String>,
     /// The hash of the plan to approve.
     pub plan_hash: PlanHash,
-    /// The version of the record that the plan is for.
+    /// The version of the idempotency record for which the plan was made.
     pub version: Version,
     pub attempt: Option<Attempt>,
-    /// The requester's look-up.
+    /// The id of the provider look-up that was made by the operator who requested approval.
     pub evidence: EvidenceId,
     /// The deadline for the approver's response.
     pub expires_at: Instant,
@@ -246,13 +252,14 @@ pub struct ApprovalRequest {
     pub decided_reason: Option<String>,
     /// The deadline for carrying out the approved plan.
     pub act_until: Option<Instant>,
-    /// The time from which the requester may continue without approval (`adopt` only).
+    /// The time from which the requester may act without approval (break-glass). This applies only to marking a payment
+    /// as paid (`adopt`).
     pub break_glass_from: Option<Instant>,
     /// The complete plan. If it cannot be read, it is absent and cannot be approved.
     pub plan: Option<StoredPlan>,
 }
 
-/// The state of a retry request or decision.
+/// The state of a stored resume request, which is either a request to retry a payment or a decision on its outcome.
 #[derive(
     Debug,
     Clone,
@@ -267,28 +274,28 @@ pub struct ApprovalRequest {
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub enum ResumeState {
-    /// No recoverer has claimed it yet.
+pub enum ResumeRequestState {
+    /// No recovery worker of the service has claimed the resume request yet.
     Waiting,
-    /// No recoverer claimed the request within a minute.
+    /// No recovery worker of the payment service claimed the request within a minute.
     Unanswered,
-    /// A recoverer has claimed it.
+    /// A recovery worker of the payment service has claimed the retry request or resume decision.
     Taken,
     Finished,
     Refused,
-    /// Withdrawn in time.
+    /// An operator withdrew the request before a recovery worker claimed it.
     Withdrawn,
-    /// Its deadline passed without a reported result.
+    /// The request's deadline passed before a result was reported.
     Expired,
 }
 
-impl ResumeState {
+impl ResumeRequestState {
     /// Returns the name that this state has in the query `get_requests`.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 
-    /// Whether a request in this state can still have an effect.
+    /// Whether a resume request in this state is still open, so that it can still affect the payment.
     pub fn is_open(self) -> bool {
         matches!(self, Self::Waiting | Self::Unanswered | Self::Taken)
     }
@@ -305,7 +312,7 @@ impl ResumeState {
     }
 }
 
-/// The kind of decision about an operation.
+/// The kind of resume that was decided for a payment, such as marking it as paid or letting the service retry.
 #[derive(
     Debug,
     Clone,
@@ -325,20 +332,20 @@ pub enum ResumeDecisionKind {
     Fail,
     Reverse,
     NotCharged,
-    /// The service may retry, which is the only kind that can charge.
+    /// The payment service may retry the payment. This is the only kind of resume that can cause a charge.
     #[default]
     #[serde(rename = "hand_back")]
     #[strum(serialize = "hand_back")]
     LetRetry,
 }
 
-/// A decision that was left to the service, and what became of it.
+/// An operator's resume decision that the payment service is to carry out, together with its current state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResumeRequest {
     pub number: ResumeId,
     #[serde(default)]
     pub action: ResumeDecisionKind,
-    /// The charge that the operation is to end with.
+    /// The provider id of the charge that the service is asked to record for the payment.
     #[serde(default)]
     pub provider_ref: Option<ProviderRef>,
     pub at: Instant,
@@ -352,11 +359,11 @@ pub struct ResumeRequest {
     pub operator: Operator,
     pub reason: String,
     pub ticket: Option<String>,
-    /// The deadline for claiming it.
+    /// The deadline by which the payment service's recovery worker must claim this request.
     pub not_after: Instant,
-    pub state: ResumeState,
+    pub state: ResumeRequestState,
     pub state_at: Instant,
-    /// The worker that claimed or finished it.
+    /// The name of the service's worker that claimed or finished this request.
     pub worker: Option<String>,
     pub detail: Option<String>,
 }

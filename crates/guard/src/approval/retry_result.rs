@@ -5,9 +5,9 @@
 //! provider.
 
 use super::super::approval::request::ResumeRequest;
-use super::super::plan_line::{EffectCheckResult, PlanLine};
+use super::super::plan_line::{PlanEffectVerification, PlanLine};
 use super::super::record_facts::RecordWithHistory;
-use payments::evidence::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
+use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time;
@@ -16,10 +16,10 @@ use payments::time;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EffectVerification {
     pub asked: String,
-    pub reported: EffectCheckResult,
+    pub reported: PlanEffectVerification,
 }
 
-/// Compares the expected effects of a retry request with the record as it was read afterwards.
+/// Checks each expected effect of a retry request against the idempotency record as it was read after the retry.
 pub fn verify_retry_result(
     resume: &ResumeRequest,
     after: &RecordWithHistory,
@@ -29,7 +29,8 @@ pub fn verify_retry_result(
         .provider_key
         .as_ref()
         .map_or_else(|| "the same key".to_owned(), |key| format!("key {key}"));
-    let line = |asked: String, reported: EffectCheckResult| EffectVerification { asked, reported };
+    let line =
+        |asked: String, reported: PlanEffectVerification| EffectVerification { asked, reported };
     let from = resume.attempt;
     // Only a worker that took the retry raises the attempt, and only where the schema counts one.
     let counts_attempt = resume.worker.is_some() && after.detail.record.attempt.is_some();
@@ -61,7 +62,10 @@ pub fn verify_retry_result(
 }
 
 /// Verifies the number of charges, which needs a provider look-up made after the retry ended.
-fn verify_charge_count(resume: &ResumeRequest, after: &RecordWithHistory) -> EffectCheckResult {
+fn verify_charge_count(
+    resume: &ResumeRequest,
+    after: &RecordWithHistory,
+) -> PlanEffectVerification {
     let record = &after.detail.record;
     let stored = record.provider_ref.as_ref();
     let latest = after
@@ -73,61 +77,63 @@ fn verify_charge_count(resume: &ResumeRequest, after: &RecordWithHistory) -> Eff
             || "no charge is stored".to_owned(),
             |one| format!("{one} is stored"),
         );
-        return EffectCheckResult::NotKnown(format!(
+        return PlanEffectVerification::NotKnown(format!(
             "{stored}; look the payment up to count its charges"
         ));
     };
     let at = time::format_time_dated_unless_today(latest.started_at, after.at);
     match charges_that_moved_money(latest, after).as_deref() {
-        None => EffectCheckResult::NotKnown(format!("the look-up at {at} was not conclusive")),
+        None => PlanEffectVerification::NotKnown(format!("the look-up at {at} was not conclusive")),
         Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => {
-            EffectCheckResult::No(format!(
+            PlanEffectVerification::No(format!(
                 "our database says SUCCEEDED, but the provider showed no charge at {at}"
             ))
         }
-        Some([]) => EffectCheckResult::Yes(format!("no charge moved money (look-up at {at})")),
+        Some([]) => PlanEffectVerification::Yes(format!("no charge moved money (look-up at {at})")),
         Some([one]) if stored.is_some_and(|stored| one.is_known_by_id(stored)) => {
-            EffectCheckResult::Yes(format!(
+            PlanEffectVerification::Yes(format!(
                 "one charge: {}, {} (look-up at {at})",
                 one.provider_ref,
                 one.money()
             ))
         }
-        Some([one]) => EffectCheckResult::No(format!(
+        Some([one]) => PlanEffectVerification::No(format!(
             "the look-up at {at} found {}, which is not the stored charge",
             one.provider_ref
         )),
-        Some([first, second, ..]) => EffectCheckResult::No(format!(
+        Some([first, second, ..]) => PlanEffectVerification::No(format!(
             "more than one charge: {} and {}",
             first.provider_ref, second.provider_ref
         )),
     }
 }
 
-/// Returns the charges of this record or its order that moved money. `None` if the look-up is not
-/// conclusive.
+/// Returns the charges of this payment or its order that have ever taken money from the customer. Returns `None` if the
+/// provider look-up is not conclusive.
 fn charges_that_moved_money<'e>(
     evidence: &'e Evidence,
     after: &RecordWithHistory,
-) -> Option<Vec<&'e Observed>> {
+) -> Option<Vec<&'e ObservedCharge>> {
     match &evidence.outcome {
         LookupOutcome::Found {
             observed,
             unanswered: None,
             ..
         } => {
-            let ours = |hit: &&Observed| {
+            let ours = |hit: &&ObservedCharge| {
                 !matches!(
-                    hit.owning_payment_or_order(&after.detail),
+                    hit.determine_charge_owner(&after.detail),
                     ChargeOwner::Another { .. }
                 )
             };
-            let all: Vec<&Observed> = observed.iter().filter(ours).collect();
+            let all: Vec<&ObservedCharge> = observed.iter().filter(ours).collect();
             // A charge that is not final makes the look-up inconclusive.
-            let open = |hit: &&&Observed| {
+            let open = |hit: &&&ObservedCharge| {
                 matches!(
                     hit.class,
-                    Class::Pending | Class::Open | Class::Unrecognised
+                    ChargeStatusClass::Pending
+                        | ChargeStatusClass::Open
+                        | ChargeStatusClass::Unrecognised
                 )
             };
             if all.iter().any(|hit| open(&hit)) {
@@ -146,7 +152,7 @@ fn charges_that_moved_money<'e>(
     }
 }
 
-fn verify_payment_status_is_final(after: &RecordWithHistory) -> EffectCheckResult {
+fn verify_payment_status_is_final(after: &RecordWithHistory) -> PlanEffectVerification {
     let record = &after.detail.record;
     let money = record
         .money
@@ -154,32 +160,32 @@ fn verify_payment_status_is_final(after: &RecordWithHistory) -> EffectCheckResul
         .map_or_else(String::new, |money| format!(", {money}"));
     match (&record.payment_status, &record.provider_ref) {
         (Some(PaymentStatus::Succeeded), Some(stored)) => {
-            EffectCheckResult::Yes(format!("payment SUCCEEDED{money}, charge {stored}"))
+            PlanEffectVerification::Yes(format!("payment SUCCEEDED{money}, charge {stored}"))
         }
         (Some(PaymentStatus::Succeeded), None) => {
-            EffectCheckResult::No("payment SUCCEEDED, but no charge is stored".to_owned())
+            PlanEffectVerification::No("payment SUCCEEDED, but no charge is stored".to_owned())
         }
         (Some(PaymentStatus::Failed), _) => {
-            EffectCheckResult::Yes(format!("payment FAILED{money}"))
+            PlanEffectVerification::Yes(format!("payment FAILED{money}"))
         }
         (Some(PaymentStatus::Unknown), _) => {
-            EffectCheckResult::NotKnown("payment is UNKNOWN".to_owned())
+            PlanEffectVerification::NotKnown("payment is UNKNOWN".to_owned())
         }
-        (Some(other), _) => EffectCheckResult::No(format!("payment is {other}")),
-        (None, _) => EffectCheckResult::NotKnown("the payment could not be read".to_owned()),
+        (Some(other), _) => PlanEffectVerification::No(format!("payment is {other}")),
+        (None, _) => PlanEffectVerification::NotKnown("the payment could not be read".to_owned()),
     }
 }
 
-fn verify_idempotency_record_done(after: &RecordWithHistory) -> EffectCheckResult {
+fn verify_idempotency_record_done(after: &RecordWithHistory) -> PlanEffectVerification {
     match (&after.detail.record.status, after.detail.response_code) {
         (RecordStatus::Done, Some(code)) => {
-            EffectCheckResult::Yes(format!("done, stored response {code}"))
+            PlanEffectVerification::Yes(format!("done, stored response {code}"))
         }
-        (RecordStatus::Done, None) => EffectCheckResult::NotKnown(
+        (RecordStatus::Done, None) => PlanEffectVerification::NotKnown(
             "done, but the stored response could not be read".to_owned(),
         ),
         (other @ (RecordStatus::Processing | RecordStatus::Unrecognised(_)), _) => {
-            EffectCheckResult::No(format!("record is {other}"))
+            PlanEffectVerification::No(format!("record is {other}"))
         }
     }
 }

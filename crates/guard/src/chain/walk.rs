@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::{AuditChainRow, ChainHeadHash};
+use super::{AuditChainHeadHash, AuditChainRow};
 use payments::ids::{LogId, RecordId};
 use payments::time::Instant;
 
@@ -11,7 +11,7 @@ use payments::time::Instant;
 pub enum HashChainFault {
     /// Audit log rows are missing, from the reported id up to the next id that exists.
     Missing {
-        /// The last missing id.
+        /// The last id in the range of missing audit log rows.
         up_to: LogId,
     },
     /// The audit log is empty, although it must have at least one row.
@@ -87,9 +87,9 @@ pub struct LoggedActionWithoutOutcome {
 
 /// Whether a hash that was saved earlier is still in the audit log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SavedHashMatch {
+pub enum SavedAuditHashSearchResult {
     NotAsked,
-    /// The saved hash is that of this row, or that of the empty log if the value is `None`.
+    /// The saved hash matches the audit log row with this id, or matches the empty log if the id is `None`.
     At(Option<LogId>),
     /// No row has the saved hash, so rows were removed from the end or the log was rewritten.
     Missing,
@@ -104,7 +104,7 @@ pub struct HashChainVerification {
     /// The first break in the chain. Later rows were read but not verified.
     pub broken: Option<HashChainBreak>,
     /// Whether the hash that an operator saved earlier was found in the audit log.
-    pub noted: SavedHashMatch,
+    pub noted: SavedAuditHashSearchResult,
     /// The actions whose intent is in the audit log without an outcome, oldest first.
     pub open: Vec<LoggedActionWithoutOutcome>,
 }
@@ -124,15 +124,15 @@ impl HashChainVerification {
 
     /// Whether the chain shows no altered, removed, inserted or moved row.
     pub fn is_intact(&self) -> bool {
-        self.broken.is_none() && self.noted != SavedHashMatch::Missing
+        self.broken.is_none() && self.noted != SavedAuditHashSearchResult::Missing
     }
 }
 
 /// The state of a verification of the audit log's hash chain while its rows are read.
 #[derive(Debug, Clone)]
 pub struct HashChainVerifier {
-    noted: Option<ChainHeadHash>,
-    seen: SavedHashMatch,
+    noted: Option<AuditChainHeadHash>,
+    seen: SavedAuditHashSearchResult,
     rows: u64,
     last: Option<LogId>,
     head: String,
@@ -141,13 +141,14 @@ pub struct HashChainVerifier {
 }
 
 impl HashChainVerifier {
-    /// Starts at the beginning of a log. `noted` is a saved hash that has to occur in it.
-    pub fn new(noted: Option<ChainHeadHash>) -> Self {
-        let start = ChainHeadHash::empty_log_hash();
+    /// Creates a verifier that starts at the first row of the audit log. `noted` is a previously saved hash that must
+    /// occur in the hash chain.
+    pub fn new(noted: Option<AuditChainHeadHash>) -> Self {
+        let start = AuditChainHeadHash::for_empty_audit_log();
         let seen = match &noted {
-            None => SavedHashMatch::NotAsked,
-            Some(head) if *head == start => SavedHashMatch::At(None),
-            Some(_) => SavedHashMatch::Missing,
+            None => SavedAuditHashSearchResult::NotAsked,
+            Some(head) if *head == start => SavedAuditHashSearchResult::At(None),
+            Some(_) => SavedAuditHashSearchResult::Missing,
         };
         let head = start.as_str().to_owned();
         Self {
@@ -174,7 +175,7 @@ impl HashChainVerifier {
             .as_ref()
             .is_some_and(|noted| noted.as_str() == self.head)
         {
-            self.seen = SavedHashMatch::At(Some(row.id));
+            self.seen = SavedAuditHashSearchResult::At(Some(row.id));
         }
         if row.is_intent() {
             self.open.insert(row.id, logged_action_from_row(row));

@@ -1,15 +1,16 @@
 //! Arms a plan or requests approval for it. Both repeat every check on freshly read facts, and
 //! consume the plan.
 
-use super::super::action::{Change, ConfirmationLevel};
-use super::super::approval::request::{ApprovalNeed, ApprovalRequest, ApprovalState};
+use super::super::action::{ConfirmationLevel, GuardedChange};
+use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
 use super::super::approval::{ApprovalAction, withdraw_retry_request};
 use super::super::record_facts::RecordWithHistory;
 use super::{
-    Armed, Command, OperatorInput, Plan, StepRefusal, check_mapping_and_order_unchanged, make_plan,
+    Armed, GuardedCallArguments, OperatorInput, Plan, StepRefusal,
+    check_mapping_and_order_unchanged, plan_requested_action,
 };
 use payments::ids::{Attempt, Holder};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::{self, Now};
 
@@ -23,13 +24,13 @@ impl Plan {
         self,
         facts: &RecordWithHistory,
         input: &OperatorInput,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<Armed, StepRefusal> {
         let request = self.require_approval(facts, input, context)?;
         self.check_still_valid(facts, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
-        if self.change.required_confirmation() == ConfirmationLevel::Phrase
+        if self.change.required_confirmation_level() == ConfirmationLevel::Phrase
             && !self.phrase.matches_input(&input.phrase)
         {
             return Err(StepRefusal::new(
@@ -48,22 +49,22 @@ impl Plan {
         })
     }
 
-    /// Requests approval for this plan. Runs every check of [`Plan::authorise`] except those of the
-    /// approval and the phrase.
+    /// Builds the request for approval of this plan. It runs every check of [`Plan::authorise`], except that no
+    /// approval and no confirmation phrase are required.
     pub fn request_approval(
         self,
         facts: &RecordWithHistory,
         input: &OperatorInput,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<ApprovalAction, StepRefusal> {
-        if self.need == ApprovalNeed::No {
+        if self.need == ApprovalRequirement::No {
             return Err(StepRefusal::new(
                 "This plan needs no approval.",
                 "Continue without requesting it.",
             ));
         }
-        if let Some(waits) = self.own_approval_request(facts, context) {
+        if let Some(waits) = self.operators_open_approval_request(facts, context) {
             return Err(StepRefusal::new(
                 format!(
                     "Request {} for this plan is already {}.",
@@ -79,7 +80,7 @@ impl Plan {
             Some(self.change.as_str()),
             Some(Box::new(self.to_stored_plan())),
         );
-        Ok(ApprovalAction::new(Command {
+        Ok(ApprovalAction::new(GuardedCallArguments {
             action: "ask",
             for_action,
             plan,
@@ -87,16 +88,16 @@ impl Plan {
         }))
     }
 
-    /// Withdraws a retry request. Runs every check of [`Plan::authorise`] except that of the phrase,
-    /// which a withdrawal does not have.
+    /// Builds the action that withdraws a retry request. It runs every check of [`Plan::authorise`] except that of the
+    /// confirmation phrase, which a withdrawal does not have.
     pub fn into_retry_withdrawal(
         self,
         facts: &RecordWithHistory,
         input: &OperatorInput,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<ApprovalAction, StepRefusal> {
-        let Change::Withdraw { resume } = &self.change else {
+        let GuardedChange::Withdraw { resume } = &self.change else {
             return Err(StepRefusal::new(
                 "This plan is not a withdrawal.",
                 "Nothing was sent. Make a new plan.",
@@ -117,18 +118,18 @@ impl Plan {
         withdraw_retry_request(resume, &input.reason, context)
     }
 
-    /// Returns the approval of this plan if it needs one, or the waiting request if break-glass
-    /// applies.
+    /// Returns this operator's approved request if the plan needs approval, or the still waiting request if the
+    /// emergency override (break-glass) applies. Returns `None` if no approval is needed.
     fn require_approval<'f>(
         &self,
         facts: &'f RecordWithHistory,
         input: &OperatorInput,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Result<Option<&'f ApprovalRequest>, StepRefusal> {
-        let ApprovalNeed::Yes(why) = &self.need else {
+        let ApprovalRequirement::Yes(why) = &self.need else {
             return Ok(None);
         };
-        let Some(request) = self.own_approval_request(facts, context) else {
+        let Some(request) = self.operators_open_approval_request(facts, context) else {
             return Err(StepRefusal::new(
                 format!("{why} Nobody has approved this plan."),
                 "Nothing was sent. Ask for approval.",
@@ -139,7 +140,7 @@ impl Plan {
         }
         let opens = request
             .break_glass_from
-            .filter(|_| matches!(self.change, Change::Adopt { .. }));
+            .filter(|_| matches!(self.change, GuardedChange::Adopt { .. }));
         match opens {
             Some(opens) if facts.at >= opens && !input.incident.trim().is_empty() => {
                 Ok(Some(request))
@@ -163,7 +164,7 @@ impl Plan {
     fn check_still_valid(
         &self,
         facts: &RecordWithHistory,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<(), StepRefusal> {
         if now.0 > self.expires_at || now.0 < self.made_at {
@@ -183,7 +184,7 @@ impl Plan {
                     "Nothing was sent. Check the environment and the database address.",
                 ));
             }
-            None if self.change != Change::LookUp => {
+            None if self.change != GuardedChange::LookUp => {
                 return Err(StepRefusal::new(
                     "The schema `unstuck` is not installed in this database, so there is no \
                      audit log to write to.",
@@ -212,7 +213,7 @@ impl Plan {
                 NEW_PLAN_ADVICE,
             )?;
         }
-        let again = make_plan(self.request, facts, context, now)?;
+        let again = plan_requested_action(self.request, facts, context, now)?;
         if again.change != self.change || again.hash != self.hash {
             return Err(StepRefusal::new(
                 "The facts that the plan relies on have changed.",

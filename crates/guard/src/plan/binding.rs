@@ -1,24 +1,25 @@
 //! Binds a plan to its mapping and to the order that it writes.
 
 use super::{StepRefusal, expected_order_version};
-use crate::action::{Change, ConfirmationLevel};
+use crate::action::{ConfirmationLevel, GuardedChange};
 use crate::plan_line::PlanLine;
 use payments::terms::{PaymentMappingDetails, TableMappingVersion};
 
 /// Returns the version of the table mapping that a change is bound to. Notes, provider look-ups and withdrawals write
 /// none of the team's rows, so they have none.
 pub(super) fn mapping_version_for_change<'t>(
-    change: &Change,
+    change: &GuardedChange,
     terms: &'t PaymentMappingDetails,
 ) -> Option<&'t TableMappingVersion> {
     terms
         .mapping
         .as_ref()
-        .filter(|_| change.required_confirmation() == ConfirmationLevel::Phrase)
+        .filter(|_| change.required_confirmation_level() == ConfirmationLevel::Phrase)
 }
 
-/// Returns the inputs of a plan's hash that cover the table mapping and the customer order. The texts must not change.
-pub(crate) fn mapping_and_order_hash_parts(
+/// Returns the strings that tie a plan's hash to the table mapping and to the version of the customer's order. The
+/// format of these strings must not change.
+pub(crate) fn plan_hash_inputs_for_mapping_and_order(
     mapping: Option<&TableMappingVersion>,
     promises: &[PlanLine],
 ) -> Vec<String> {

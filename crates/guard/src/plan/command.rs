@@ -4,33 +4,35 @@ use serde::Serialize;
 
 use super::expect::ExpectedPaymentValues;
 use super::{OperatorInput, Plan, expected_order_version, planned_external_command};
-use crate::action::{Change, ChargeOrNoChargeProof};
+use crate::action::{ChargeOrNoChargeProof, GuardedChange};
 use crate::approval::StoredPlan;
-use payments::application::CommandLine;
+use payments::application::ExternalResumeCommand;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Key, Operator, PlanHash, RecordId, ResumeId, Scope, Version,
 };
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 
-/// The arguments of a guarded database function, which checks all of them again under a lock.
+/// The arguments for one of the installed database functions that carry out guarded actions. The function checks all of
+/// them again under a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Command {
-    /// The word of a change; or `ask`, `approve`, `refuse`, `withdraw`, `dispute` or `acknowledge`.
+pub struct GuardedCallArguments {
+    /// The name of the action. It is the name of the planned change, or one of `ask`, `approve`, `refuse`, `withdraw`,
+    /// `dispute` and `acknowledge`.
     pub action: &'static str,
     pub environment: String,
     pub operator: Operator,
     pub scope: Scope,
     pub key: Key,
-    /// The version the plan was made for.
+    /// The version of the payment record on which the plan was based.
     pub version: Version,
-    /// The fencing token the plan saw.
+    /// The idempotency record's attempt number when the plan was made, which serves as the fencing token.
     pub attempt: Option<Attempt>,
     pub plan_hash: PlanHash,
     pub reason: String,
     pub ticket: String,
-    /// The look-up that the change relies on, or the one that is disputed.
+    /// The id of the stored provider look-up that justifies the change, or of the look-up that the operator disputes.
     pub evidence_id: Option<EvidenceId>,
-    /// The maximum age of that look-up, in seconds.
+    /// The maximum age, in seconds, of the provider look-up that `evidence_id` refers to.
     pub max_evidence_age_s: u64,
     /// The values that the payment and the charge must have.
     pub expect: ExpectedPaymentValues,
@@ -39,44 +41,45 @@ pub struct Command {
     pub approval: Option<ApprovalId>,
     /// The incident that justifies continuing without approval.
     pub incident: Option<String>,
-    /// The earlier of the two look-ups that prove that there is no charge.
+    /// The id of the earlier of the two provider look-ups that together prove that no charge exists.
     pub proof_id: Option<EvidenceId>,
     /// The time for which the provider remembers the key, in seconds.
     pub key_retention_s: Option<u64>,
-    /// The time before the key's expiry in which it is no longer used, in seconds.
+    /// The safety margin before an idempotency key expires, in seconds. The key is no longer used within this margin.
     pub key_margin_s: Option<u64>,
-    /// The longest time that a charge may take to appear, in seconds.
+    /// The longest time, in seconds, that a new charge may take to appear in the provider's look-ups.
     pub settle_s: Option<u64>,
     pub hold_seconds: Option<u64>,
     pub owner: Option<String>,
-    /// The action for which approval is requested.
+    /// The name of the action that is to be approved, if this command requests approval.
     pub for_action: Option<&'static str>,
     /// The complete plan for which approval is requested.
     pub plan: Option<Box<StoredPlan>>,
-    /// The request for approval that is answered or withdrawn.
+    /// The id of the approval request that is being approved, refused or withdrawn.
     pub request: Option<ApprovalId>,
     /// The retry request or decision that is withdrawn.
     pub resume: Option<ResumeId>,
-    /// The finding that is acknowledged, in words.
+    /// A description of the finding that is being acknowledged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
-    /// `approved` or `refused`.
+    /// The approver's decision on an approval request, which is `approved` or `refused`.
     pub verdict: Option<&'static str>,
-    /// The team's command that follows the decision.
+    /// The team's external command, which is run after the resume decision has been stored.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub command: Option<CommandLine>,
+    pub command: Option<ExternalResumeCommand>,
     /// The hash of the installed functions that the plan was made for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mapping: Option<String>,
 }
 
-impl Command {
-    /// Creates a command with only the operator, the action, the record and the reason.
+impl GuardedCallArguments {
+    /// Creates the arguments of a guarded database call from the operator, the action, the record and the reason. The
+    /// arguments that depend on a plan are left empty.
     pub(crate) fn new(
         action: &'static str,
         id: &RecordId,
         reason: &str,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Self {
         Self {
             action,
@@ -124,10 +127,10 @@ impl Plan {
     pub(super) fn build_database_command(
         &self,
         input: &OperatorInput,
-        context: &Context,
-    ) -> Command {
+        context: &OperatorContext,
+    ) -> GuardedCallArguments {
         let (expect, failure_reason) = self.expected_payment_values();
-        let mut order = Command {
+        let mut order = GuardedCallArguments {
             version: self.record.version.clone(),
             attempt: self.attempt,
             plan_hash: self.hash.clone(),
@@ -137,14 +140,18 @@ impl Plan {
             command: planned_external_command(&self.promises).cloned(),
             mapping: self.mapping.clone(),
             owner: Some(input.owner.trim().to_owned()).filter(|owner| !owner.is_empty()),
-            ..Command::new(
+            ..GuardedCallArguments::new(
                 self.change.as_str(),
                 &self.record.id,
                 &input.reason,
                 context,
             )
         };
-        match self.change.payment_with_evidence().map(|claim| claim.basis) {
+        match self
+            .change
+            .affected_payment_and_evidence()
+            .map(|claim| claim.basis)
+        {
             Some(ChargeOrNoChargeProof::Charge(evidence, _)) => order.evidence_id = Some(evidence),
             Some(ChargeOrNoChargeProof::NoCharge(proof, terms)) => {
                 order.evidence_id = Some(proof.latest);
@@ -155,7 +162,7 @@ impl Plan {
             }
             None => {}
         }
-        if let Change::Hold { length } = self.change {
+        if let GuardedChange::Hold { length } = self.change {
             order.hold_seconds = Some(length.0);
             order.key_retention_s = context
                 .provider_guarantees_for_record(&self.record)
@@ -169,7 +176,7 @@ impl Plan {
     /// Returns the values that the payment and the charge must have, and the failure reason to
     /// store.
     pub(super) fn expected_payment_values(&self) -> (ExpectedPaymentValues, Option<String>) {
-        let Some(claim) = self.change.payment_with_evidence() else {
+        let Some(claim) = self.change.affected_payment_and_evidence() else {
             return (ExpectedPaymentValues::default(), None);
         };
         let money = claim.money.or(self.record.money.as_ref());
@@ -187,7 +194,7 @@ impl Plan {
         };
         (
             expect,
-            if let Change::Fail { reason, .. } = &self.change {
+            if let GuardedChange::Fail { reason, .. } = &self.change {
                 Some(reason.clone())
             } else {
                 None

@@ -1,24 +1,24 @@
 //! Makes a plan from a request and a freshly read record.
 
-use super::super::action::{Change, NoChargeProof, ProviderKeyLimits, Request};
+use super::super::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
 use super::super::approval::request::approval_needed;
 use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordWithHistory;
-use super::binding::{mapping_and_order_hash_parts, mapping_version_for_change};
+use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::{
-    ConfirmationPhrase, Plan, StepRefusal, external_command_hash_input, hash_plan_parts,
-    plan_lines_to_fail_uncharged, plan_lines_to_record_charge, planned_external_command,
+    ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,
+    plan_lines_for_uncharged_payment, plan_lines_to_record_charge, planned_external_command,
 };
 use crate::plan::expect::PlanAssumptions;
 use payments::application::FinishViaAppInstruction;
 use payments::environment::EnvironmentKind;
-use payments::evidence::Mode;
-use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
+use payments::evidence::LiveOrTestMode;
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
 use payments::payment::PaymentStatus;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::{self, Decision, Step};
+use payments::recovery::{self, Decision, RecoveryStep};
 use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
 use payments::time::{self, Instant, Now};
 
@@ -28,7 +28,10 @@ const PLAN_HASH_FORMAT_VERSION: &str = "0.2.0";
 
 /// Returns the recovery step that the recovery rules choose for an idempotency record, with the current operator as
 /// lease holder.
-pub fn current_recovery_decision(record_facts: &RecordWithHistory, context: &Context) -> Decision {
+pub fn current_recovery_decision(
+    record_facts: &RecordWithHistory,
+    context: &OperatorContext,
+) -> Decision {
     decide_recovery_for_lease_holder(
         record_facts,
         context,
@@ -41,7 +44,7 @@ pub fn current_recovery_decision(record_facts: &RecordWithHistory, context: &Con
 /// `now` by the database's clock.
 pub fn decide_recovery_for_lease_holder(
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
     holder: &Holder,
     now: Instant,
 ) -> Decision {
@@ -60,13 +63,13 @@ pub fn decide_recovery_for_lease_holder(
     )
 }
 
-/// Returns the change that a resume by the lease holder `holder` would make, based on this operator's own provider
-/// look-up, and the id of that look-up.
-pub(crate) fn resume_change_for_lease_holder(
+/// Returns the change that resuming the payment would make if `holder` held its lease. The change is based on this
+/// operator's own provider look-up, whose id is returned too.
+pub(crate) fn plan_resume_as_lease_holder(
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
     holder: &Holder,
-) -> Result<(Change, EvidenceId), StepRefusal> {
+) -> Result<(GuardedChange, EvidenceId), StepRefusal> {
     let (change, _) = plan_resume(record_facts, context, holder)?;
     let evidence = record_facts
         .newest_provider_look_up()
@@ -78,27 +81,33 @@ pub(crate) fn resume_change_for_lease_holder(
 }
 
 /// Makes a plan for the action that an operator requested, or returns the reason why that action is refused.
-pub fn make_plan(
-    request: Request,
+pub fn plan_requested_action(
+    request: RequestedAction,
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
     now: Now,
 ) -> Result<Plan, StepRefusal> {
     let (change, promises) = match request {
-        Request::LookUp => plan_provider_look_up(record_facts)?,
-        Request::Resume => plan_resume(record_facts, context, &context.operator_as_lease_holder())?,
-        Request::Hold => plan_hold(record_facts, context)?,
-        Request::Release => plan_hold_release(record_facts)?,
-        Request::Withdraw => plan_resume_request_withdrawal(record_facts)?,
-        Request::Note => (
-            Change::Note,
-            vec![audit_log_plan_line("note", &Change::Note, record_facts)],
+        RequestedAction::LookUp => plan_provider_look_up(record_facts)?,
+        RequestedAction::Resume => {
+            plan_resume(record_facts, context, &context.operator_as_lease_holder())?
+        }
+        RequestedAction::Hold => plan_operator_hold(record_facts, context)?,
+        RequestedAction::Release => plan_release_of_operator_hold(record_facts)?,
+        RequestedAction::Withdraw => plan_resume_request_withdrawal(record_facts)?,
+        RequestedAction::Note => (
+            GuardedChange::Note,
+            vec![audit_log_plan_line(
+                "note",
+                &GuardedChange::Note,
+                record_facts,
+            )],
         ),
-        Request::Escalate => (
-            Change::Escalate,
+        RequestedAction::Escalate => (
+            GuardedChange::Escalate,
             vec![audit_log_plan_line(
                 "new owner and the note",
-                &Change::Escalate,
+                &GuardedChange::Escalate,
                 record_facts,
             )],
         ),
@@ -124,8 +133,8 @@ pub fn make_plan(
     ];
     hashed.extend(order_id_hash_input(&record));
     let mapping = mapping_version_for_change(&change, &record_facts.detail.terms);
-    hashed.extend(mapping_and_order_hash_parts(mapping, &promises));
-    hashed.extend(external_command_hash_input(&promises));
+    hashed.extend(plan_hash_inputs_for_mapping_and_order(mapping, &promises));
+    hashed.extend(plan_hash_part_for_external_command(&promises));
     hashed.extend(change.plan_hash_inputs());
     let hash = hash_plan_parts(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
     let need = approval_needed(&change, record_facts, &context.environment, &context.policy);
@@ -149,14 +158,18 @@ pub fn make_plan(
     })
 }
 
-/// Returns the part of a plan's hash that covers the order of an operation without a payment row. A person or the
-/// provider may have named that order, so the record's version does not cover it.
+/// Returns the order id as input to a plan's hash, if the idempotency record has no payment row. That id may have come
+/// from a person or from the provider, so the record's version hash does not cover it.
 pub(crate) fn order_id_hash_input(record: &Record) -> Option<String> {
     let order = record.order.as_ref().filter(|_| record.payment.is_none())?;
     Some(format!("order {order}"))
 }
 
-fn audit_log_plan_line(what: &str, change: &Change, record_facts: &RecordWithHistory) -> PlanLine {
+fn audit_log_plan_line(
+    what: &str,
+    change: &GuardedChange,
+    record_facts: &RecordWithHistory,
+) -> PlanLine {
     PlanLine::Written {
         what: what.to_owned(),
         action: change.as_str().to_owned(),
@@ -164,7 +177,7 @@ fn audit_log_plan_line(what: &str, change: &Change, record_facts: &RecordWithHis
     }
 }
 
-type PlannedChange = Result<(Change, Vec<PlanLine>), StepRefusal>;
+type PlannedChange = Result<(GuardedChange, Vec<PlanLine>), StepRefusal>;
 
 /// Returns the result of a provider look-up as it goes into a plan's hash, without details that vary between equal
 /// results. The texts must not change.
@@ -179,7 +192,7 @@ pub(super) fn provider_look_up_hash_input(evidence: &Evidence) -> String {
                         minor.map_or_else(|| "?".to_owned(), |minor| minor.to_string())
                     };
                     let (captured, refunded) = (sum(hit.money.captured), sum(hit.money.refunded));
-                    let (name, class) = (&hit.provider_ref, hit.class.as_str());
+                    let (name, class) = (&hit.provider_ref, hit.class.display_label());
                     format!(
                         "{name} {class} {} {captured} {refunded} {}",
                         hit.money.amount, hit.money.currency
@@ -190,11 +203,11 @@ pub(super) fn provider_look_up_hash_input(evidence: &Evidence) -> String {
             format!("found: {}", charges.join("; "))
         }
         LookupOutcome::NotFound {
-            absence: Absence::Consistent,
+            absence: AbsenceCertainty::Consistent,
             ..
         } => "not found, consistently".to_owned(),
         LookupOutcome::NotFound {
-            absence: Absence::MayHaveMissed,
+            absence: AbsenceCertainty::MayHaveMissed,
             ..
         } => "not found, perhaps missed".to_owned(),
         LookupOutcome::Unreachable { .. } => "no answer".to_owned(),
@@ -220,7 +233,7 @@ fn plan_provider_look_up(record_facts: &RecordWithHistory) -> PlannedChange {
                 .max(),
         },
     ];
-    Ok((Change::LookUp, promises))
+    Ok((GuardedChange::LookUp, promises))
 }
 
 /// Refuses the plan while a retry request or resume decision is unclaimed, because the service's recoverer may claim it
@@ -260,7 +273,7 @@ fn check_no_unclaimed_resume_request(record_facts: &RecordWithHistory) -> Result
 
 fn plan_resume(
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
     holder: &Holder,
 ) -> PlannedChange {
     check_no_unclaimed_resume_request(record_facts)?;
@@ -269,7 +282,7 @@ fn plan_resume(
     let step =
         decide_recovery_for_lease_holder(record_facts, context, holder, record_facts.at).step;
     let is_decline_without_row =
-        matches!(step, Step::FinishAsFailed { .. }) && terms.fails_without_payment_row();
+        matches!(step, RecoveryStep::FinishAsFailed { .. }) && terms.fails_without_payment_row();
     let payment = || match (&record.payment, terms.payment_row) {
         (None, PaymentRowInsertTiming::First) if !is_decline_without_row => Err(StepRefusal::new(
             "The payment of this record is not known.",
@@ -279,7 +292,7 @@ fn plan_resume(
     };
     // Builds the lines that finish the payment with a charge. `what` is shown before the charge's
     // id.
-    let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
+    let ends = |charge: &ObservedCharge, what: &str, status: PaymentStatus| {
         let (evidence, asked_at) = require_look_up_by_this_operator(record_facts, context)?;
         let reported = format!(
             "look-up at {} found {what}",
@@ -305,19 +318,19 @@ fn plan_resume(
     // The database rejects the wrong mode whatever the policy says, so refuse before the operator
     // types the phrase.
     let other_mode = if context.environment.kind == EnvironmentKind::Production {
-        Some(Mode::Test)
+        Some(LiveOrTestMode::Test)
     } else {
         record_facts
             .detail
             .terms
             .staging_charges
-            .is_test_only()
-            .then_some(Mode::Live)
+            .allows_only_test_charges()
+            .then_some(LiveOrTestMode::Live)
     };
     match step {
-        Step::Adopt { charge }
-        | Step::FinishAsFailed { charge, .. }
-        | Step::FinishAsReversed { charge }
+        RecoveryStep::Adopt { charge }
+        | RecoveryStep::FinishAsFailed { charge, .. }
+        | RecoveryStep::FinishAsReversed { charge }
             if other_mode.is_some() && charge.mode == other_mode =>
         {
             let why = format!(
@@ -330,9 +343,9 @@ fn plan_resume(
                  the API key and `kind`. For a copy of production, see staging_charges in [finish].",
             ))
         }
-        Step::Adopt { charge } => {
+        RecoveryStep::Adopt { charge } => {
             let money = charge.money();
-            let what = format!("{} {money} as", charge.class.as_str());
+            let what = format!("{} {money} as", charge.class.display_label());
             let (evidence, payment, mut promises) = ends(&charge, &what, PaymentStatus::Succeeded)?;
             let instruction =
                 FinishViaAppInstruction::for_recording_charge(&record_facts.detail, &charge);
@@ -341,7 +354,7 @@ fn plan_resume(
                 .filter(|step| step.not_runnable.is_some())
             {
                 return Err(StepRefusal::new(
-                    step.full_text(),
+                    step.text_including_command(),
                     "Record the payment in your application, or correct the command.",
                 ));
             }
@@ -350,7 +363,7 @@ fn plan_resume(
                 promises.push(PlanLine::RunCommand { command, newest });
             }
             Ok((
-                Change::Adopt {
+                GuardedChange::Adopt {
                     evidence,
                     payment,
                     provider_ref: charge.provider_ref,
@@ -359,11 +372,11 @@ fn plan_resume(
                 promises,
             ))
         }
-        Step::FinishAsFailed { charge, reason } => {
+        RecoveryStep::FinishAsFailed { charge, reason } => {
             let what = format!("a final failure ({}) of", charge.raw);
             let (evidence, payment, promises) = ends(&charge, &what, PaymentStatus::Failed)?;
             Ok((
-                Change::Fail {
+                GuardedChange::Fail {
                     evidence,
                     payment,
                     provider_ref: charge.provider_ref,
@@ -372,11 +385,11 @@ fn plan_resume(
                 promises,
             ))
         }
-        Step::FinishAsReversed { charge } => {
+        RecoveryStep::FinishAsReversed { charge } => {
             let (evidence, payment, promises) =
                 ends(&charge, "a full refund of", PaymentStatus::Failed)?;
             Ok((
-                Change::Reverse {
+                GuardedChange::Reverse {
                     evidence,
                     payment,
                     money: record.money.clone().unwrap_or_else(|| charge.money()),
@@ -385,14 +398,14 @@ fn plan_resume(
                 promises,
             ))
         }
-        Step::LetRetry => {
-            check_not_claimed_or_held(record_facts)?;
+        RecoveryStep::LetRetry => {
+            check_no_open_retry_or_operator_hold(record_facts)?;
             let (proof, terms) = require_no_charge_proof(record_facts, context)?;
             let promises = vec![PlanLine::RetryRequested {
                 newest: record_facts.newest_resume_request_id(),
             }];
             Ok((
-                Change::LetRetry {
+                GuardedChange::LetRetry {
                     proof,
                     payment: payment()?,
                     money: record.money.clone(),
@@ -401,9 +414,9 @@ fn plan_resume(
                 promises,
             ))
         }
-        Step::FinishAsNotCharged => {
+        RecoveryStep::FinishAsNotCharged => {
             let (proof, terms) = require_no_charge_proof(record_facts, context)?;
-            let change = Change::NotCharged {
+            let change = GuardedChange::NotCharged {
                 proof,
                 payment: payment()?,
                 money: record.money.clone(),
@@ -411,29 +424,31 @@ fn plan_resume(
             };
             Ok((
                 change,
-                plan_lines_to_fail_uncharged(
+                plan_lines_for_uncharged_payment(
                     record,
                     &record_facts.detail.terms,
                     record_facts.newest_resume_request_id(),
                 ),
             ))
         }
-        Step::LookUpFirst { why } => Err(StepRefusal::new(why, "Look the payment up first.")),
-        Step::Wait { why, look_again } if look_again <= record_facts.at => {
+        RecoveryStep::LookUpFirst { why } => {
+            Err(StepRefusal::new(why, "Look the payment up first."))
+        }
+        RecoveryStep::Wait { why, look_again } if look_again <= record_facts.at => {
             Err(StepRefusal::new(why, "Look the payment up again now."))
         }
-        Step::Wait { why, look_again } => Err(StepRefusal::new(
+        RecoveryStep::Wait { why, look_again } => Err(StepRefusal::new(
             why,
             format!(
                 "Look the payment up again after {}.",
                 time::format_time_dated_unless_today(look_again, record_facts.at)
             ),
         )),
-        Step::NothingToDo => Err(StepRefusal::new(
+        RecoveryStep::NothingToDo => Err(StepRefusal::new(
             "The record is done, and retries get its stored response.",
             "There is nothing to do.",
         )),
-        Step::Refuse(refused) => Err(refused),
+        RecoveryStep::Refuse(refused) => Err(refused),
     }
 }
 
@@ -441,7 +456,7 @@ fn plan_resume(
 /// operator.
 fn require_look_up_by_this_operator(
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<(EvidenceId, Instant), StepRefusal> {
     let latest = record_facts.newest_provider_look_up();
     if let Some(theirs) = latest.filter(|evidence| evidence.operator != context.operator) {
@@ -460,9 +475,11 @@ fn require_look_up_by_this_operator(
         })
 }
 
-/// Refuses a retry while the service's recoverer has claimed an earlier one, or while an operator's hold is on the
-/// idempotency record.
-fn check_not_claimed_or_held(record_facts: &RecordWithHistory) -> Result<(), StepRefusal> {
+/// Refuses a new retry request while the service's recovery worker has claimed an earlier one, or while an operator has
+/// a hold on the idempotency record.
+fn check_no_open_retry_or_operator_hold(
+    record_facts: &RecordWithHistory,
+) -> Result<(), StepRefusal> {
     if let Some(resume) = record_facts.open_resume_request() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         let (state, end) = (
@@ -491,7 +508,7 @@ fn check_not_claimed_or_held(record_facts: &RecordWithHistory) -> Result<(), Ste
 /// idempotency key.
 fn require_no_charge_proof(
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
 ) -> Result<(NoChargeProof, ProviderKeyLimits), StepRefusal> {
     require_look_up_by_this_operator(record_facts, context)?;
     let terms = context.provider_guarantees_for_record(&record_facts.detail.record);
@@ -531,7 +548,10 @@ fn require_no_charge_proof(
     ))
 }
 
-fn plan_hold(record_facts: &RecordWithHistory, context: &Context) -> PlannedChange {
+fn plan_operator_hold(
+    record_facts: &RecordWithHistory,
+    context: &OperatorContext,
+) -> PlannedChange {
     check_no_unclaimed_resume_request(record_facts)?;
     let record = &record_facts.detail.record;
 
@@ -556,7 +576,7 @@ fn plan_hold(record_facts: &RecordWithHistory, context: &Context) -> PlannedChan
         ));
     }
     let length = context.policy.hold_max;
-    check_hold_ends_before_key_expiry(record_facts, context, length)?;
+    refuse_hold_beyond_key_expiry(record_facts, context, length)?;
     let promises = match record_facts.detail.terms.hold {
         OperatorHoldKind::Lease => {
             let taken = record.attempt.map(|from| PlanLine::LeaseTaken { from });
@@ -571,14 +591,14 @@ fn plan_hold(record_facts: &RecordWithHistory, context: &Context) -> PlannedChan
             direct_writes: record_facts.detail.terms.direct_writes.clone(),
         }],
     };
-    Ok((Change::Hold { length }, promises))
+    Ok((GuardedChange::Hold { length }, promises))
 }
 
 /// Refuses an operator's hold that would outlast the provider's idempotency key, because a retry after that would be a
 /// new charge. A key that has already expired is no obstacle.
-fn check_hold_ends_before_key_expiry(
+fn refuse_hold_beyond_key_expiry(
     record_facts: &RecordWithHistory,
-    context: &Context,
+    context: &OperatorContext,
     length: time::Seconds,
 ) -> Result<(), StepRefusal> {
     let record = &record_facts.detail.record;
@@ -603,7 +623,7 @@ fn check_hold_ends_before_key_expiry(
     ))
 }
 
-fn plan_hold_release(record_facts: &RecordWithHistory) -> PlannedChange {
+fn plan_release_of_operator_hold(record_facts: &RecordWithHistory) -> PlannedChange {
     let lease = &record_facts.detail.record.lease;
     let held = lease.is_live(record_facts.at)
         && lease
@@ -620,7 +640,7 @@ fn plan_hold_release(record_facts: &RecordWithHistory) -> PlannedChange {
         OperatorHoldKind::Lease => PlanLine::LeaseFree,
         OperatorHoldKind::Advisory { .. } => PlanLine::AdvisoryHoldEnds,
     };
-    Ok((Change::Release, vec![promise]))
+    Ok((GuardedChange::Release, vec![promise]))
 }
 
 fn plan_resume_request_withdrawal(record_facts: &RecordWithHistory) -> PlannedChange {
@@ -652,11 +672,11 @@ fn plan_resume_request_withdrawal(record_facts: &RecordWithHistory) -> PlannedCh
     } else {
         PlanLine::DecisionWithdrawn { resume: number }
     };
-    Ok((Change::Withdraw { resume: number }, vec![promise]))
+    Ok((GuardedChange::Withdraw { resume: number }, vec![promise]))
 }
 
 fn describe_assumptions(
-    change: &Change,
+    change: &GuardedChange,
     promises: &[PlanLine],
     record_facts: &RecordWithHistory,
 ) -> PlanAssumptions {
@@ -673,8 +693,8 @@ fn describe_assumptions(
         let age = time::format_duration(time::age(evidence.started_at, record_facts.at));
         relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.as_str()));
     }
-    let reported = if matches!(change, Change::Withdraw { .. })
-        && record_facts.decision_awaiting_service().is_some()
+    let reported = if matches!(change, GuardedChange::Withdraw { .. })
+        && record_facts.resume_request_awaiting_service().is_some()
     {
         [
             "no charge, no refund, no change to the record or payment",
@@ -697,7 +717,10 @@ fn describe_assumptions(
 ///
 /// An approver's console compares a stored plan with these texts. Changing one for a step that can
 /// need approval makes the stored requests for that step fail the check.
-pub(crate) fn describe_guarantees(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
+pub(crate) fn describe_guarantees(
+    change: &GuardedChange,
+    promises: &[PlanLine],
+) -> [&'static str; 3] {
     if planned_external_command(promises).is_some() {
         return [
             "unstuck itself sends nothing to the provider and writes none of your rows; the command is your own code",
@@ -713,35 +736,35 @@ pub(crate) fn describe_guarantees(change: &Change, promises: &[PlanLine]) -> [&'
         ];
     }
     match change {
-        Change::LookUp => [
+        GuardedChange::LookUp => [
             "no charge, no refund, no change to the record or payment",
             "nothing to undo",
             "nothing is concluded; look up again",
         ],
-        Change::Adopt { .. }
-        | Change::Fail { .. }
-        | Change::Reverse { .. }
-        | Change::NotCharged { .. } => [
+        GuardedChange::Adopt { .. }
+        | GuardedChange::Fail { .. }
+        | GuardedChange::Reverse { .. }
+        | GuardedChange::NotCharged { .. } => [
             "no charge, no refund, no record removed, no amount changed",
             "the final state: a wrong result is corrected by a refund or a new entry, never by erasing",
             "nothing is written: one transaction, all or none; safe to plan again",
         ],
-        Change::LetRetry { .. } => [
+        GuardedChange::LetRetry { .. } => [
             "no new key, no refund, no record removed; the console itself charges nothing",
             "a charge the recoverer makes is only given back by a refund",
             "the record stays as it is",
         ],
-        Change::Withdraw { .. } => [
+        GuardedChange::Withdraw { .. } => [
             "no charge, no refund, no change to the record or payment",
             "another retry request needs a new plan and approval",
             "the retry request is unchanged; check its state again",
         ],
-        Change::Hold { .. } | Change::Release => [
+        GuardedChange::Hold { .. } | GuardedChange::Release => [
             "no charge, no change to the payment, no record removed",
             "nothing: a hold expires by itself and can be released",
             "the lease is unchanged",
         ],
-        Change::Note | Change::Escalate => [
+        GuardedChange::Note | GuardedChange::Escalate => [
             "nothing is sent to the provider; the record and payment are unchanged",
             "the text stays in the audit log permanently",
             "nothing is written",

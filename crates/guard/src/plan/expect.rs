@@ -7,12 +7,12 @@ use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
 /// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanAssumptions {
-    /// The record version and look-up that the plan relies on.
+    /// The lines that name the record version and the provider look-up on which the plan is based.
     pub relies_on: Vec<String>,
     pub will_not: String,
-    /// The effects that cannot be undone.
+    /// The text that tells the operator which of the plan's effects cannot be undone.
     pub cannot_undo: String,
-    /// The state that remains if a step fails.
+    /// The text that tells the operator which state remains if a step of the plan fails.
     pub if_it_fails: String,
 }
 
@@ -24,10 +24,11 @@ pub struct ExpectedPaymentValues {
     /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
-    /// The order of an operation without a payment row, which its rows may not name.
+    /// The order id of a payment operation that has no payment row. It is kept here because the operation's other rows
+    /// may not contain it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_id: Option<OrderId>,
-    /// The version of the order, if the change writes it.
+    /// The row version that the order must still have, if the change updates the order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_version: Option<Version>,
 }

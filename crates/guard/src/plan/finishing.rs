@@ -5,12 +5,12 @@ use payments::ids::{ProviderRef, ResumeId, Version};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::terms::{
-    IdempotencyRecordWrite, PaymentMappingDetails, PaymentRowWriteOnResume, ResumeEffectOnOrder,
-    ResumeExecutor, RowWritesOnResume,
+    IdempotencyRecordWriteOnResume, PaymentMappingDetails, PaymentRowWriteOnResume,
+    ResumeEffectOnOrder, ResumeExecutor, RowWritesOnResume,
 };
 
-/// Returns the plan lines that mark a payment as paid or failed with an existing charge. `charge` is the line that says
-/// what the provider reported, and `newest` is the operation's newest resume decision so far.
+/// Returns the plan lines for marking a payment as paid or failed with an existing charge. `charge` is the line with
+/// the provider's report of that charge, and `newest` is the id of the payment's latest resume request so far.
 pub(crate) fn plan_lines_to_record_charge(
     record: &Record,
     terms: &PaymentMappingDetails,
@@ -33,7 +33,7 @@ pub(crate) fn plan_lines_to_record_charge(
     let effect = if status == PaymentStatus::Succeeded {
         ResumeEffectOnOrder::for_marking_paid(terms, writes)
     } else {
-        ResumeEffectOnOrder::for_marking_failed(terms, writes)
+        ResumeEffectOnOrder::when_payment_is_marked_failed(terms, writes)
     };
     let provider_ref = provider_ref.clone();
     let payment = match writes.payment {
@@ -55,8 +55,8 @@ pub(crate) fn plan_lines_to_record_charge(
         lease_taken_plan_line(record, writes),
         Some(charge),
         payment,
-        order_effect_plan_line(record, effect),
-        record_completed_plan_line(writes),
+        plan_line_for_effect_on_order(record, effect),
+        plan_line_for_completing_record(writes),
     ]
     .into_iter()
     .flatten()
@@ -64,7 +64,7 @@ pub(crate) fn plan_lines_to_record_charge(
 }
 
 /// Returns the plan lines that end a payment operation that was never charged. No payment row is inserted for it.
-pub(crate) fn plan_lines_to_fail_uncharged(
+pub(crate) fn plan_lines_for_uncharged_payment(
     record: &Record,
     terms: &PaymentMappingDetails,
     newest: Option<ResumeId>,
@@ -77,15 +77,15 @@ pub(crate) fn plan_lines_to_fail_uncharged(
     };
     let payment =
         (writes.payment == PaymentRowWriteOnResume::Update).then_some(PlanLine::EndsUncharged);
-    let order = order_effect_plan_line(
+    let order = plan_line_for_effect_on_order(
         record,
-        ResumeEffectOnOrder::for_marking_failed(terms, writes),
+        ResumeEffectOnOrder::when_payment_is_marked_failed(terms, writes),
     );
     [
         lease_taken_plan_line(record, writes),
         payment,
         order,
-        record_completed_plan_line(writes),
+        plan_line_for_completing_record(writes),
     ]
     .into_iter()
     .flatten()
@@ -102,7 +102,7 @@ pub(crate) fn expected_order_version(lines: &[PlanLine]) -> Option<&Version> {
     })
 }
 
-fn order_effect_plan_line(
+fn plan_line_for_effect_on_order(
     record: &Record,
     effect: Option<ResumeEffectOnOrder>,
 ) -> Option<PlanLine> {
@@ -117,9 +117,9 @@ fn lease_taken_plan_line(record: &Record, writes: RowWritesOnResume) -> Option<P
         .map(|from| PlanLine::LeaseTaken { from })
 }
 
-fn record_completed_plan_line(writes: RowWritesOnResume) -> Option<PlanLine> {
+fn plan_line_for_completing_record(writes: RowWritesOnResume) -> Option<PlanLine> {
     match writes.record {
-        IdempotencyRecordWrite::None => None,
-        IdempotencyRecordWrite::Done { code } => Some(PlanLine::RecordDone { code }),
+        IdempotencyRecordWriteOnResume::None => None,
+        IdempotencyRecordWriteOnResume::Done { code } => Some(PlanLine::RecordDone { code }),
     }
 }

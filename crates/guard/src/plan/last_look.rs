@@ -2,10 +2,10 @@
 //! detect a refund or a late charge.
 
 use super::draw::provider_look_up_hash_input;
-use super::{Armed, Command};
-use crate::action::Change;
-use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
-use payments::policy::Context;
+use super::{Armed, GuardedCallArguments};
+use crate::action::GuardedChange;
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
+use payments::policy::OperatorContext;
 
 impl Armed {
     /// Returns true if the final provider look-up, made just before the change, matches the plan's look-up: the same
@@ -27,12 +27,12 @@ impl Armed {
         })
     }
 
-    /// Abandons the change. The returned action stores only the provider look-up that contradicted the change, and what
-    /// was attempted.
+    /// Abandons the planned change. The returned action changes no payment, and only stores the provider look-up that
+    /// contradicted the change, with a note of what was attempted.
     #[must_use]
-    pub fn into_look_up_only_action(self, context: &Context) -> Self {
+    pub fn into_look_up_only_action(self, context: &OperatorContext) -> Self {
         let id = self.record_id();
-        let Command {
+        let GuardedCallArguments {
             action,
             version,
             attempt,
@@ -45,27 +45,27 @@ impl Armed {
         let glass = incident
             .map(|incident| format!(", break-glass {incident}"))
             .unwrap_or_default();
-        let look_up = Command::new(
-            Change::LookUp.as_str(),
+        let look_up = GuardedCallArguments::new(
+            GuardedChange::LookUp.as_str(),
             &id,
             &format!("[stops {action}{glass}] {reason}"),
             context,
         );
         Self {
-            order: Command {
+            order: GuardedCallArguments {
                 version,
                 attempt,
                 plan_hash,
                 ticket,
                 ..look_up
             },
-            change: Change::LookUp,
+            change: GuardedChange::LookUp,
             rests_on: None,
         }
     }
 }
 
-fn has_same_charge_references(then: &Observed, now: &Observed) -> bool {
+fn has_same_charge_references(then: &ObservedCharge, now: &ObservedCharge) -> bool {
     (
         &then.provider_ref,
         &then.reference,
@@ -81,9 +81,9 @@ fn has_same_charge_references(then: &Observed, now: &Observed) -> bool {
     )
 }
 
-/// Returns the reasons why a look-up may have missed another charge: a failed request, or a search
-/// index that lags.
-fn incomplete_look_up_reasons(evidence: &Evidence) -> Option<(bool, Absence)> {
+/// For a provider look-up that found charges, returns the two reasons why it may have missed another: whether a request
+/// failed, and whether it relied on a source that can lag, such as a search index.
+fn incomplete_look_up_reasons(evidence: &Evidence) -> Option<(bool, AbsenceCertainty)> {
     let LookupOutcome::Found {
         unanswered, others, ..
     } = &evidence.outcome

@@ -1,24 +1,24 @@
 //! The team's command that follows a stored decision.
 
-use super::{Armed, Command};
+use super::{Armed, GuardedCallArguments};
 use crate::plan_line::PlanLine;
-use payments::application::CommandLine;
+use payments::application::ExternalResumeCommand;
 
 /// The team's external command, after it has passed the safety checks. Only an [`Armed`] creates one, and the database
 /// lets the command start once per resume decision.
 #[derive(Debug)]
 pub struct PendingExternalCommand {
-    line: CommandLine,
-    order: Command,
+    line: ExternalResumeCommand,
+    order: GuardedCallArguments,
 }
 
 impl PendingExternalCommand {
-    pub fn command_line(&self) -> &CommandLine {
+    pub fn command_line(&self) -> &ExternalResumeCommand {
         &self.line
     }
 
     /// Returns the arguments of the database call that stored the resume decision.
-    pub fn database_command(&self) -> &Command {
+    pub fn database_command(&self) -> &GuardedCallArguments {
         &self.order
     }
 }
@@ -34,7 +34,7 @@ impl Armed {
 }
 
 /// Returns the team's external command that these plan lines will run.
-pub fn planned_external_command(promises: &[PlanLine]) -> Option<&CommandLine> {
+pub fn planned_external_command(promises: &[PlanLine]) -> Option<&ExternalResumeCommand> {
     promises.iter().find_map(|promise| {
         let PlanLine::RunCommand { command, .. } = promise else {
             return None;
@@ -48,7 +48,7 @@ pub(crate) const COMMAND_HASH_PREFIX: &str = "command: ";
 
 /// Returns the input of the plan's hash that covers the team's external command, so that approval and `--apply` are
 /// bound to that command.
-pub(crate) fn external_command_hash_input(promises: &[PlanLine]) -> Option<String> {
+pub(crate) fn plan_hash_part_for_external_command(promises: &[PlanLine]) -> Option<String> {
     let command = planned_external_command(promises)?;
     Some(format!(
         "{COMMAND_HASH_PREFIX}{} {command}",

@@ -6,8 +6,8 @@ use payments::ids::PlanHash;
 use payments::money::Totals;
 use payments::record::Record;
 
-/// The text to type before a change runs: the environment, the scope, the end of the key and the
-/// amount.
+/// The text that the operator must type to confirm a change. It consists of the environment, the idempotency scope, the
+/// end of the idempotency key and the amount.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfirmationPhrase(String);
 
@@ -34,8 +34,8 @@ impl ConfirmationPhrase {
         Self(words.join(" "))
     }
 
-    /// Returns the phrase for a batch: the environment, the number of records and the total of each
-    /// currency.
+    /// Returns the confirmation phrase for a batch of payments. It consists of the environment's name, the number of
+    /// records and the total amount in each currency.
     pub(crate) fn for_batch(environment: &Environment, count: usize, totals: &Totals) -> Self {
         let mut words = vec![to_typeable_ascii(&environment.name), count.to_string()];
         words.extend(totals.iter().map(|sum| {
@@ -49,7 +49,7 @@ impl ConfirmationPhrase {
         Self(words.join(" "))
     }
 
-    /// Returns the approver's phrase for a batch.
+    /// Returns the phrase that an approver must type to approve a batch of payments.
     pub(crate) fn for_batch_approval(
         environment: &Environment,
         count: usize,

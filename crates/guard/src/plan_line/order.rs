@@ -1,6 +1,6 @@
 //! The line of a plan about its order, and its verification.
 
-use super::EffectCheckResult;
+use super::PlanEffectVerification;
 use payments::ids::OrderId;
 use payments::terms::{OrderRowState, ResumeEffectOnOrder};
 
@@ -26,9 +26,9 @@ pub(super) fn verify_order_effect(
     effect: &ResumeEffectOnOrder,
     id: &OrderId,
     after: Option<&OrderRowState>,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let Some(order) = after else {
-        return EffectCheckResult::NotKnown(format!("order {id} could not be read"));
+        return PlanEffectVerification::NotKnown(format!("order {id} could not be read"));
     };
     let found = format!("order {id} is {}", order.status_label());
     let must_be_paid = order.must_be_paid
@@ -37,12 +37,12 @@ pub(super) fn verify_order_effect(
             ResumeEffectOnOrder::MarkedFailed { .. } | ResumeEffectOnOrder::LeftAlone
         );
     if must_be_paid && !order.standing.is_paid() {
-        EffectCheckResult::No(found)
+        PlanEffectVerification::No(found)
     } else if effect.order_version_to_write().is_some()
         && effect.order_version_to_write() == order.version.as_ref()
     {
-        EffectCheckResult::No(format!("order {id} was not written"))
+        PlanEffectVerification::No(format!("order {id} was not written"))
     } else {
-        EffectCheckResult::Yes(found)
+        PlanEffectVerification::Yes(found)
     }
 }

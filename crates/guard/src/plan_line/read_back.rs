@@ -1,9 +1,9 @@
 //! Verifies the effects of a plan against the record after the change.
 
-use super::super::approval::request::{ResumeRequest, ResumeState};
+use super::super::approval::request::{ResumeRequest, ResumeRequestState};
 use super::super::approval::{self, WAITING_FOR_SERVICE};
 use super::super::record_facts::RecordWithHistory;
-use super::{EffectCheckResult, PlanLine, order};
+use super::{PlanEffectVerification, PlanLine, order};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
@@ -13,16 +13,16 @@ use payments::time::{self, Instant};
 
 impl PlanLine {
     /// Verifies this planned effect against the idempotency record as it was read after the action.
-    pub fn verify_effect(&self, after: &RecordWithHistory) -> EffectCheckResult {
+    pub fn verify_effect(&self, after: &RecordWithHistory) -> PlanEffectVerification {
         let record = &after.detail.record;
         match self {
             Self::AskProvider { .. } | Self::EvidenceKept { newest: _ }
                 if after.evidence.is_empty() =>
             {
-                EffectCheckResult::NotKnown("no stored look-up could be read".to_owned())
+                PlanEffectVerification::NotKnown("no stored look-up could be read".to_owned())
             }
             Self::AskProvider { .. } => after.evidence.first().map_or_else(
-                || EffectCheckResult::NotKnown("no look-up is stored".to_owned()),
+                || PlanEffectVerification::NotKnown("no look-up is stored".to_owned()),
                 |latest| {
                     let message = format!(
                         "{} at {}",
@@ -31,10 +31,12 @@ impl PlanLine {
                     );
                     match &latest.outcome {
                         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-                            EffectCheckResult::Yes(message)
+                            PlanEffectVerification::Yes(message)
                         }
                         // The provider was asked, but the outcome is still not known.
-                        LookupOutcome::Unreachable { .. } => EffectCheckResult::NotKnown(message),
+                        LookupOutcome::Unreachable { .. } => {
+                            PlanEffectVerification::NotKnown(message)
+                        }
                     }
                 },
             ),
@@ -45,18 +47,20 @@ impl PlanLine {
                     .filter_map(|evidence| evidence.id)
                     .max();
                 match now {
-                    Some(id) if Some(id) > *newest => EffectCheckResult::Yes(id.to_string()),
+                    Some(id) if Some(id) > *newest => PlanEffectVerification::Yes(id.to_string()),
                     Some(_) | None => {
-                        EffectCheckResult::No("no newer look-up is stored".to_owned())
+                        PlanEffectVerification::No("no newer look-up is stored".to_owned())
                     }
                 }
             }
             Self::LeaseTaken { from } => match record.attempt {
-                Some(now) if now > *from => EffectCheckResult::Yes(format!("attempt {}", now.0)),
-                Some(now) => EffectCheckResult::No(format!("attempt is still {}", now.0)),
-                None => {
-                    EffectCheckResult::NotKnown("this schema has no attempt counter".to_owned())
+                Some(now) if now > *from => {
+                    PlanEffectVerification::Yes(format!("attempt {}", now.0))
                 }
+                Some(now) => PlanEffectVerification::No(format!("attempt is still {}", now.0)),
+                None => PlanEffectVerification::NotKnown(
+                    "this schema has no attempt counter".to_owned(),
+                ),
             },
             Self::NoCharge { provider_ref, .. } => verify_charge_recorded(after, provider_ref),
             Self::PaymentEnds {
@@ -75,11 +79,11 @@ impl PlanLine {
             Self::ApplicationMayRefund => verify_not_refunded(after),
             Self::Decided { newest, .. } => verify_resume_decision_stored(after, *newest),
             Self::RunCommand { newest, .. } => verify_external_command_result(after, *newest),
-            Self::RecordDone { code } => verify_response_replayed(after, *code),
+            Self::RecordDone { code } => verify_retry_gets_stored_response(after, *code),
             Self::HeldBy { holder, .. } | Self::AdvisoryHold { holder, .. } => {
                 let live = record.lease.is_live(after.at);
                 match &record.lease.holder {
-                    Some(now) if now == holder && live => EffectCheckResult::Yes(
+                    Some(now) if now == holder && live => PlanEffectVerification::Yes(
                         record.lease.until.map_or_else(String::new, |until| {
                             format!(
                                 "until {}",
@@ -87,41 +91,43 @@ impl PlanLine {
                             )
                         }),
                     ),
-                    Some(now) => EffectCheckResult::No(format!("{now} holds the lease")),
-                    None => EffectCheckResult::No("nobody holds the lease".to_owned()),
+                    Some(now) => PlanEffectVerification::No(format!("{now} holds the lease")),
+                    None => PlanEffectVerification::No("nobody holds the lease".to_owned()),
                 }
             }
             Self::LeaseFree => {
                 if record.lease.is_live(after.at) {
-                    EffectCheckResult::No("the lease is still held".to_owned())
+                    PlanEffectVerification::No("the lease is still held".to_owned())
                 } else {
-                    EffectCheckResult::Yes("the lease is free".to_owned())
+                    PlanEffectVerification::Yes("the lease is free".to_owned())
                 }
             }
             Self::AdvisoryHoldEnds => match &record.lease.holder {
                 Some(holder) if holder.is_operator() && record.lease.is_live(after.at) => {
-                    EffectCheckResult::No(format!("{holder} still holds it"))
+                    PlanEffectVerification::No(format!("{holder} still holds it"))
                 }
-                Some(_) | None => EffectCheckResult::Yes("no operator holds it".to_owned()),
+                Some(_) | None => PlanEffectVerification::Yes("no operator holds it".to_owned()),
             },
             Self::Written {
                 action,
                 after: since,
                 ..
             } => verify_audit_entry(after, action, *since),
-            Self::EndsUncharged if other_payment_with_key_failed(after) => EffectCheckResult::Yes(
-                "a payment of this key is FAILED, and another is still open".to_owned(),
-            ),
+            Self::EndsUncharged if has_failed_payment_with_same_key(after) => {
+                PlanEffectVerification::Yes(
+                    "a payment of this key is FAILED, and another is still open".to_owned(),
+                )
+            }
             Self::EndsUncharged => match (&record.payment_status, &record.provider_ref) {
                 (Some(PaymentStatus::Failed), None) => {
-                    EffectCheckResult::Yes("payment FAILED, no charge is stored".to_owned())
+                    PlanEffectVerification::Yes("payment FAILED, no charge is stored".to_owned())
                 }
                 (Some(PaymentStatus::Failed), Some(stored)) => {
-                    EffectCheckResult::No(format!("FAILED, but with charge {stored}"))
+                    PlanEffectVerification::No(format!("FAILED, but with charge {stored}"))
                 }
-                (Some(now), _) => EffectCheckResult::No(format!("payment is {now}")),
+                (Some(now), _) => PlanEffectVerification::No(format!("payment is {now}")),
                 (None, _) => {
-                    EffectCheckResult::NotKnown("the payment could not be read".to_owned())
+                    PlanEffectVerification::NotKnown("the payment could not be read".to_owned())
                 }
             },
             Self::RetryRequested { newest } => {
@@ -130,35 +136,37 @@ impl PlanLine {
                     .iter()
                     .filter(|resume| Some(resume.number) > *newest);
                 match made.max_by_key(|resume| resume.number) {
-                    Some(resume) => EffectCheckResult::Yes(format!(
+                    Some(resume) => PlanEffectVerification::Yes(format!(
                         "{}: {} since {}, until {}",
                         resume.number,
                         resume.state.as_str(),
                         time::format_time_dated_unless_today(resume.state_at, after.at),
                         time::format_time_dated_unless_today(resume.not_after, after.at)
                     )),
-                    None => EffectCheckResult::No("no new retry request is stored".to_owned()),
+                    None => PlanEffectVerification::No("no new retry request is stored".to_owned()),
                 }
             }
             Self::Withdrawn { resume } | Self::DecisionWithdrawn { resume } => {
                 match after.resumes.iter().find(|seen| seen.number == *resume) {
-                    Some(seen) if seen.state == ResumeState::Withdrawn => {
-                        EffectCheckResult::Yes(format!(
+                    Some(seen) if seen.state == ResumeRequestState::Withdrawn => {
+                        PlanEffectVerification::Yes(format!(
                             "{resume} withdrawn at {}",
                             time::format_time_dated_unless_today(seen.state_at, after.at)
                         ))
                     }
                     Some(seen) => {
-                        EffectCheckResult::No(format!("{resume} is {}", seen.state.as_str()))
+                        PlanEffectVerification::No(format!("{resume} is {}", seen.state.as_str()))
                     }
-                    None => EffectCheckResult::NotKnown(format!("{resume} is no longer listed")),
+                    None => {
+                        PlanEffectVerification::NotKnown(format!("{resume} is no longer listed"))
+                    }
                 }
             }
             Self::Asked { plan, newest } => approval::verify_request_stored(plan, *newest, after),
             Self::Untouched { version } if record.version == *version => {
-                EffectCheckResult::Yes(format!("version {}", version.short_version_hash()))
+                PlanEffectVerification::Yes(format!("version {}", version.short_version_hash()))
             }
-            Self::Untouched { .. } => EffectCheckResult::No(format!(
+            Self::Untouched { .. } => PlanEffectVerification::No(format!(
                 "version {}: someone else changed the record",
                 record.version.short_version_hash()
             )),
@@ -170,33 +178,42 @@ impl PlanLine {
     }
 }
 
-/// Verifies that the team's rows store the charge. They do not store it until the service has carried out the resume
-/// decision, and some tables never do.
-fn verify_charge_recorded(after: &RecordWithHistory, charge: &ProviderRef) -> EffectCheckResult {
+/// Verifies that the payment service's tables store the charge's id. They do not store it until the service has carried
+/// out the resume decision, and some tables never do.
+fn verify_charge_recorded(
+    after: &RecordWithHistory,
+    charge: &ProviderRef,
+) -> PlanEffectVerification {
     let names_it = |decision: &ResumeRequest| decision.provider_ref.as_ref() == Some(charge);
-    if after.decision_awaiting_service().is_some_and(names_it) {
-        return EffectCheckResult::Yes(format!("the decision names {charge}"));
+    if after
+        .resume_request_awaiting_service()
+        .is_some_and(names_it)
+    {
+        return PlanEffectVerification::Yes(format!("the decision names {charge}"));
     }
     verify_stored_charge_id(after, charge).unwrap_or_else(|| {
         if after.detail.record.status == RecordStatus::Done {
-            EffectCheckResult::Yes(format!("no new charge beside {charge}"))
+            PlanEffectVerification::Yes(format!("no new charge beside {charge}"))
         } else {
-            EffectCheckResult::No("no charge is stored".to_owned())
+            PlanEffectVerification::No("no charge is stored".to_owned())
         }
     })
 }
 
-fn verify_payment_status(after: &RecordWithHistory, wanted: &PaymentStatus) -> EffectCheckResult {
+fn verify_payment_status(
+    after: &RecordWithHistory,
+    wanted: &PaymentStatus,
+) -> PlanEffectVerification {
     let of_key = &after.detail.terms.rows.key_payments;
     match &after.detail.record.payment_status {
-        Some(now) if now == wanted => EffectCheckResult::Yes(now.to_string()),
+        Some(now) if now == wanted => PlanEffectVerification::Yes(now.to_string()),
         Some(now) if !now.is_final() && of_key.iter().any(|other| other.status == *wanted) => {
-            EffectCheckResult::Yes(format!(
+            PlanEffectVerification::Yes(format!(
                 "{wanted}, and another payment of this key is still open"
             ))
         }
-        Some(now) => EffectCheckResult::No(format!("payment is {now}")),
-        None => EffectCheckResult::NotKnown("the payment could not be read".to_owned()),
+        Some(now) => PlanEffectVerification::No(format!("payment is {now}")),
+        None => PlanEffectVerification::NotKnown("the payment could not be read".to_owned()),
     }
 }
 
@@ -204,7 +221,7 @@ fn verify_status_and_charge(
     after: &RecordWithHistory,
     status: &PaymentStatus,
     charge: &ProviderRef,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let terms = &after.detail.terms;
     let finisher = if *status == PaymentStatus::Succeeded {
         terms.adopt
@@ -216,12 +233,12 @@ fn verify_status_and_charge(
         verify_payment_status(after, status),
         verify_stored_charge_id(after, charge),
     ) {
-        (EffectCheckResult::Yes(now), Some(EffectCheckResult::Yes(stored))) => {
-            EffectCheckResult::Yes(format!("{now}, {stored}"))
+        (PlanEffectVerification::Yes(now), Some(PlanEffectVerification::Yes(stored))) => {
+            PlanEffectVerification::Yes(format!("{now}, {stored}"))
         }
-        (EffectCheckResult::Yes(_), Some(wrong)) => wrong,
-        (EffectCheckResult::Yes(_), None) if must_store => {
-            EffectCheckResult::No("no charge is stored".to_owned())
+        (PlanEffectVerification::Yes(_), Some(wrong)) => wrong,
+        (PlanEffectVerification::Yes(_), None) if must_store => {
+            PlanEffectVerification::No("no charge is stored".to_owned())
         }
         (status, _) => status,
     }
@@ -229,24 +246,27 @@ fn verify_status_and_charge(
 
 /// Returns true if a payment row with this idempotency key, other than the row that is shown, has failed without a
 /// charge.
-fn other_payment_with_key_failed(after: &RecordWithHistory) -> bool {
+fn has_failed_payment_with_same_key(after: &RecordWithHistory) -> bool {
     let mut others = after.detail.terms.rows.key_payments.iter();
     after.detail.record.payment_status != Some(PaymentStatus::Failed)
         && others.any(|other| other.status == PaymentStatus::Failed && other.provider_ref.is_none())
 }
 
 /// Verifies that a client's retry would get the response that is stored in the idempotency record.
-fn verify_response_replayed(after: &RecordWithHistory, code: Option<i32>) -> EffectCheckResult {
+fn verify_retry_gets_stored_response(
+    after: &RecordWithHistory,
+    code: Option<i32>,
+) -> PlanEffectVerification {
     let (record, rows) = (&after.detail.record, &after.detail.terms.rows);
     if record.status != RecordStatus::Done && !rows.is_record_done {
-        return EffectCheckResult::No(format!("record is {}", record.status));
+        return PlanEffectVerification::No(format!("record is {}", record.status));
     }
     let until = match rows
         .expires_at
         .map(|end| (end, time::format_time_dated_unless_today(end, after.at)))
     {
         Some((end, shown)) if end <= after.at => {
-            return EffectCheckResult::No(format!(
+            return PlanEffectVerification::No(format!(
                 "the record expired at {shown}, so a retry would run again"
             ));
         }
@@ -254,77 +274,80 @@ fn verify_response_replayed(after: &RecordWithHistory, code: Option<i32>) -> Eff
         None => String::new(),
     };
     match (code, after.detail.response_code) {
-        (None, _) => EffectCheckResult::Yes(format!("done{until}")),
+        (None, _) => PlanEffectVerification::Yes(format!("done{until}")),
         (Some(code), Some(stored)) if stored == code => {
-            EffectCheckResult::Yes(format!("done, {stored}{until}"))
+            PlanEffectVerification::Yes(format!("done, {stored}{until}"))
         }
         (Some(_), Some(stored)) => {
-            EffectCheckResult::No(format!("done, but with response {stored}"))
+            PlanEffectVerification::No(format!("done, but with response {stored}"))
         }
-        (Some(_), None) => EffectCheckResult::NotKnown(
+        (Some(_), None) => PlanEffectVerification::NotKnown(
             "done, but the stored response could not be read".to_owned(),
         ),
     }
 }
 
-fn verify_not_refunded(after: &RecordWithHistory) -> EffectCheckResult {
+fn verify_not_refunded(after: &RecordWithHistory) -> PlanEffectVerification {
     let record = &after.detail.record;
     match &record.payment_status {
         Some(PaymentStatus::Unrecognised(status)) if status == "refunded" => {
-            EffectCheckResult::No("the payment is refunded".to_owned())
+            PlanEffectVerification::No("the payment is refunded".to_owned())
         }
-        Some(_) | None => EffectCheckResult::Yes("your rows show no refund".to_owned()),
+        Some(_) | None => PlanEffectVerification::Yes("your rows show no refund".to_owned()),
     }
 }
 
-/// Verifies that a new resume decision is stored. That is all that the plan promises, so the check passes whatever the
-/// service has done with the decision since.
+/// Verifies that a new decision for the service to carry out has been stored. The plan promises nothing more, so the
+/// check passes whatever the service has done with that decision since.
 fn verify_resume_decision_stored(
     after: &RecordWithHistory,
     newest: Option<ResumeId>,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let Some(decision) = after.next_resume_request_after(newest) else {
-        return EffectCheckResult::NotKnown("no new decision could be read".to_owned());
+        return PlanEffectVerification::NotKnown("no new decision could be read".to_owned());
     };
     let state = if decision.state.is_open() {
         WAITING_FOR_SERVICE
     } else {
         decision.state.as_str()
     };
-    EffectCheckResult::Yes(format!("stored as {}, {state}", decision.number))
+    PlanEffectVerification::Yes(format!("stored as {}, {state}", decision.number))
 }
 
-/// Reads from the audit log how the team's external command ended, for the first resume decision after `newest`.
+/// Reads from the audit log how the team's external command ended. It checks the command of the first resume decision
+/// that is newer than the one with the id `newest`.
 fn verify_external_command_result(
     after: &RecordWithHistory,
     newest: Option<ResumeId>,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let Some((decision, timeline)) = after
         .next_resume_request_after(newest)
         .zip(after.timeline.value())
     else {
-        return EffectCheckResult::NotKnown("the audit log could not be read".to_owned());
+        return PlanEffectVerification::NotKnown("the audit log could not be read".to_owned());
     };
     let entries = timeline.iter().rev();
     let last = entries
         .filter(|entry| entry.lane == "operator" && entry.at >= decision.at)
         .find_map(|entry| Some((entry.what.strip_prefix("command event ")?, entry)));
     let Some((result, entry)) = last else {
-        return EffectCheckResult::No("the command was not started".to_owned());
+        return PlanEffectVerification::No("the command was not started".to_owned());
     };
     // The timeline puts the operator's name before the log's own text.
     let operator = format!("by {}, ", decision.operator);
     let detail = entry.detail.as_deref().unwrap_or(result);
     let detail = detail.strip_prefix(&operator).unwrap_or(detail).to_owned();
     match result {
-        "done" | "not needed" => EffectCheckResult::Yes(detail),
-        "started" | "timed out" if decision.state == ResumeState::Finished => {
-            EffectCheckResult::Yes("the command was cut off, but it has done its work".to_owned())
+        "done" | "not needed" => PlanEffectVerification::Yes(detail),
+        "started" | "timed out" if decision.state == ResumeRequestState::Finished => {
+            PlanEffectVerification::Yes(
+                "the command was cut off, but it has done its work".to_owned(),
+            )
         }
-        "started" => EffectCheckResult::NotKnown(
+        "started" => PlanEffectVerification::NotKnown(
             "the command was started, but the audit log has no result for it".to_owned(),
         ),
-        _ => EffectCheckResult::No(detail),
+        _ => PlanEffectVerification::No(detail),
     }
 }
 
@@ -334,18 +357,22 @@ fn verify_audit_entry(
     after: &RecordWithHistory,
     action: &str,
     since: Instant,
-) -> EffectCheckResult {
+) -> PlanEffectVerification {
     let outcome = format!("{action} outcome done");
     match after.timeline.value() {
-        None => EffectCheckResult::NotKnown("the audit log could not be read".to_owned()),
+        None => PlanEffectVerification::NotKnown("the audit log could not be read".to_owned()),
         Some(seen) => seen
             .iter()
             .rev()
             .find(|entry| entry.lane == "operator" && entry.what == outcome && entry.at >= since)
             .map_or_else(
-                || EffectCheckResult::NotKnown("not in the timeline; see the audit log".to_owned()),
+                || {
+                    PlanEffectVerification::NotKnown(
+                        "not in the timeline; see the audit log".to_owned(),
+                    )
+                },
                 |entry| {
-                    EffectCheckResult::Yes(format!(
+                    PlanEffectVerification::Yes(format!(
                         "in the audit log at {}",
                         time::format_time_dated_unless_today(entry.at, after.at)
                     ))
@@ -354,11 +381,12 @@ fn verify_audit_entry(
     }
 }
 
-/// Compares the charge id in the team's rows with the expected one. Returns `None` if the rows store no charge id.
+/// Compares the charge id in the payment service's tables with the expected one. Returns `None` if those tables store
+/// no charge id.
 fn verify_stored_charge_id(
     after: &RecordWithHistory,
     wanted: &ProviderRef,
-) -> Option<EffectCheckResult> {
+) -> Option<PlanEffectVerification> {
     // The service may know the charge by another of its ids.
     let is_wanted = |stored: &&ProviderRef| {
         let mut charges = after.evidence.iter().flat_map(Evidence::charges);
@@ -377,7 +405,9 @@ fn verify_stored_charge_id(
         .iter()
         .filter_map(|other| other.provider_ref.as_ref());
     match own.into_iter().chain(of_key).find(is_wanted) {
-        Some(stored) => Some(EffectCheckResult::Yes(format!("stored charge is {stored}"))),
-        None => own.map(|other| EffectCheckResult::No(format!("stored charge is {other}"))),
+        Some(stored) => Some(PlanEffectVerification::Yes(format!(
+            "stored charge is {stored}"
+        ))),
+        None => own.map(|other| PlanEffectVerification::No(format!("stored charge is {other}"))),
     }
 }

@@ -1,25 +1,25 @@
 //! Sums up the verification of a step's effects.
 
-use crate::approval::{ResumeRequest, ResumeState, WAITING_FOR_SERVICE};
-use crate::plan_line::{EffectCheckResult, PlanLine};
+use crate::approval::{ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE};
+use crate::plan_line::{PlanEffectVerification, PlanLine};
 use crate::record_facts::RecordWithHistory;
 use payments::application::RecordedPaidState;
 use payments::record::RecordStatus;
 use payments::time;
 
-/// The verified result of a plan step that the database reported as done.
+/// The result of verifying a plan step's effects after the database reported the step as done.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum PlanStepVerification {
+pub enum VerifiedPlanStepOutcome {
     Done(String),
     /// The resume decision is stored, and the team's service has yet to carry it out.
     WaitingForService(String),
-    /// The team's command was not started, failed or timed out.
+    /// The external command that is configured in `[finish]` was not started, failed or timed out.
     CommandFailed(String),
     Contradicted(String),
     NotKnown(String),
 }
 
-impl PlanStepVerification {
+impl VerifiedPlanStepOutcome {
     pub fn from_planned_effects(promises: &[PlanLine], after: &RecordWithHistory) -> Self {
         let mut confirmed = Vec::new();
         let mut contradicted = Vec::new();
@@ -28,13 +28,13 @@ impl PlanStepVerification {
         for promise in promises {
             let is_command = matches!(promise, PlanLine::RunCommand { .. });
             match promise.verify_effect(after) {
-                EffectCheckResult::No(text) if is_command => {
-                    return Self::from_failed_command(&text, after);
+                PlanEffectVerification::No(text) if is_command => {
+                    return Self::for_failed_external_command(&text, after);
                 }
-                EffectCheckResult::Yes(text) if is_command => command_end = Some(text),
-                EffectCheckResult::Yes(text) => confirmed.push(text),
-                EffectCheckResult::No(text) => contradicted.push(text),
-                EffectCheckResult::NotKnown(text) => not_known.push(text),
+                PlanEffectVerification::Yes(text) if is_command => command_end = Some(text),
+                PlanEffectVerification::Yes(text) => confirmed.push(text),
+                PlanEffectVerification::No(text) => contradicted.push(text),
+                PlanEffectVerification::NotKnown(text) => not_known.push(text),
             }
         }
         let in_progress = after.detail.record.status == RecordStatus::Processing;
@@ -57,9 +57,9 @@ impl PlanStepVerification {
         }
     }
 
-    fn from_failed_command(end: &str, after: &RecordWithHistory) -> Self {
+    fn for_failed_external_command(end: &str, after: &RecordWithHistory) -> Self {
         let rows = RecordedPaidState::from_record_detail(&after.detail).describe();
-        let next = after.decision_awaiting_service().map_or_else(
+        let next = after.resume_request_awaiting_service().map_or_else(
             || "Running the command again needs a new plan.".to_owned(),
             |decision| {
                 let until = time::format_time_dated_unless_today(decision.not_after, after.at);
@@ -72,8 +72,8 @@ impl PlanStepVerification {
         Self::CommandFailed(format!("The decision was stored, but {end}. {rows} {next}"))
     }
 
-    /// Evaluates a plan step that only stored a resume decision. The service may already have carried that decision
-    /// out.
+    /// Verifies a plan step that only stored a resume decision for the payment service to carry out. The service may
+    /// already have done so.
     fn from_stored_decision(
         decision: &ResumeRequest,
         command_end: Option<&str>,
@@ -82,7 +82,9 @@ impl PlanStepVerification {
         let number = decision.number;
         let agreement = RecordedPaidState::from_record_detail(&after.detail);
         match decision.state {
-            ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => {
+            ResumeRequestState::Waiting
+            | ResumeRequestState::Unanswered
+            | ResumeRequestState::Taken => {
                 let stored = format!(
                     "Decision {number} is stored and is {WAITING_FOR_SERVICE} to {}, until {}.",
                     decision.service_task_text(),
@@ -96,13 +98,13 @@ impl PlanStepVerification {
                 }
                 sentences.extend(
                     after
-                        .pending_decision_instruction()
-                        .map(|step| step.full_text()),
+                        .instruction_for_pending_resume()
+                        .map(|step| step.text_including_command()),
                 );
                 sentences.extend(after.detail.terms.direct_writes.how_to_enable());
                 Self::WaitingForService(sentences.join(" "))
             }
-            ResumeState::Finished
+            ResumeRequestState::Finished
                 if after.detail.record.status == RecordStatus::Done
                     || after.detail.terms.rows.is_record_done =>
             {
@@ -114,16 +116,18 @@ impl PlanStepVerification {
                 }
                 Self::Done(parts.join("; "))
             }
-            ResumeState::Refused if decision.worker.is_none() && decision.detail.is_some() => {
+            ResumeRequestState::Refused
+                if decision.worker.is_none() && decision.detail.is_some() =>
+            {
                 Self::Contradicted(format!(
                     "decision {number} has ended, because {}",
                     decision.detail.as_deref().unwrap_or_default()
                 ))
             }
-            ResumeState::Finished
-            | ResumeState::Refused
-            | ResumeState::Withdrawn
-            | ResumeState::Expired => Self::Contradicted(format!(
+            ResumeRequestState::Finished
+            | ResumeRequestState::Refused
+            | ResumeRequestState::Withdrawn
+            | ResumeRequestState::Expired => Self::Contradicted(format!(
                 "decision {number} is {}, and the record is {}",
                 decision.state.as_str(),
                 after.detail.record.status
@@ -132,7 +136,8 @@ impl PlanStepVerification {
     }
 }
 
-/// Returns the resume decision that the plan stored, if storing one was among these planned effects.
+/// Returns the resume decision that carrying out the plan stored in the database, or `None` if the plan's effects
+/// (`promises`) do not include storing one.
 fn find_stored_resume_decision<'f>(
     promises: &[PlanLine],
     after: &'f RecordWithHistory,

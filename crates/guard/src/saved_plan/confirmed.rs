@@ -2,15 +2,15 @@
 
 use super::summary::sum_subtotals;
 use super::{PlanId, PlanOrigin, SavedPlan, SavedPlanStep};
-use crate::action::Request;
+use crate::action::RequestedAction;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
 use crate::plan::{
     Armed, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
-    count_alphanumerics, make_plan,
+    count_alphanumerics, plan_requested_action,
 };
 use crate::record_facts::RecordWithHistory;
 use payments::evidence::Evidence;
-use payments::policy::{Context, Policy};
+use payments::policy::{OperatorContext, Policy};
 use payments::time::{self, Instant, Now};
 
 const NEW_PLAN_ADVICE: &str = "Nothing was changed. Make a new plan.";
@@ -22,11 +22,12 @@ pub struct ConfirmedPlan {
     id: PlanId,
     plan: SavedPlan,
     operator_input: OperatorInput,
-    /// Set if the plan had expired when it was confirmed.
+    /// The time at which the plan expired. It is set only if the plan was already expired when it was confirmed.
     expired_at: Option<Instant>,
 }
 
-/// Whether an earlier run of the plan has carried out a step. The plan's expiry limits only its start.
+/// Whether a plan is run for the first time, or an earlier run has already carried out one of its steps. An expired
+/// plan can be continued, but not started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FirstOrContinuedRun {
     First,
@@ -43,7 +44,7 @@ pub enum PlanStepNextAction {
 
 impl SavedPlan {
     /// Returns the phrase that confirms the plan in the console.
-    pub fn confirmation_phrase(&self, context: &Context) -> ConfirmationPhrase {
+    pub fn confirmation_phrase(&self, context: &OperatorContext) -> ConfirmationPhrase {
         let (count, money) = sum_subtotals(&self.summary.planned);
         ConfirmationPhrase::for_batch(&context.environment, count, &money)
     }
@@ -72,14 +73,14 @@ impl SavedPlan {
         Ok(())
     }
 
-    /// Confirms a plan whose id the operator has typed. The id covers the whole plan, so it takes
-    /// the place of the phrase. An expired plan can still be continued, or carried out once approved.
+    /// Confirms a saved plan whose id the operator has typed. The id is a hash of the whole plan, so it replaces the
+    /// confirmation phrase, and an expired plan can still be continued, or carried out once approved.
     pub fn confirm_by_id(
         self,
         id: PlanId,
         operator_input: OperatorInput,
         here: &PlanOrigin,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
         self.check_same_operator_and_database(here)?;
@@ -99,12 +100,12 @@ impl SavedPlan {
         })
     }
 
-    /// Confirms a plan that this process has made, and that is on the screen. Its expiry applies
-    /// to each step, as with [`Self::confirm_by_id`].
+    /// Confirms a plan with the phrase that the operator typed. The plan must be one that this process made and is
+    /// showing, and its expiry applies to each step, as with [`Self::confirm_by_id`].
     pub fn confirm_by_phrase(
         self,
         input: OperatorInput,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
         if !self
@@ -148,7 +149,7 @@ impl ConfirmedPlan {
         step: &SavedPlanStep,
         facts: &'f RecordWithHistory,
         start: FirstOrContinuedRun,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Result<Option<&'f ApprovalRequest>, StepRefusal> {
         check_record_unchanged(step, facts)?;
         let requests = facts.approvals.iter();
@@ -159,7 +160,7 @@ impl ConfirmedPlan {
             Some(request) if request.state == ApprovalState::Waiting => Ok(Some(request)),
             Some(request) if request.state == ApprovalState::Approved => Ok(None),
             // A script that applies a plan in a loop must not ask again for what an approver refused.
-            Some(request) if self.id.is_appended_to_reason(&request.reason) => {
+            Some(request) if self.id.is_suffix_of_audit_reason(&request.reason) => {
                 let why = format!("Request {}: {}.", request.number, request.outcome_text());
                 Err(StepRefusal::new(why, NEW_PLAN_ADVICE))
             }
@@ -167,14 +168,14 @@ impl ConfirmedPlan {
         }
     }
 
-    /// Plans the recovery step again from a provider look-up that was just stored, and continues only if nothing has
-    /// changed.
+    /// Plans a step of the saved plan again, using a provider look-up that was just stored, and returns what to do
+    /// next. It refuses the step if the record or the resulting plan has changed.
     pub fn next(
         &self,
         step: &SavedPlanStep,
         facts: &RecordWithHistory,
         start: FirstOrContinuedRun,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Result<PlanStepNextAction, StepRefusal> {
         if !self.plan.steps.iter().any(|own| std::ptr::eq(own, step)) {
@@ -184,7 +185,7 @@ impl ConfirmedPlan {
             ));
         }
         check_record_unchanged(step, facts)?;
-        let plan = make_plan(Request::Resume, facts, context, now)?;
+        let plan = plan_requested_action(RequestedAction::Resume, facts, context, now)?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
                        step with this configuration and these rows, so the step was skipped.";
@@ -192,7 +193,9 @@ impl ConfirmedPlan {
         }
         let is_group = self.plan.steps.len() > 1;
         let tagged = OperatorInput {
-            reason: self.id.append_to_reason(&self.operator_input.reason),
+            reason: self
+                .id
+                .append_to_approval_reason(&self.operator_input.reason),
             ..self.operator_input.clone()
         };
         match plan.approval_status(facts, context) {

@@ -25,7 +25,7 @@ struct PlanFile {
     summary: PlanSummary,
 }
 
-/// The reason why a file is not the requested plan.
+/// The reason why a file cannot be loaded as the requested resume plan.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanFileError {
     #[error("it is damaged ({0})")]
@@ -36,7 +36,7 @@ pub enum PlanFileError {
     Altered,
 }
 
-/// The one field that every format has.
+/// The format version of a plan file, which is the only field that all versions of the format have.
 #[derive(Deserialize)]
 struct VersionHeader {
     version: Option<u64>,
@@ -53,16 +53,16 @@ impl SavedPlan {
             steps: self.steps.clone(),
             summary: self.summary.clone(),
         })?;
-        Ok((plan_id_from_text(&text), text))
+        Ok((plan_id_from_file_hash(&text), text))
     }
 
-    /// Reads the text of a plan's file, and checks it against the id that the operator typed.
+    /// Parses the text of a saved plan's file, and checks that its hash matches the plan id that the operator typed.
     pub fn decode(id: &PlanId, text: &str) -> Result<Self, PlanFileError> {
         let VersionHeader { version } = serde_json::from_str(text)?;
         if let Some(other) = version.filter(|version| *version != PLAN_FILE_VERSION) {
             return Err(PlanFileError::Format(other));
         }
-        if plan_id_from_text(text) != *id {
+        if plan_id_from_file_hash(text) != *id {
             return Err(PlanFileError::Altered);
         }
         let file: PlanFile = serde_json::from_str(text)?;
@@ -76,8 +76,8 @@ impl SavedPlan {
         })
     }
 
-    /// Whether `id` is that of the plan's file. A plan that was not read from a file has the id
-    /// that its file would get.
+    /// Whether `id` is the id of this plan's file. A plan that was not read from a file is compared by the id that its
+    /// file would get.
     pub(super) fn has_id(&self, id: &PlanId) -> bool {
         match &self.file_id {
             Some(own) => own == id,
@@ -86,7 +86,7 @@ impl SavedPlan {
     }
 }
 
-fn plan_id_from_text(text: &str) -> PlanId {
+fn plan_id_from_file_hash(text: &str) -> PlanId {
     PlanId(
         hash_plan_parts(&[text])
             .as_str()

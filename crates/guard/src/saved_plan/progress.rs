@@ -10,15 +10,15 @@ use payments::time::{self, Seconds};
 const PROGRESS_BAR_WIDTH: usize = 24;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Progress {
+pub struct BulkTaskProgress {
     pub done: usize,
     pub all: usize,
-    /// The estimated time until the end, once there is a measurement.
+    /// The estimated time that the remaining payments will take. It is known only after a batch has been timed.
     pub left: Option<Seconds>,
 }
 
-impl Progress {
-    pub fn start(all: usize) -> Self {
+impl BulkTaskProgress {
+    pub fn with_total(all: usize) -> Self {
         Self {
             done: 0,
             all,
@@ -26,8 +26,9 @@ impl Progress {
         }
     }
 
-    /// Counts a batch, and estimates the time left from the speed of that batch.
-    pub fn advance(&mut self, count: usize, took: std::time::Duration) {
+    /// Adds a finished batch of `count` payments to the progress, and estimates the remaining time from the speed of
+    /// that batch.
+    pub fn record_completed_batch(&mut self, count: usize, took: std::time::Duration) {
         self.done = self.done.saturating_add(count).min(self.all);
         let [rest, count] =
             [self.all - self.done, count].map(|n| u32::try_from(n).unwrap_or(u32::MAX));
@@ -38,7 +39,7 @@ impl Progress {
     }
 }
 
-impl fmt::Display for Progress {
+impl fmt::Display for BulkTaskProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let filled = (self.done.saturating_mul(PROGRESS_BAR_WIDTH))
             .checked_div(self.all)
@@ -64,16 +65,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_left_follows_the_last_batch() {
-        let mut progress = Progress::start(400);
-        progress.advance(100, Duration::from_secs(10));
+    fn remaining_time_is_estimated_from_the_last_batch() {
+        let mut progress = BulkTaskProgress::with_total(400);
+        progress.record_completed_batch(100, Duration::from_secs(10));
         assert_eq!(progress.left, Some(Seconds(30)));
         assert!(
             progress
                 .to_string()
                 .starts_with("[######..................] 100 of 400, about")
         );
-        progress.advance(300, Duration::from_secs(10));
+        progress.record_completed_batch(300, Duration::from_secs(10));
         assert_eq!(
             progress.to_string(),
             "[########################] 400 of 400"

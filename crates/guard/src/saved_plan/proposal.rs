@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 
 use super::{MAX_PLAN_STEPS, SavedPlanStep};
-use crate::action::{Change, Request};
-use crate::approval::ApprovalNeed;
+use crate::action::{GuardedChange, RequestedAction};
+use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
-use crate::plan::{Plan, current_recovery_decision, make_plan};
+use crate::plan::{Plan, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
 use crate::record_facts::RecordWithHistory;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::evidence::Evidence;
 use payments::ids::{EvidenceId, OrderId, ProviderRef};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
 
@@ -22,7 +22,7 @@ use payments::time::{self, Instant, Now};
 const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 /// The number of the last recovery rule that is decided by our database alone, whatever the provider would report.
-const LAST_DATABASE_ONLY_RECOVERY_RULE: u8 = 3;
+const LAST_RULE_DECIDED_WITHOUT_PROVIDER: u8 = 3;
 
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,31 +37,31 @@ pub struct ProposedRecoveryStep {
     /// The effect of the recovery step, or the reason why nothing is done.
     pub why: String,
     pub charge: Option<ProviderRef>,
-    pub approval: ApprovalNeed,
+    pub approval: ApprovalRequirement,
     /// The instruction for the team's application, if that application marks payments as paid or failed itself.
     pub instruction: Option<FinishViaAppInstruction>,
-    /// Whether the provider has the money and the service has yet to record it.
+    /// Whether the provider has charged the customer, and the payment service has not recorded that yet.
     pub awaits_payment: bool,
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
-    batch: BatchEligibility,
+    batch: BulkPlanEligibility,
 }
 
 /// Whether a recovery step may be part of a plan for many payments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum BatchEligibility {
+enum BulkPlanEligibility {
     Adopt,
     Fail,
     Alone,
 }
 
 impl ProposedRecoveryStep {
-    /// Chooses the recovery step from the idempotency record in `facts` and the provider look-up that was just made,
-    /// which need not be stored.
+    /// Chooses the recovery step for the payment record in `facts`, based on `look_up`. That provider look-up was just
+    /// made, and does not have to be stored in the database.
     pub fn new(
         mut facts: RecordWithHistory,
         look_up: Evidence,
-        context: &Context,
+        context: &OperatorContext,
         now: Now,
     ) -> Self {
         if look_up.id.is_none() {
@@ -76,21 +76,25 @@ impl ProposedRecoveryStep {
         }
     }
 
-    fn from_record_with_history(facts: RecordWithHistory, context: &Context, now: Now) -> Self {
+    fn from_record_with_history(
+        facts: RecordWithHistory,
+        context: &OperatorContext,
+        now: Now,
+    ) -> Self {
         let next = current_recovery_decision(&facts, context).step;
-        let awaits_payment = matches!(next, Step::Adopt { .. })
+        let awaits_payment = matches!(next, RecoveryStep::Adopt { .. })
             && facts.detail.terms.adopt == ResumeExecutor::Service;
-        let refused = match make_plan(Request::Resume, &facts, context, now) {
+        let refused = match plan_requested_action(RequestedAction::Resume, &facts, context, now) {
             Ok(plan) => {
                 return Self {
-                    instruction: facts.application_instruction(&next),
+                    instruction: facts.instruction_for_application(&next),
                     awaits_payment,
                     ..Self::from_plan(&plan, facts.at)
                 };
             }
             Err(refused) => refused,
         };
-        if let Some(decision) = facts.decision_awaiting_service() {
+        if let Some(decision) = facts.resume_request_awaiting_service() {
             let why = format!(
                 "Decision {} is waiting for your service to {}, until {}.",
                 decision.number,
@@ -100,8 +104,8 @@ impl ProposedRecoveryStep {
             return Self {
                 // The new look-up may speak against the decision.
                 instruction: facts
-                    .application_instruction(&next)
-                    .and(facts.pending_decision_instruction()),
+                    .instruction_for_application(&next)
+                    .and(facts.instruction_for_pending_resume()),
                 awaits_payment,
                 ..Self::excluded_from_plan(facts.detail.record, "wait", why)
             };
@@ -109,12 +113,14 @@ impl ProposedRecoveryStep {
         let agreement = RecordedPaidState::from_record_detail(&facts.detail);
         let has_own_step = facts.detail.terms.application.is_some();
         let instruction = facts
-            .application_instruction(&next)
+            .instruction_for_application(&next)
             .filter(|step| step.not_runnable.is_some());
         let (step, why) = match next {
-            Step::NothingToDo if has_own_step => ("nothing", agreement.describe().to_owned()),
-            Step::NothingToDo => ("nothing", refused.to_string()),
-            Step::Wait { why, look_again } => {
+            RecoveryStep::NothingToDo if has_own_step => {
+                ("nothing", agreement.describe().to_owned())
+            }
+            RecoveryStep::NothingToDo => ("nothing", refused.to_string()),
+            RecoveryStep::Wait { why, look_again } => {
                 let again = time::format_timestamp(look_again.max(facts.at));
                 (
                     "wait",
@@ -124,13 +130,13 @@ impl ProposedRecoveryStep {
                     ),
                 )
             }
-            Step::LookUpFirst { why } => ("wait", format!("{why} Plan again.")),
-            Step::Refuse(_)
-            | Step::Adopt { .. }
-            | Step::FinishAsFailed { .. }
-            | Step::FinishAsReversed { .. }
-            | Step::LetRetry
-            | Step::FinishAsNotCharged => ("refuse", refused.to_string()),
+            RecoveryStep::LookUpFirst { why } => ("wait", format!("{why} Plan again.")),
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::Adopt { .. }
+            | RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::LetRetry
+            | RecoveryStep::FinishAsNotCharged => ("refuse", refused.to_string()),
         };
         Self {
             instruction,
@@ -143,13 +149,13 @@ impl ProposedRecoveryStep {
     pub fn without_provider_look_up(
         facts: RecordWithHistory,
         why: &str,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Self {
         let decision = current_recovery_decision(&facts, context);
-        let (step, why) = if decision.step == Step::NothingToDo {
+        let (step, why) = if decision.step == RecoveryStep::NothingToDo {
             ("nothing", format!("The record is done. {why}"))
-        } else if let Step::Refuse(refused) = decision.step
-            && decision.row <= LAST_DATABASE_ONLY_RECOVERY_RULE
+        } else if let RecoveryStep::Refuse(refused) = decision.step
+            && decision.row <= LAST_RULE_DECIDED_WITHOUT_PROVIDER
         {
             ("refuse", format!("{refused} {why}"))
         } else {
@@ -167,37 +173,37 @@ impl ProposedRecoveryStep {
             step,
             why,
             charge: None,
-            approval: ApprovalNeed::No,
+            approval: ApprovalRequirement::No,
             order_code: None,
             state: None,
             instruction: None,
             awaits_payment: false,
             planned: None,
-            batch: BatchEligibility::Alone,
+            batch: BulkPlanEligibility::Alone,
         }
     }
 
     fn from_plan(plan: &Plan, planned_at: Instant) -> Self {
         let record = plan.record();
-        let change = plan.change();
+        let change = plan.planned_change();
         let promises: Vec<String> = plan
             .planned_effects()
             .iter()
             .map(PlanLine::description)
             .collect();
-        let batch = if matches!(change, Change::Adopt { .. }) {
-            BatchEligibility::Adopt
+        let batch = if matches!(change, GuardedChange::Adopt { .. }) {
+            BulkPlanEligibility::Adopt
         } else if change.can_be_batched() {
-            BatchEligibility::Fail
+            BulkPlanEligibility::Fail
         } else {
-            BatchEligibility::Alone
+            BulkPlanEligibility::Alone
         };
         Self {
             record: record.clone(),
             step: change.as_str(),
             why: format!("{}.", promises.join("; ")),
             charge: change.charge_id().cloned(),
-            approval: plan.approval_need().clone(),
+            approval: plan.approval_requirement().clone(),
             order_code: None,
             state: None,
             instruction: None,
@@ -225,7 +231,7 @@ impl ProposedRecoveryStep {
 
     fn order_to_mark_paid(&self) -> Option<&OrderId> {
         let order = self.record.order.as_ref();
-        order.filter(|_| self.batch == BatchEligibility::Adopt)
+        order.filter(|_| self.batch == BulkPlanEligibility::Adopt)
     }
 
     fn exclude_as_conflict(&mut self, why: &str) {
@@ -238,8 +244,8 @@ impl ProposedRecoveryStep {
     }
 }
 
-/// Removes from the plan what must not be done in bulk: every step but `adopt`, `fail` and `reverse`, `adopt` steps
-/// that share an order, and steps that share a charge.
+/// Removes the recovery steps that must not run in bulk from the plan. These are all steps except marking as paid,
+/// failed or reversed, steps that mark the same order as paid, and steps that share a charge.
 pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
     let mut orders: BTreeMap<OrderId, usize> = BTreeMap::new();
     let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();
@@ -264,7 +270,8 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
         } else if let Some(charge) = shared_charge {
             proposal.exclude_as_conflict(&format!("Another record also uses charge {charge}."));
-        } else if proposal.batch == BatchEligibility::Alone && proposal.planned.take().is_some() {
+        } else if proposal.batch == BulkPlanEligibility::Alone && proposal.planned.take().is_some()
+        {
             "A plan for many payments only marks them as paid, failed or reversed. Plan this step separately with \
              unstuck resume SCOPE KEY"
                 .clone_into(&mut proposal.why);

@@ -2,21 +2,21 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::PlanStepVerification;
+use super::VerifiedPlanStepOutcome;
 use crate::approval::ApprovalRequest;
 use crate::log::Outcome;
 use payments::ids::{ApprovalId, RecordId};
 
-/// A step and its result.
+/// The result of one plan step, with the record that it applied to and the name of its change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanStepReport {
     pub id: RecordId,
-    /// The name of the change, such as `adopt`.
+    /// The name of the recovery step, such as `adopt` (mark as paid).
     pub step: String,
     pub result: PlanStepResult,
 }
 
-/// The way in which a step ended.
+/// The outcome of one step of a saved resume plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum PlanStepStatus {
     Done,
@@ -27,7 +27,7 @@ pub enum PlanStepStatus {
     /// The requester has taken the request back.
     Withdrawn,
     AwaitingApproval,
-    /// Nothing was changed, because the row changed or the guard refused.
+    /// The step changed nothing, because the row had changed in the meantime or a safety check refused it.
     Skipped,
     /// The team's command was not started, failed or timed out.
     CommandFailed,
@@ -104,8 +104,9 @@ impl PlanStepResult {
         Self::new(PlanStepStatus::AwaitingApproval, detail).with_request_id(request.number)
     }
 
-    /// Returns the result for a call that the database did not report as done.
-    pub fn from_unsuccessful_outcome(outcome: Outcome) -> Option<Self> {
+    /// Converts the outcome of a database call that was refused, conflicted or has an unknown result. Returns `None` if
+    /// the call succeeded.
+    pub fn from_refused_or_unknown_outcome(outcome: Outcome) -> Option<Self> {
         match outcome {
             Outcome::Done { .. } => None,
             Outcome::Refused { why } | Outcome::Conflict { why } => {
@@ -120,7 +121,7 @@ impl PlanStepResult {
 
     /// Marks the result as that of a plan step which an earlier run has already carried out.
     #[must_use]
-    pub fn mark_already_done(self) -> Self {
+    pub fn mark_as_done_by_earlier_run(self) -> Self {
         Self {
             detail: format!("This was done before and is not repeated. {}", self.detail),
             ..self
@@ -136,24 +137,24 @@ impl PlanStepResult {
     }
 }
 
-impl From<PlanStepVerification> for PlanStepResult {
-    fn from(completion: PlanStepVerification) -> Self {
+impl From<VerifiedPlanStepOutcome> for PlanStepResult {
+    fn from(completion: VerifiedPlanStepOutcome) -> Self {
         let reported = "The database reported the change as done, but";
         match completion {
-            PlanStepVerification::Done(rows) => {
+            VerifiedPlanStepOutcome::Done(rows) => {
                 Self::new(PlanStepStatus::Done, format!("Verified: {rows}."))
             }
-            PlanStepVerification::WaitingForService(detail) => {
+            VerifiedPlanStepOutcome::WaitingForService(detail) => {
                 Self::new(PlanStepStatus::WaitingForService, detail)
             }
-            PlanStepVerification::CommandFailed(detail) => {
+            VerifiedPlanStepOutcome::CommandFailed(detail) => {
                 Self::new(PlanStepStatus::CommandFailed, detail)
             }
-            PlanStepVerification::Contradicted(rows) => Self::new(
+            VerifiedPlanStepOutcome::Contradicted(rows) => Self::new(
                 PlanStepStatus::Contradicted,
                 format!("{reported} the rows show otherwise: {rows}."),
             ),
-            PlanStepVerification::NotKnown(why) => Self::new(
+            VerifiedPlanStepOutcome::NotKnown(why) => Self::new(
                 PlanStepStatus::NotKnown,
                 format!("{reported} it could not be verified: {why}"),
             ),

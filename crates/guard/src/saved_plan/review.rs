@@ -6,9 +6,10 @@ use super::summary::{PlanSummary, Subtotal, distinct_approval_reasons, sum_subto
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
 use crate::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
 use crate::record_facts::RecordWithHistory;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 
-/// Requests that all come from one database user, oldest first.
+/// The approval requests of one plan that an approver reviews together, oldest first. All of them come from the same
+/// database user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApprovalReview {
     pub requests: Vec<ApprovalRequest>,
@@ -22,7 +23,8 @@ pub enum ApprovalVerdict {
     Withdraw,
 }
 
-/// An approver's decision on the requests that were shown. Only [`ApprovalReview::decide`] makes one.
+/// An approver's decision on the approval requests that were shown for review. Only [`ApprovalReview::approve_refuse_or_withdraw`] creates
+/// one.
 #[derive(Debug)]
 pub struct ApprovalReviewDecision {
     review: ApprovalReview,
@@ -75,7 +77,7 @@ impl ApprovalReview {
     }
 
     /// Returns the number of approval requests that the plan needs and its author has not stored, if there are any.
-    pub fn missing_request_count(&self) -> Option<usize> {
+    pub fn unsent_approval_request_count(&self) -> Option<usize> {
         let missing = self
             .requester_summary()?
             .needing_approval
@@ -101,17 +103,17 @@ impl ApprovalReview {
             .map(ToString::to_string)
     }
 
-    pub fn confirmation_phrase(&self, context: &Context) -> ConfirmationPhrase {
+    pub fn confirmation_phrase(&self, context: &OperatorContext) -> ConfirmationPhrase {
         let (count, money) = sum_subtotals(&self.subtotals());
         ConfirmationPhrase::for_batch_approval(&context.environment, count, &money)
     }
 
     /// Approves, refuses or withdraws all waiting approval requests. Approving needs the confirmation phrase.
-    pub fn decide(
+    pub fn approve_refuse_or_withdraw(
         self,
         verdict: ApprovalVerdict,
         input: &OperatorInput,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Result<ApprovalReviewDecision, StepRefusal> {
         if verdict == ApprovalVerdict::Approve
             && !self
@@ -143,7 +145,7 @@ impl ApprovalReviewDecision {
     /// Fails if the approver made the request. This is checked before the provider is asked.
     pub fn check_not_own_request(
         request: &ApprovalRequest,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Result<(), StepRefusal> {
         if request.operator == context.operator || request.session_user == context.role {
             let way_out = "Ask an approver, who must connect as a different database user.";
@@ -155,11 +157,12 @@ impl ApprovalReviewDecision {
         Ok(())
     }
 
-    /// Runs the checks for approving, refusing or withdrawing a request that need no provider look-up.
+    /// Runs those checks for approving, refusing or withdrawing an approval request that can be made without a provider
+    /// look-up.
     pub fn precheck_approval_request(
         &self,
         request: &ApprovalRequest,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Result<(), StepRefusal> {
         match self.verdict {
             ApprovalVerdict::Approve | ApprovalVerdict::Refuse => {
@@ -175,7 +178,7 @@ impl ApprovalReviewDecision {
         &self,
         request: &ApprovalRequest,
         facts: &RecordWithHistory,
-        context: &Context,
+        context: &OperatorContext,
     ) -> Result<ApprovalAction, StepRefusal> {
         match self.verdict {
             ApprovalVerdict::Refuse => {

@@ -6,17 +6,18 @@ use serde::{Deserialize, Serialize};
 
 use super::ProposedRecoveryStep;
 use crate::action::recovery_step_label;
-use crate::approval::ApprovalNeed;
+use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
 use payments::money::{Money, Totals};
 
 /// The maximum number of example payments that a plan summary lists for each group of excluded payments.
 const MAX_EXAMPLES_PER_GROUP: usize = 3;
 
-/// The payments that have the same step, and for an exception also the same state.
+/// The count and total amount of a plan's payments that have the same recovery step. Payments that the plan leaves out
+/// are also grouped by their state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subtotal {
-    /// The name of the step, such as `adopt` or `wait`.
+    /// The short name of the recovery step, such as `adopt` (mark as paid) or `wait`.
     pub step: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<PaymentState>,
@@ -24,7 +25,7 @@ pub struct Subtotal {
     pub money: Totals,
     /// The number of payments whose amount is not known.
     pub unpriced: usize,
-    /// For an exception, the first few payments, each with the reason.
+    /// For payments that the plan leaves out, descriptions of the first few, each with the reason.
     pub examples: Vec<String>,
 }
 
@@ -35,10 +36,10 @@ pub struct PlanSummary {
     pub exceptions: Vec<Subtotal>,
     /// The number of planned steps that need approval.
     pub needing_approval: usize,
-    /// The reasons why they need it.
+    /// The reasons why planned steps need approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons_for_approval: Vec<String>,
-    /// The team's command that runs for each payment, as it is for the first.
+    /// The configured external command that runs for each payment, shown with the values of the plan's first payment.
     pub command: Option<String>,
 }
 
@@ -67,7 +68,8 @@ impl Subtotal {
         Some(subtotal)
     }
 
-    /// Returns the label of these payments' state, or else of their recovery step.
+    /// Returns the label of this subtotal, which names its payment state if it has one, and otherwise its recovery
+    /// step.
     pub fn label(&self) -> &str {
         match (self.state, self.step.as_str()) {
             (Some(state), _) => state.label(),
@@ -108,7 +110,8 @@ impl PlanSummary {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
                 Subtotal::add_payment(&mut summary.planned, (proposal.step, None), money);
-                summary.needing_approval += usize::from(proposal.approval != ApprovalNeed::No);
+                summary.needing_approval +=
+                    usize::from(proposal.approval != ApprovalRequirement::No);
                 if summary.command.is_none() {
                     summary.command = crate::plan::planned_external_command(&step.promises)
                         .map(ToString::to_string);
@@ -127,8 +130,8 @@ impl PlanSummary {
         summary
     }
 
-    /// Returns the payments that are excluded from the plan, with one subtotal for each recovery step, whatever their
-    /// states.
+    /// Returns subtotals of the payments that are excluded from the plan, one for each recovery step. Payments in
+    /// different states are added together.
     pub fn excluded_subtotals_by_step(&self) -> Vec<Subtotal> {
         let mut merged: BTreeMap<&str, Subtotal> = BTreeMap::new();
         for one in &self.exceptions {
@@ -141,7 +144,7 @@ impl PlanSummary {
         merged.into_values().collect()
     }
 
-    /// Returns the number of planned steps, and their money.
+    /// Returns the number of planned recovery steps and the total amount of their payments.
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)
     }
@@ -149,11 +152,11 @@ impl PlanSummary {
 
 /// Returns one example of each reason for approval. Reasons that differ only in their amounts count as one.
 pub(super) fn distinct_approval_reasons<'n>(
-    needs: impl Iterator<Item = &'n ApprovalNeed>,
+    needs: impl Iterator<Item = &'n ApprovalRequirement>,
 ) -> Vec<String> {
     let mut reasons = BTreeMap::new();
     for need in needs {
-        if let ApprovalNeed::Yes(why) = need {
+        if let ApprovalRequirement::Yes(why) = need {
             let words: String = why.chars().filter(|one| one.is_alphabetic()).collect();
             reasons.entry(words).or_insert_with(|| why.clone());
         }

@@ -1,17 +1,19 @@
 use crate::samples::approval_of;
-use guard::action::{Change, Request};
+use guard::action::{GuardedChange, RequestedAction};
 use guard::approval::*;
-use guard::plan::{OperatorInput, Plan, make_plan};
+use guard::plan::{OperatorInput, Plan, plan_requested_action};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{Class, Evidence, LookupStep, SETTLEMENT_LOOKUP_STEP_PREFIX};
+use payments::evidence::{
+    ChargeStatusClass, Evidence, LookupTraceEntry, SETTLEMENT_LOOKUP_STEP_PREFIX,
+};
 use payments::ids::{Operator, RecordId, Version};
 use payments::money::Money;
-use payments::policy::{Context, Policy};
+use payments::policy::{OperatorContext, Policy};
 use payments::samples::{
-    charge_of_sample_payment, empty_lookup, lookup_with_charges, sample_now,
+    charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_now,
     sample_operator_context, stuck_record_detail,
 };
 use payments::time::{Now, Seconds};
@@ -25,8 +27,8 @@ fn facts() -> RecordWithHistory {
 }
 
 fn plan() -> Plan {
-    make_plan(
-        Request::Resume,
+    plan_requested_action(
+        RequestedAction::Resume,
         &facts(),
         &sample_operator_context(),
         Now(sample_now()),
@@ -44,8 +46,8 @@ fn operator_input() -> OperatorInput {
 }
 
 /// lee at another console, with another login.
-fn lee() -> Context {
-    Context {
+fn lee() -> OperatorContext {
+    OperatorContext {
         operator: Operator::new("lee"),
         role: "ops_lee".to_owned(),
         ..sample_operator_context()
@@ -75,13 +77,16 @@ fn approval_input(request: &ApprovalRequest) -> OperatorInput {
 fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_production() {
     let mut facts = sample_record_with_look_ups(
         stuck_record_detail(),
-        vec![lookup_with_charges(
+        vec![sample_lookup_with_charges(
             5,
-            vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded,
+            )],
         )],
     );
-    let adopt = make_plan(
-        Request::Resume,
+    let adopt = plan_requested_action(
+        RequestedAction::Resume,
         &facts,
         &sample_operator_context(),
         Now(sample_now()),
@@ -97,43 +102,43 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
         ..Policy::default()
     };
     let need = |environment: &Environment, policy: &Policy| {
-        approval_needed(adopt.change(), &facts, environment, policy)
+        approval_needed(adopt.planned_change(), &facts, environment, policy)
     };
     assert_eq!(
         need(&production, &limits(vec![Money::new(12_841, "EUR")])),
-        ApprovalNeed::No
+        ApprovalRequirement::No
     );
     assert!(matches!(
         need(&production, &limits(vec![Money::new(12_840, "EUR")])),
-        ApprovalNeed::Yes(_)
+        ApprovalRequirement::Yes(_)
     ));
     assert!(
         matches!(
             need(&production, &limits(vec![Money::new(99_999, "USD")])),
-            ApprovalNeed::Yes(_)
+            ApprovalRequirement::Yes(_)
         ),
         "no limit for EUR"
     );
-    assert_eq!(need(&staging, &limits(vec![])), ApprovalNeed::No);
+    assert_eq!(need(&staging, &limits(vec![])), ApprovalRequirement::No);
     assert!(matches!(
-        approval_needed(plan().change(), &facts, &staging, &limits(vec![])),
-        ApprovalNeed::Yes(_)
+        approval_needed(plan().planned_change(), &facts, &staging, &limits(vec![])),
+        ApprovalRequirement::Yes(_)
     ));
     facts.detail.record.money = None;
     let unknown = approval_needed(
-        adopt.change(),
+        adopt.planned_change(),
         &facts,
         &production,
         &limits(vec![Money::new(12_841, "EUR")]),
     );
     assert!(
-        matches!(unknown, ApprovalNeed::Yes(_)),
+        matches!(unknown, ApprovalRequirement::Yes(_)),
         "an unknown amount is not a small one"
     );
 }
 
-fn from_report() -> LookupStep {
-    LookupStep {
+fn from_report() -> LookupTraceEntry {
+    LookupTraceEntry {
         asked: format!("{SETTLEMENT_LOOKUP_STEP_PREFIX}, line of ch_1"),
         answered: String::new(),
         body_sha256: None,
@@ -151,11 +156,16 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
         kind: EnvironmentKind::Staging,
     };
     let need = |change: fn(&mut Evidence)| {
-        let mut evidence =
-            lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
+        let mut evidence = sample_lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded,
+            )],
+        );
         let before = sample_record_with_look_ups(stuck_record_detail(), vec![evidence.clone()]);
-        let adopt = make_plan(
-            Request::Resume,
+        let adopt = plan_requested_action(
+            RequestedAction::Resume,
             &before,
             &sample_operator_context(),
             Now(sample_now()),
@@ -163,18 +173,18 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
         .unwrap();
         change(&mut evidence);
         approval_needed(
-            adopt.change(),
+            adopt.planned_change(),
             &sample_record_with_look_ups(stuck_record_detail(), vec![evidence]),
             &staging,
             &Policy::default(),
         )
     };
-    assert_eq!(need(|_| ()), ApprovalNeed::No);
+    assert_eq!(need(|_| ()), ApprovalRequirement::No);
     assert!(
-        matches!(need(|one| one.disputed = Some("kim".to_owned())), ApprovalNeed::Yes(why) if why.contains("disputed"))
+        matches!(need(|one| one.disputed = Some("kim".to_owned())), ApprovalRequirement::Yes(why) if why.contains("disputed"))
     );
     assert!(
-        matches!(need(|one| one.steps = vec![from_report()]), ApprovalNeed::Yes(why) if why.contains("not asked"))
+        matches!(need(|one| one.steps = vec![from_report()]), ApprovalRequirement::Yes(why) if why.contains("not asked"))
     );
 }
 
@@ -235,7 +245,7 @@ fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
 
 #[test]
 fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
-    type Spoil = fn(&mut ApprovalRequest, &mut RecordWithHistory, &mut Context);
+    type Spoil = fn(&mut ApprovalRequest, &mut RecordWithHistory, &mut OperatorContext);
     let spoils: [(&str, Spoil); 16] = [
         ("the asker", |_, _, context| {
             context.operator = Operator::new("Dana ");
@@ -254,7 +264,7 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
         }),
         ("a plan changed under its hash", |request, _, _| {
             if let Some(plan) = &mut request.plan {
-                plan.change = Change::Hold { length: Seconds(1) };
+                plan.change = GuardedChange::Hold { length: Seconds(1) };
             }
         }),
         ("parts changed under the hash", |request, _, _| {
@@ -297,9 +307,12 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
             facts.evidence = absent();
         }),
         ("a look-up that says otherwise", |_, facts, _| {
-            facts.evidence = lees(vec![lookup_with_charges(
+            facts.evidence = lees(vec![sample_lookup_with_charges(
                 5,
-                vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+                vec![charge_of_sample_payment(
+                    "ch_1",
+                    ChargeStatusClass::Succeeded,
+                )],
             )])
             .evidence;
         }),
@@ -355,18 +368,23 @@ fn a_no_needs_neither_reason_nor_look_up_and_taking_back_is_the_askers() {
 
 #[test]
 fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
-    let dear = Context {
+    let dear = OperatorContext {
         policy: Policy::default(),
         ..sample_operator_context()
     };
     let found = sample_record_with_look_ups(
         stuck_record_detail(),
-        vec![lookup_with_charges(
+        vec![sample_lookup_with_charges(
             5,
-            vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded,
+            )],
         )],
     );
-    let adopt = || make_plan(Request::Resume, &found, &dear, Now(sample_now())).unwrap();
+    let adopt = || {
+        plan_requested_action(RequestedAction::Resume, &found, &dear, Now(sample_now())).unwrap()
+    };
     let arm = |age: u64, incident: &str| {
         let mut facts = found.clone();
         facts.approvals = vec![approval_of(&adopt(), ApprovalState::Waiting, age)];

@@ -2,15 +2,15 @@
 
 use crate::samples::requested_retry;
 use guard::approval::*;
-use guard::plan_line::EffectCheckResult;
+use guard::plan_line::PlanEffectVerification;
 use guard::record_facts::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
-use payments::evidence::{Class, LookupOutcome};
+use payments::evidence::{ChargeStatusClass, LookupOutcome};
 use payments::ids::{Attempt, ProviderRef};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples::{
-    charge_of_sample_payment, empty_lookup, lookup_with_charges, lookup_with_outcome,
+    charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
     seconds_before_sample_now, stuck_record_detail,
 };
 
@@ -25,9 +25,9 @@ fn finished() -> RecordWithHistory {
     sample_record_with_look_ups(detail, vec![empty_lookup(90)])
 }
 
-fn reported(after: &RecordWithHistory) -> Vec<EffectCheckResult> {
+fn reported(after: &RecordWithHistory) -> Vec<PlanEffectVerification> {
     verify_retry_result(
-        &requested_retry(guard::approval::request::ResumeState::Finished, 60),
+        &requested_retry(guard::approval::request::ResumeRequestState::Finished, 60),
         after,
     )
     .into_iter()
@@ -39,10 +39,10 @@ fn reported(after: &RecordWithHistory) -> Vec<EffectCheckResult> {
 fn finished_is_believed_only_as_far_as_it_is_read_back() {
     let lines = reported(&finished());
     let [
-        EffectCheckResult::Yes(attempt),
-        EffectCheckResult::NotKnown(charges),
-        EffectCheckResult::Yes(payment),
-        EffectCheckResult::Yes(done),
+        PlanEffectVerification::Yes(attempt),
+        PlanEffectVerification::NotKnown(charges),
+        PlanEffectVerification::Yes(payment),
+        PlanEffectVerification::Yes(done),
     ] = lines.as_slice()
     else {
         panic!("{lines:?}");
@@ -60,10 +60,10 @@ fn finished_is_believed_only_as_far_as_it_is_read_back() {
         matches!(
             open.as_slice(),
             [
-                EffectCheckResult::No(_),
-                EffectCheckResult::NotKnown(_),
-                EffectCheckResult::NotKnown(_),
-                EffectCheckResult::No(_)
+                PlanEffectVerification::No(_),
+                PlanEffectVerification::NotKnown(_),
+                PlanEffectVerification::NotKnown(_),
+                PlanEffectVerification::No(_)
             ]
         ),
         "{open:?}"
@@ -78,66 +78,75 @@ fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
     };
     let charges = |evidence| reported(&with(evidence)).remove(1);
     assert!(matches!(
-        charges(lookup_with_charges(
+        charges(sample_lookup_with_charges(
             5,
-            vec![charge_of_sample_payment("ch_1", Class::Succeeded)]
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded
+            )]
         )),
-        EffectCheckResult::Yes(_)
+        PlanEffectVerification::Yes(_)
     ));
     assert!(
         matches!(
-            charges(lookup_with_charges(
+            charges(sample_lookup_with_charges(
                 70,
-                vec![charge_of_sample_payment("ch_1", Class::Succeeded)]
+                vec![charge_of_sample_payment(
+                    "ch_1",
+                    ChargeStatusClass::Succeeded
+                )]
             )),
-            EffectCheckResult::NotKnown(_)
+            PlanEffectVerification::NotKnown(_)
         ),
         "asked before"
     );
     let two = vec![
-        charge_of_sample_payment("ch_1", Class::Succeeded),
-        charge_of_sample_payment("ch_2", Class::Succeeded),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
+        charge_of_sample_payment("ch_2", ChargeStatusClass::Succeeded),
     ];
     assert!(matches!(
-        charges(lookup_with_charges(5, two)),
-        EffectCheckResult::No(_)
+        charges(sample_lookup_with_charges(5, two)),
+        PlanEffectVerification::No(_)
     ));
     assert!(matches!(
-        charges(lookup_with_charges(
+        charges(sample_lookup_with_charges(
             5,
-            vec![charge_of_sample_payment("ch_9", Class::Succeeded)]
+            vec![charge_of_sample_payment(
+                "ch_9",
+                ChargeStatusClass::Succeeded
+            )]
         )),
-        EffectCheckResult::No(_)
+        PlanEffectVerification::No(_)
     ));
     assert!(
         matches!(
-            charges(lookup_with_charges(
+            charges(sample_lookup_with_charges(
                 5,
-                vec![charge_of_sample_payment("ch_1", Class::Failed)]
+                vec![charge_of_sample_payment("ch_1", ChargeStatusClass::Failed)]
             )),
-            EffectCheckResult::No(_)
+            PlanEffectVerification::No(_)
         ),
         "a success without money"
     );
     let pending = vec![
-        charge_of_sample_payment("ch_1", Class::Succeeded),
-        charge_of_sample_payment("ch_2", Class::Pending),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
+        charge_of_sample_payment("ch_2", ChargeStatusClass::Pending),
     ];
     assert!(matches!(
-        charges(lookup_with_charges(5, pending)),
-        EffectCheckResult::NotKnown(_)
+        charges(sample_lookup_with_charges(5, pending)),
+        PlanEffectVerification::NotKnown(_)
     ));
     assert!(matches!(
         charges(empty_lookup(5)),
-        EffectCheckResult::NotKnown(_)
+        PlanEffectVerification::NotKnown(_)
     ));
     let unanswered = LookupOutcome::Unreachable {
         why: "timed out".to_owned(),
         retry_after_s: None,
     };
     assert!(matches!(
-        charges(lookup_with_outcome(5, unanswered)),
-        EffectCheckResult::NotKnown(_)
+        charges(sample_lookup_with_outcome(5, unanswered)),
+        PlanEffectVerification::NotKnown(_)
     ));
     assert!(seconds_before_sample_now(5) > seconds_before_sample_now(60));
 }

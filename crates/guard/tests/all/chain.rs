@@ -26,11 +26,11 @@ fn after(before: Option<&AuditChainRow>, entry: &str, intent: Option<i64>) -> Au
         intent: intent.map(LogId),
         evidence: None,
         data: Some("{\"a\": 1}".to_owned()),
-        prev_hash: Some(
-            before
-                .and_then(|row| row.hash.clone())
-                .unwrap_or_else(|| ChainHeadHash::empty_log_hash().as_str().to_owned()),
-        ),
+        prev_hash: Some(before.and_then(|row| row.hash.clone()).unwrap_or_else(|| {
+            AuditChainHeadHash::for_empty_audit_log()
+                .as_str()
+                .to_owned()
+        })),
         hash: None,
         whole: None,
     };
@@ -47,7 +47,8 @@ fn log(length: usize) -> Vec<AuditChainRow> {
 }
 
 fn walk(rows: &[AuditChainRow], noted: Option<&str>) -> HashChainVerification {
-    let mut walk = HashChainVerifier::new(noted.map(|head| ChainHeadHash::parse(head).unwrap()));
+    let mut walk =
+        HashChainVerifier::new(noted.map(|head| AuditChainHeadHash::parse(head).unwrap()));
     for row in rows {
         walk.verify_next_row(row);
     }
@@ -76,15 +77,23 @@ fn an_intact_log_is_intact_and_its_heads_are_found() {
     assert!(walked.is_intact());
     assert_eq!(
         (walked.rows, walked.last, walked.noted),
-        (5, Some(LogId(5)), SavedHashMatch::At(Some(LogId(3))))
+        (
+            5,
+            Some(LogId(5)),
+            SavedAuditHashSearchResult::At(Some(LogId(3)))
+        )
     );
     assert_eq!(Some(walked.head), rows[4].hash);
     assert_eq!(
-        walk(&[], Some(ChainHeadHash::empty_log_hash().as_str())).noted,
-        SavedHashMatch::At(None)
+        walk(
+            &[],
+            Some(AuditChainHeadHash::for_empty_audit_log().as_str())
+        )
+        .noted,
+        SavedAuditHashSearchResult::At(None)
     );
     assert_eq!(
-        ChainHeadHash::empty_log_hash().as_str(),
+        AuditChainHeadHash::for_empty_audit_log().as_str(),
         "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
     );
 }
@@ -163,7 +172,7 @@ fn each_kind_of_tampering_names_its_first_row() {
     let cut = walk(&rows[..4], rows[4].hash.as_deref());
     assert_eq!(
         (cut.broken.clone(), cut.noted, cut.is_intact()),
-        (None, SavedHashMatch::Missing, false)
+        (None, SavedAuditHashSearchResult::Missing, false)
     );
     assert!(
         walk(&rows[..4], None).is_intact(),
@@ -187,14 +196,14 @@ fn an_intent_is_open_until_its_outcome() {
 
 #[test]
 fn a_head_is_read_as_it_was_noted_or_not_at_all() {
-    let start = ChainHeadHash::empty_log_hash();
+    let start = AuditChainHeadHash::for_empty_audit_log();
     assert_eq!(
-        ChainHeadHash::parse(&format!(" {} ", start.as_str().to_uppercase())),
+        AuditChainHeadHash::parse(&format!(" {} ", start.as_str().to_uppercase())),
         Ok(start)
     );
     for wrong in ["", "e3b0", &"g".repeat(64), &"a".repeat(65)] {
         assert_eq!(
-            ChainHeadHash::parse(wrong),
+            AuditChainHeadHash::parse(wrong),
             Err(MalformedHashError),
             "{wrong}"
         );

@@ -2,17 +2,17 @@
 
 use crate::samples::requested_retry;
 use guard::approval::{
-    ResumeDecisionKind, ResumeRequest, ResumeState, verify_resume_decision_result,
+    ResumeDecisionKind, ResumeRequest, ResumeRequestState, verify_resume_decision_applied,
 };
-use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::plan_line::{PlanEffectVerification, PlanLine};
 use guard::record_facts::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
-use guard::saved_plan::PlanStepVerification;
+use guard::saved_plan::VerifiedPlanStepOutcome;
 use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples::stuck_record_detail;
-use payments::terms::DirectWriteSupport;
+use payments::terms::ServiceRowWriteSupport;
 
 fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
     [
@@ -28,7 +28,7 @@ fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
 }
 
 /// The stuck record with decision 7, which adopts `ch_1`.
-fn decided(state: ResumeState) -> RecordWithHistory {
+fn decided(state: ResumeRequestState) -> RecordWithHistory {
     let mut facts = sample_record_with_look_ups(stuck_record_detail(), Vec::new());
     facts.resumes.push(ResumeRequest {
         action: ResumeDecisionKind::Adopt,
@@ -39,8 +39,8 @@ fn decided(state: ResumeState) -> RecordWithHistory {
 }
 
 fn waiting_text(after: &RecordWithHistory) -> String {
-    let completion = PlanStepVerification::from_planned_effects(&promises(None), after);
-    let PlanStepVerification::WaitingForService(text) = completion else {
+    let completion = VerifiedPlanStepOutcome::from_planned_effects(&promises(None), after);
+    let VerifiedPlanStepOutcome::WaitingForService(text) = completion else {
         panic!("{completion:?}");
     };
     text
@@ -48,7 +48,7 @@ fn waiting_text(after: &RecordWithHistory) -> String {
 
 #[test]
 fn an_open_decision_waits_for_the_service() {
-    for state in [ResumeState::Waiting, ResumeState::Taken] {
+    for state in [ResumeRequestState::Waiting, ResumeRequestState::Taken] {
         let text = waiting_text(&decided(state));
         assert!(text.contains("record ch_1 as paid"), "{text}");
         assert!(!text.contains("finish]"), "{text}");
@@ -57,8 +57,8 @@ fn an_open_decision_waits_for_the_service() {
 
 #[test]
 fn the_finish_section_is_named_where_direct_writes_are_possible() {
-    let mut after = decided(ResumeState::Waiting);
-    after.detail.terms.direct_writes = DirectWriteSupport::Possible {
+    let mut after = decided(ResumeRequestState::Waiting);
+    after.detail.terms.direct_writes = ServiceRowWriteSupport::Possible {
         schema: "shop".to_owned(),
     };
     assert!(waiting_text(&after).contains("[schemas.shop.finish]"));
@@ -66,20 +66,20 @@ fn the_finish_section_is_named_where_direct_writes_are_possible() {
 
 #[test]
 fn an_older_decision_does_not_confirm_the_step() {
-    let after = decided(ResumeState::Waiting);
+    let after = decided(ResumeRequestState::Waiting);
     let completion =
-        PlanStepVerification::from_planned_effects(&promises(Some(ResumeId(7))), &after);
-    assert!(matches!(completion, PlanStepVerification::NotKnown(_)));
+        VerifiedPlanStepOutcome::from_planned_effects(&promises(Some(ResumeId(7))), &after);
+    assert!(matches!(completion, VerifiedPlanStepOutcome::NotKnown(_)));
 }
 
 #[test]
 fn a_decision_that_the_service_has_carried_out_is_done_even_if_no_row_stores_the_charge() {
-    let mut after = decided(ResumeState::Finished);
+    let mut after = decided(ResumeRequestState::Finished);
     after.detail.record.status = RecordStatus::Done;
     after.detail.record.provider_ref = None;
-    let completion = PlanStepVerification::from_planned_effects(&promises(None), &after);
+    let completion = VerifiedPlanStepOutcome::from_planned_effects(&promises(None), &after);
     assert!(
-        matches!(completion, PlanStepVerification::Done(_)),
+        matches!(completion, VerifiedPlanStepOutcome::Done(_)),
         "{completion:?}"
     );
 }
@@ -87,24 +87,27 @@ fn a_decision_that_the_service_has_carried_out_is_done_even_if_no_row_stores_the
 #[test]
 fn a_decision_that_ended_and_left_the_record_open_is_not_done() {
     for state in [
-        ResumeState::Finished,
-        ResumeState::Refused,
-        ResumeState::Withdrawn,
-        ResumeState::Expired,
+        ResumeRequestState::Finished,
+        ResumeRequestState::Refused,
+        ResumeRequestState::Withdrawn,
+        ResumeRequestState::Expired,
     ] {
         let completion =
-            PlanStepVerification::from_planned_effects(&promises(None), &decided(state));
-        assert!(matches!(completion, PlanStepVerification::Contradicted(_)));
+            VerifiedPlanStepOutcome::from_planned_effects(&promises(None), &decided(state));
+        assert!(matches!(
+            completion,
+            VerifiedPlanStepOutcome::Contradicted(_)
+        ));
     }
 }
 
 #[test]
 fn a_worker_that_reports_success_is_checked_against_the_rows() {
-    let mut after = decided(ResumeState::Finished);
+    let mut after = decided(ResumeRequestState::Finished);
     let confirmed = |after: &RecordWithHistory| -> Vec<bool> {
-        verify_resume_decision_result(&after.resumes[0], after)
+        verify_resume_decision_applied(&after.resumes[0], after)
             .iter()
-            .map(|line| matches!(line.reported, EffectCheckResult::Yes(_)))
+            .map(|line| matches!(line.reported, PlanEffectVerification::Yes(_)))
             .collect()
     };
     assert_eq!(confirmed(&after), [false, false]);

@@ -7,13 +7,13 @@ use guard::saved_plan::{
     ConfirmedPlan, FirstOrContinuedRun, PlanOrigin, PlanStepNextAction, ProposedRecoveryStep,
     SavedPlan, exclude_unbatchable_steps,
 };
-use payments::evidence::{Class, LookupOutcome, Observed};
+use payments::evidence::{ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::{Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Version};
 use payments::money::Money;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::RecordStatus;
 use payments::samples::{
-    charge_of_sample_payment, empty_lookup, lookup_with_charges, sample_now,
+    charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_now,
     sample_operator_context, stuck_record_detail,
 };
 use payments::time::{Now, Seconds};
@@ -28,7 +28,7 @@ fn facts(nth: usize, money: &Money) -> RecordWithHistory {
     detail.record.version = Version::new(format!("{nth:064x}"));
     detail.record.money = Some(money.clone());
     detail.provider_key = Some(ProviderKey::new(format!("pay:{id}")));
-    let mut charge = charge_of_sample_payment(&format!("ch_{nth}"), Class::Succeeded);
+    let mut charge = charge_of_sample_payment(&format!("ch_{nth}"), ChargeStatusClass::Succeeded);
     charge.reference.clone_from(&detail.record.payment);
     charge.order.clone_from(&detail.record.order);
     charge.provider_key.clone_from(&detail.provider_key);
@@ -36,7 +36,7 @@ fn facts(nth: usize, money: &Money) -> RecordWithHistory {
     charge.money.captured = Some(money.minor);
     money.currency.code().clone_into(&mut charge.money.currency);
     detail.record.id = id;
-    sample_record_with_look_ups(detail, vec![lookup_with_charges(9, vec![charge])])
+    sample_record_with_look_ups(detail, vec![sample_lookup_with_charges(9, vec![charge])])
 }
 
 fn euros(count: usize) -> Vec<RecordWithHistory> {
@@ -45,7 +45,7 @@ fn euros(count: usize) -> Vec<RecordWithHistory> {
         .collect()
 }
 
-fn charge(facts: &mut RecordWithHistory) -> &mut Observed {
+fn charge(facts: &mut RecordWithHistory) -> &mut ObservedCharge {
     let LookupOutcome::Found { observed, .. } = &mut facts.evidence[0].outcome else {
         panic!("the look-up found no charge")
     };
@@ -135,8 +135,8 @@ fn the_phrase_sums_each_currency_separately() {
 fn a_step_that_may_charge_or_has_no_fresh_look_up_is_an_exception() {
     let mut all = euros(6);
     all[1].evidence.clear();
-    all[2].evidence = vec![lookup_with_charges(400, vec![])];
-    charge(&mut all[3]).class = Class::Failed;
+    all[2].evidence = vec![sample_lookup_with_charges(400, vec![])];
+    charge(&mut all[3]).class = ChargeStatusClass::Failed;
     charge(&mut all[3]).money.captured = Some(0);
     all[4].evidence = vec![empty_lookup(5), empty_lookup(400)];
     all[5].evidence[0].operator = Operator::new("lee");
@@ -170,7 +170,7 @@ fn a_record_that_is_named_twice_is_not_planned() {
 
 #[test]
 fn only_the_whole_phrase_in_time_by_the_same_person_arms_a_step() {
-    type Spoil = fn(&mut OperatorInput, &mut Context, &mut Now);
+    type Spoil = fn(&mut OperatorInput, &mut OperatorContext, &mut Now);
     let cases: [(&str, Spoil); 8] = [
         ("nothing", |_, _, _| {}),
         ("count", |operator_input, _, _| {

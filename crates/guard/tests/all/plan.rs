@@ -1,24 +1,29 @@
 use crate::samples::requested_retry;
-use guard::action::{Change, Request};
-use guard::approval::{ApprovalProgress, ResumeState};
+use guard::action::{GuardedChange, RequestedAction};
+use guard::approval::{ApprovalProgress, ResumeRequestState};
 use guard::plan::*;
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+};
 use payments::ids::{Attempt, Operator, PaymentId, ResumeId, Version};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
 use payments::samples::{
-    charge_of_sample_payment, lookup_with_charges, sample_now, sample_operator_context,
+    charge_of_sample_payment, sample_lookup_with_charges, sample_now, sample_operator_context,
     stuck_record_detail,
 };
 use payments::time::{Now, Seconds};
 
 fn evidence() -> Vec<Evidence> {
-    vec![lookup_with_charges(
+    vec![sample_lookup_with_charges(
         9,
-        vec![charge_of_sample_payment("ch_77ab", Class::Succeeded)],
+        vec![charge_of_sample_payment(
+            "ch_77ab",
+            ChargeStatusClass::Succeeded,
+        )],
     )]
 }
 
@@ -27,8 +32,8 @@ fn facts() -> RecordWithHistory {
 }
 
 fn plan() -> Plan {
-    make_plan(
-        Request::Resume,
+    plan_requested_action(
+        RequestedAction::Resume,
         &facts(),
         &sample_operator_context(),
         Now(sample_now()),
@@ -84,7 +89,7 @@ fn only_the_same_whole_answer_confirms_a_resume() {
             Now(sample_now()),
         )
         .unwrap();
-    let confirms = |charge: &Observed, unanswered: Option<&str>, others| {
+    let confirms = |charge: &ObservedCharge, unanswered: Option<&str>, others| {
         let outcome = LookupOutcome::Found {
             observed: vec![charge.clone()],
             unanswered: unanswered.map(Into::into),
@@ -92,32 +97,32 @@ fn only_the_same_whole_answer_confirms_a_resume() {
         };
         armed.matches_final_provider_look_up(&Evidence {
             outcome,
-            ..lookup_with_charges(0, vec![])
+            ..sample_lookup_with_charges(0, vec![])
         })
     };
-    let charge = charge_of_sample_payment("ch_77ab", Class::Succeeded);
-    let foreign = Observed {
+    let charge = charge_of_sample_payment("ch_77ab", ChargeStatusClass::Succeeded);
+    let foreign = ObservedCharge {
         reference: Some(PaymentId::new("pay_other")),
         ..charge.clone()
     };
-    assert!(confirms(&charge, None, Absence::Consistent));
+    assert!(confirms(&charge, None, AbsenceCertainty::Consistent));
     assert!(!confirms(
         &charge,
         Some("by order: 503"),
-        Absence::Consistent
+        AbsenceCertainty::Consistent
     ));
-    assert!(!confirms(&charge, None, Absence::MayHaveMissed));
-    assert!(!confirms(&foreign, None, Absence::Consistent));
+    assert!(!confirms(&charge, None, AbsenceCertainty::MayHaveMissed));
+    assert!(!confirms(&foreign, None, AbsenceCertainty::Consistent));
     assert!(!confirms(
-        &charge_of_sample_payment("ch_77ab", Class::Refunding),
+        &charge_of_sample_payment("ch_77ab", ChargeStatusClass::Refunding),
         None,
-        Absence::Consistent
+        AbsenceCertainty::Consistent
     ));
 }
 
 #[test]
 fn whatever_changed_refuses_the_plan() {
-    type Spoil = fn(&mut RecordWithHistory, &mut OperatorInput, &mut Context, &mut Now);
+    type Spoil = fn(&mut RecordWithHistory, &mut OperatorInput, &mut OperatorContext, &mut Now);
     let spoils: [(&str, Spoil); 11] = [
         ("another version", |facts, _, _, _| {
             facts.detail.record.version = Version::new("other");
@@ -134,7 +139,13 @@ fn whatever_changed_refuses_the_plan() {
         ("newer evidence", |facts, _, _, _| {
             facts.evidence.insert(
                 0,
-                lookup_with_charges(1, vec![charge_of_sample_payment("ch_9", Class::Succeeded)]),
+                sample_lookup_with_charges(
+                    1,
+                    vec![charge_of_sample_payment(
+                        "ch_9",
+                        ChargeStatusClass::Succeeded,
+                    )],
+                ),
             );
         }),
         ("another environment", |facts, _, _, _| {
@@ -202,14 +213,17 @@ fn proof() -> Vec<Evidence> {
 #[test]
 fn retry_request_shows_its_plan_and_is_refused_without_a_second_person() {
     let facts = sample_record_with_look_ups(stuck_record_detail(), proof());
-    let plan = make_plan(
-        Request::Resume,
+    let plan = plan_requested_action(
+        RequestedAction::Resume,
         &facts,
         &sample_operator_context(),
         Now(sample_now()),
     )
     .unwrap();
-    assert!(matches!(plan.change(), Change::LetRetry { .. }));
+    assert!(matches!(
+        plan.planned_change(),
+        GuardedChange::LetRetry { .. }
+    ));
     assert!(matches!(
         plan.approval_status(&facts, &sample_operator_context()),
         ApprovalProgress::ToAsk { last: None, .. }
@@ -232,8 +246,8 @@ fn retry_request_shows_its_plan_and_is_refused_without_a_second_person() {
 
 #[test]
 fn a_look_up_made_again_that_says_the_same_leads_to_the_same_plan() {
-    let first = make_plan(
-        Request::Resume,
+    let first = plan_requested_action(
+        RequestedAction::Resume,
         &sample_record_with_look_ups(stuck_record_detail(), proof()),
         &sample_operator_context(),
         Now(sample_now()),
@@ -241,29 +255,36 @@ fn a_look_up_made_again_that_says_the_same_leads_to_the_same_plan() {
     .unwrap();
     let mut evidence = proof();
     evidence.insert(0, payments::samples::empty_lookup(1));
-    let again = make_plan(
-        Request::Resume,
+    let again = plan_requested_action(
+        RequestedAction::Resume,
         &sample_record_with_look_ups(stuck_record_detail(), evidence),
         &sample_operator_context(),
         Now(sample_now()),
     )
     .unwrap();
     assert_eq!(first.hash(), again.hash());
-    assert_ne!(first.change(), again.change(), "it rests on other rows");
-    let charged = make_plan(
-        Request::Resume,
+    assert_ne!(
+        first.planned_change(),
+        again.planned_change(),
+        "it rests on other rows"
+    );
+    let charged = plan_requested_action(
+        RequestedAction::Resume,
         &facts(),
         &sample_operator_context(),
         Now(sample_now()),
     )
     .unwrap();
     let mut other = facts();
-    other.evidence = vec![lookup_with_charges(
+    other.evidence = vec![sample_lookup_with_charges(
         1,
-        vec![charge_of_sample_payment("ch_other", Class::Succeeded)],
+        vec![charge_of_sample_payment(
+            "ch_other",
+            ChargeStatusClass::Succeeded,
+        )],
     )];
-    let other = make_plan(
-        Request::Resume,
+    let other = plan_requested_action(
+        RequestedAction::Resume,
         &other,
         &sample_operator_context(),
         Now(sample_now()),
@@ -276,8 +297,8 @@ fn a_look_up_made_again_that_says_the_same_leads_to_the_same_plan() {
 fn a_look_up_of_somebody_else_is_nothing_to_act_on() {
     let mut facts = facts();
     facts.evidence[0].operator = Operator::new("lee");
-    let refused = make_plan(
-        Request::Resume,
+    let refused = plan_requested_action(
+        RequestedAction::Resume,
         &facts,
         &sample_operator_context(),
         Now(sample_now()),
@@ -295,8 +316,8 @@ fn a_hold_does_not_carry_a_record_over_the_end_of_its_key() {
         let mut facts = facts();
         facts.detail.record.first_key_use =
             Some(payments::samples::seconds_before_sample_now(used));
-        make_plan(
-            Request::Hold,
+        plan_requested_action(
+            RequestedAction::Hold,
             &facts,
             &sample_operator_context(),
             Now(sample_now()),
@@ -307,13 +328,13 @@ fn a_hold_does_not_carry_a_record_over_the_end_of_its_key() {
     let plan = drawn(latest).unwrap();
     assert!(
         matches!(
-            plan.change(),
-            Change::Hold {
+            plan.planned_change(),
+            GuardedChange::Hold {
                 length: Seconds(900)
             }
         ),
         "{:?}",
-        plan.change()
+        plan.planned_change()
     );
     for used in [latest + 1, 86_400 - 3_600, 86_399] {
         let refused = drawn(used).unwrap_err();
@@ -335,8 +356,8 @@ fn a_record_one_holds_is_not_released_for_retry() {
         until: Some(Seconds(60).after(sample_now())),
         holder: Some(sample_operator_context().operator_as_lease_holder()),
     };
-    let refused = make_plan(
-        Request::Resume,
+    let refused = plan_requested_action(
+        RequestedAction::Resume,
         &sample_record_with_look_ups(detail, proof()),
         &sample_operator_context(),
         Now(sample_now()),
@@ -354,9 +375,9 @@ mod hurts {
     use crate::samples::approval_of;
     use guard::approval::{ApprovalRequest, ApprovalState};
     use guard::samples::sample_record_with_look_ups;
-    use payments::evidence::{Absence, LookupOutcome};
+    use payments::evidence::{AbsenceCertainty, LookupOutcome};
     use payments::record::RecordStatus;
-    use payments::samples::any::{any_lookup_history, any_record_detail};
+    use payments::samples::any::{any_record_detail, arbitrary_provider_lookups};
     use payments::samples::{sample_now, sample_operator_context};
 
     fn any_state() -> impl Strategy<Value = ApprovalState> {
@@ -377,7 +398,7 @@ mod hurts {
         #[test]
         fn what_ends_or_may_charge_has_a_final_status_or_a_second_person(
             detail in any_record_detail(),
-            evidence in any_lookup_history(),
+            evidence in arbitrary_provider_lookups(),
             states in prop::collection::vec((any_state(), any::<bool>(), any::<bool>(), 0_u64..1_200), 0..3),
             incident in prop::sample::select(vec!["", "INC-7"]),
             dear in any::<bool>(),
@@ -387,7 +408,7 @@ mod hurts {
                 context.policy.approval_limits = std::iter::once(payments::money::Money::new(1, "EUR")).collect();
             }
             let mut facts = sample_record_with_look_ups(detail, evidence);
-            let Ok(plan) = make_plan(Request::Resume, &facts, &context, Now(sample_now())) else { return Ok(()) };
+            let Ok(plan) = plan_requested_action(RequestedAction::Resume, &facts, &context, Now(sample_now())) else { return Ok(()) };
             facts.approvals = states
                 .into_iter()
                 .map(|(state, mine, same, age)| {
@@ -415,22 +436,22 @@ mod hurts {
             let approved = counts(ApprovalState::Approved);
             let glass = counts(ApprovalState::Waiting) && armed.database_command().incident.as_deref() == Some("INC-7");
             let absent = facts.evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id)).is_some_and(|latest| {
-                matches!(latest.outcome, LookupOutcome::NotFound { absence: Absence::Consistent, .. })
+                matches!(latest.outcome, LookupOutcome::NotFound { absence: AbsenceCertainty::Consistent, .. })
             });
-            match armed.change() {
-                Change::Adopt { .. } => prop_assert!(!dear || approved || glass),
-                Change::Fail { .. } => prop_assert!(!dear || approved, "a final no may not break the glass"),
-                Change::Reverse { .. } => prop_assert!(approved),
-                Change::NotCharged { proof, .. } | Change::LetRetry { proof, .. } => {
+            match armed.authorised_change() {
+                GuardedChange::Adopt { .. } => prop_assert!(!dear || approved || glass),
+                GuardedChange::Fail { .. } => prop_assert!(!dear || approved, "a final no may not break the glass"),
+                GuardedChange::Reverse { .. } => prop_assert!(approved),
+                GuardedChange::NotCharged { proof, .. } | GuardedChange::LetRetry { proof, .. } => {
                     prop_assert!(approved && absent && proof.first != proof.latest);
                     prop_assert!(facts.detail.record.provider_ref.is_none());
                 }
-                Change::LookUp
-                | Change::Hold { .. }
-                | Change::Release
-                | Change::Withdraw { .. }
-                | Change::Note
-                | Change::Escalate => {
+                GuardedChange::LookUp
+                | GuardedChange::Hold { .. }
+                | GuardedChange::Release
+                | GuardedChange::Withdraw { .. }
+                | GuardedChange::Note
+                | GuardedChange::Escalate => {
                     prop_assert!(false, "a resume is none of these");
                 }
             }
@@ -443,8 +464,8 @@ fn a_hostile_scope_does_not_reach_the_phrase() {
     let mut detail: RecordDetail = stuck_record_detail();
     detail.record.id = payments::ids::RecordId::new("sh\u{202e}op\u{1b}[2J", "—");
     let facts = sample_record_with_look_ups(detail, evidence());
-    let plan = make_plan(
-        Request::Resume,
+    let plan = plan_requested_action(
+        RequestedAction::Resume,
         &facts,
         &sample_operator_context(),
         Now(sample_now()),
@@ -470,21 +491,24 @@ fn an_open_retry_request_keeps_everybody_else_off_until_it_is_withdrawn() {
             resumes: vec![requested_retry(state, 30)],
             ..sample_record_with_look_ups(
                 stuck_record_detail(),
-                vec![lookup_with_charges(
+                vec![sample_lookup_with_charges(
                     5,
-                    vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+                    vec![charge_of_sample_payment(
+                        "ch_1",
+                        ChargeStatusClass::Succeeded,
+                    )],
                 )],
             )
         };
-        make_plan(
+        plan_requested_action(
             request,
             &facts,
             &sample_operator_context(),
             Now(sample_now()),
         )
     };
-    for state in [ResumeState::Waiting, ResumeState::Unanswered] {
-        for request in [Request::Resume, Request::Hold] {
+    for state in [ResumeRequestState::Waiting, ResumeRequestState::Unanswered] {
+        for request in [RequestedAction::Resume, RequestedAction::Hold] {
             let refused = drawn(request, state).unwrap_err();
             assert!(
                 refused.why.contains("released for retry at")
@@ -492,29 +516,35 @@ fn an_open_retry_request_keeps_everybody_else_off_until_it_is_withdrawn() {
                 "{refused}"
             );
         }
-        let plan = drawn(Request::Withdraw, state).unwrap();
+        let plan = drawn(RequestedAction::Withdraw, state).unwrap();
         assert_eq!(
             plan.planned_effects(),
             [PlanLine::Withdrawn {
                 resume: ResumeId(7)
             }]
         );
-        assert!(drawn(Request::LookUp, state).is_ok() && drawn(Request::Escalate, state).is_ok());
+        assert!(
+            drawn(RequestedAction::LookUp, state).is_ok()
+                && drawn(RequestedAction::Escalate, state).is_ok()
+        );
     }
     // Taken, and its lease over: what the table says holds, but nothing is taken back any more.
     assert!(
-        drawn(Request::Resume, ResumeState::Taken).is_ok()
-            && drawn(Request::Hold, ResumeState::Taken).is_ok()
+        drawn(RequestedAction::Resume, ResumeRequestState::Taken).is_ok()
+            && drawn(RequestedAction::Hold, ResumeRequestState::Taken).is_ok()
     );
     for ended in [
-        ResumeState::Taken,
-        ResumeState::Finished,
-        ResumeState::Refused,
-        ResumeState::Withdrawn,
+        ResumeRequestState::Taken,
+        ResumeRequestState::Finished,
+        ResumeRequestState::Refused,
+        ResumeRequestState::Withdrawn,
     ] {
-        assert!(drawn(Request::Withdraw, ended).is_err(), "{ended:?}");
+        assert!(
+            drawn(RequestedAction::Withdraw, ended).is_err(),
+            "{ended:?}"
+        );
     }
-    assert!(drawn(Request::Resume, ResumeState::Expired).is_ok());
+    assert!(drawn(RequestedAction::Resume, ResumeRequestState::Expired).is_ok());
 }
 
 #[test]
@@ -524,9 +554,9 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
         ..sample_record_with_look_ups(stuck_record_detail(), vec![])
     };
     let plan = || {
-        make_plan(
-            Request::Withdraw,
-            &facts(ResumeState::Unanswered),
+        plan_requested_action(
+            RequestedAction::Withdraw,
+            &facts(ResumeRequestState::Unanswered),
             &sample_operator_context(),
             Now(sample_now()),
         )
@@ -536,7 +566,7 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
         reason: "the recoverer is switched off".to_owned(),
         ..OperatorInput::default()
     };
-    let again = facts(ResumeState::Unanswered);
+    let again = facts(ResumeRequestState::Unanswered);
     let consent = plan()
         .into_retry_withdrawal(
             &again,
@@ -566,7 +596,7 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
     assert!(
         plan()
             .into_retry_withdrawal(
-                &facts(ResumeState::Taken),
+                &facts(ResumeRequestState::Taken),
                 &operator_input,
                 &sample_operator_context(),
                 Now(sample_now())
@@ -574,7 +604,7 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
             .is_err(),
         "taken meanwhile"
     );
-    let mut moved = facts(ResumeState::Waiting);
+    let mut moved = facts(ResumeRequestState::Waiting);
     moved.detail.record.version = Version::new("other");
     assert!(
         plan()
@@ -587,8 +617,8 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
             .is_err(),
         "changed meanwhile"
     );
-    let looks = make_plan(
-        Request::LookUp,
+    let looks = plan_requested_action(
+        RequestedAction::LookUp,
         &again,
         &sample_operator_context(),
         Now(sample_now()),

@@ -1,6 +1,6 @@
 //! Approvals and hand backs, as they are read again.
 
-use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest, ResumeState};
+use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest, ResumeRequestState};
 use guard::plan::Plan;
 use payments::ids::{ApprovalId, Attempt, EvidenceId, Operator, PlanHash, ResumeId};
 use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
@@ -13,7 +13,7 @@ pub fn approval_of(plan: &Plan, state: ApprovalState, age: u64) -> ApprovalReque
     ApprovalRequest {
         number: ApprovalId(7),
         at: seconds_before_sample_now(age),
-        action: plan.change().as_str().to_owned(),
+        action: plan.planned_change().as_str().to_owned(),
         id: record.id.clone(),
         order: record.order.clone(),
         money: record.money.clone(),
@@ -32,21 +32,23 @@ pub fn approval_of(plan: &Plan, state: ApprovalState, age: u64) -> ApprovalReque
         decided_by: decided,
         decided_reason: None,
         act_until: (state == ApprovalState::Approved).then(|| Seconds(120).after(sample_now())),
-        break_glass_from: (plan.change().as_str() == "adopt")
+        break_glass_from: (plan.planned_change().as_str() == "adopt")
             .then(|| Seconds(600).after(seconds_before_sample_now(age))),
         plan: Some(plan.to_stored_plan()),
     }
 }
 
 /// The sample record, handed back a minute before the state began, so many seconds ago.
-pub fn requested_retry(state: ResumeState, age: u64) -> ResumeRequest {
+pub fn requested_retry(state: ResumeRequestState, age: u64) -> ResumeRequest {
     let record = stuck_record_detail().record;
     let worker = match state {
-        ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Expired => None,
-        ResumeState::Taken | ResumeState::Finished | ResumeState::Refused => {
+        ResumeRequestState::Waiting
+        | ResumeRequestState::Unanswered
+        | ResumeRequestState::Expired => None,
+        ResumeRequestState::Taken | ResumeRequestState::Finished | ResumeRequestState::Refused => {
             Some("recoverer-1".to_owned())
         }
-        ResumeState::Withdrawn => Some("operator:lee".to_owned()),
+        ResumeRequestState::Withdrawn => Some("operator:lee".to_owned()),
     };
     ResumeRequest {
         number: ResumeId(7),

@@ -1,6 +1,6 @@
 //! Reads the keys of `[schemas.NAME.finish]` that describe the application's own step.
 
-use declared::Section;
+use declared::TomlSection;
 use payments::application::{
     FinishCommandTemplate, FinishViaApplicationConfig, Template, TemplatePart,
 };
@@ -20,7 +20,7 @@ const COMMAND_SYNTAX_HELP: &str = "`command` must be a list that begins with the
 /// Parses the settings that say how the team's application marks a payment as paid. Returns `None` if the section has
 /// none of those keys.
 pub(super) fn parse_mark_paid_settings(
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
 ) -> Option<FinishViaApplicationConfig> {
     let is_declared = ["event", "step", "step_without_ref", "command"]
         .iter()
@@ -70,7 +70,7 @@ fn parse_template(text: &str) -> Result<Template, String> {
     parts.map(Template).map_err(|why| why.to_string())
 }
 
-fn parse_command_settings(section: &mut Section<'_>) -> Option<FinishCommandTemplate> {
+fn parse_command_settings(section: &mut TomlSection<'_>) -> Option<FinishCommandTemplate> {
     let has_command = section.has_unread_key("command");
     let timeout = section.read_duration("command_timeout");
     if let Some(timeout) = &timeout {

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use declared::Section;
-use payments::terms::ChargeModesAllowedInStaging;
+use declared::TomlSection;
+use payments::terms::NonProductionChargeModes;
 use strum::VariantArray as _;
 use toml::de::DeValue;
 
 use crate::finish::{
-    ConfiguredTableWrites, ConfiguredValue, DirectWriteAction, Expression, FinishConfig,
-    LateWorkerBehaviour, RowInsert, RowValues,
+    ConfiguredRowValues, ConfiguredValue, DirectWriteAction, Expression, FinishStepWrites,
+    LateWorkerBehaviour, ResumeWritesConfig, RowInsert,
 };
 use crate::{Mapping, Relation, UNFINISHED_PAYMENT_STATES};
 
 /// The mapped tables whose rows a step of `[finish]` may update.
-const UPDATABLE_RELATIONS: &[Relation] = &[
+const TABLES_UPDATABLE_ON_RESUME: &[Relation] = &[
     Relation::IdempotencyKeys,
     Relation::Payments,
     Relation::Orders,
@@ -22,7 +22,7 @@ const UPDATABLE_RELATIONS: &[Relation] = &[
 ];
 
 /// The configuration key that lists the payment states in which a `[finish]` step inserts a row.
-const INSERT_IF_PAYMENT_STATE_KEY: &str = "@from";
+const INSERT_STATE_FILTER_CONFIG_KEY: &str = "@from";
 
 const LATE_WORKER_HELP: &str = "describe a worker that is still running after its lease expired. Set late_worker = \
  \"guarded\" if its last write checks the status, hits a unique index or is SERIALIZABLE. \
@@ -34,8 +34,8 @@ const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by 
 
 pub(super) fn parse_finish_config_section(
     mapping: &Mapping,
-    mut section: Section<'_>,
-) -> FinishConfig {
+    mut section: TomlSection<'_>,
+) -> ResumeWritesConfig {
     let definition = section.canonical_text();
     let guarded = section.parse_string("late_worker", |word| {
         if word == "guarded" {
@@ -48,12 +48,12 @@ pub(super) fn parse_finish_config_section(
         .read_duration("worker_life")
         .map(toml::Spanned::into_inner);
     let staging_charges = section.parse_string("staging_charges", |word| match word {
-        "test" => Ok(ChargeModesAllowedInStaging::Test),
-        "test_or_live" => Ok(ChargeModesAllowedInStaging::TestOrLive),
+        "test" => Ok(NonProductionChargeModes::Test),
+        "test_or_live" => Ok(NonProductionChargeModes::TestOrLive),
         _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
     });
     let application = super::application::parse_mark_paid_settings(&mut section);
-    let steps: BTreeMap<DirectWriteAction, ConfiguredTableWrites> = DirectWriteAction::VARIANTS
+    let steps: BTreeMap<DirectWriteAction, FinishStepWrites> = DirectWriteAction::VARIANTS
         .iter()
         .filter_map(|step| {
             Some((
@@ -77,7 +77,7 @@ pub(super) fn parse_finish_config_section(
         );
     }
     section.report_unknown_keys();
-    FinishConfig {
+    ResumeWritesConfig {
         late_worker: life.map_or(LateWorkerBehaviour::Guarded, LateWorkerBehaviour::LivesFor),
         staging_charges: staging_charges
             .map(toml::Spanned::into_inner)
@@ -103,7 +103,7 @@ fn find_relation_by_name(mapping: &Mapping, name: &str) -> Option<Relation> {
             .map(|(relation, _)| *relation)
     })?;
     Some(
-        if relation == Relation::IdempotencyKeys && mapping.payments_hold_idempotency_key() {
+        if relation == Relation::IdempotencyKeys && mapping.is_idempotency_key_on_payment_row() {
             Relation::Payments
         } else {
             relation
@@ -111,21 +111,21 @@ fn find_relation_by_name(mapping: &Mapping, name: &str) -> Option<Relation> {
     )
 }
 
-fn parse_updates_and_inserts(mapping: &Mapping, mut section: Section<'_>) -> ConfiguredTableWrites {
-    let mut writes = ConfiguredTableWrites {
+fn parse_updates_and_inserts(mapping: &Mapping, mut section: TomlSection<'_>) -> FinishStepWrites {
+    let mut writes = FinishStepWrites {
         line: section.line_number(&section.source_span()),
-        ..ConfiguredTableWrites::default()
+        ..FinishStepWrites::default()
     };
     for (name, rows) in section
         .read_subtable("insert")
-        .map(Section::into_named_table_lists)
+        .map(TomlSection::into_named_table_lists)
         .unwrap_or_default()
     {
         let mapped = find_relation_by_name(mapping, name.get_ref())
             .and_then(|relation| mapping.tables.get(&relation));
         let table = mapped.map_or(name.get_ref(), |table| &table.from);
         for mut section in rows {
-            let only_from = section.parse_string_list(INSERT_IF_PAYMENT_STATE_KEY, |state| {
+            let only_from = section.parse_string_list(INSERT_STATE_FILTER_CONFIG_KEY, |state| {
                 if UNFINISHED_PAYMENT_STATES.contains(&state) {
                     Ok(state.to_owned())
                 } else {
@@ -144,9 +144,9 @@ fn parse_updates_and_inserts(mapping: &Mapping, mut section: Section<'_>) -> Con
     }
     for (name, section) in section.into_named_subtables() {
         let Some(relation) = find_relation_by_name(mapping, name.get_ref())
-            .filter(|relation| UPDATABLE_RELATIONS.contains(relation))
+            .filter(|relation| TABLES_UPDATABLE_ON_RESUME.contains(relation))
         else {
-            let known: Vec<&str> = UPDATABLE_RELATIONS
+            let known: Vec<&str> = TABLES_UPDATABLE_ON_RESUME
                 .iter()
                 .filter(|relation| mapping.tables.contains_key(relation))
                 .map(|relation| relation.as_str())
@@ -163,16 +163,19 @@ fn parse_updates_and_inserts(mapping: &Mapping, mut section: Section<'_>) -> Con
             continue;
         };
         let row = parse_row_values(section);
-        let known = writes.updates.entry(relation).or_insert_with(|| RowValues {
-            line: row.line,
-            ..RowValues::default()
-        });
+        let known = writes
+            .updates
+            .entry(relation)
+            .or_insert_with(|| ConfiguredRowValues {
+                line: row.line,
+                ..ConfiguredRowValues::default()
+            });
         known.values.extend(row.values);
     }
     writes
 }
 
-fn parse_row_values(mut section: Section<'_>) -> RowValues {
+fn parse_row_values(mut section: TomlSection<'_>) -> ConfiguredRowValues {
     let line = section.line_number(&section.source_span());
     let mut values = BTreeMap::new();
     for (column, value) in
@@ -191,7 +194,7 @@ fn parse_row_values(mut section: Section<'_>) -> RowValues {
             "name at least one column and its value",
         );
     }
-    RowValues { values, line }
+    ConfiguredRowValues { values, line }
 }
 
 fn parse_column_value(written: &DeValue<'_>) -> Result<ConfiguredValue, String> {

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use declared::Section;
+use declared::TomlSection;
 use toml::de::DeValue;
 
 use crate::finish::{TemplatePiece, split_template};
-use crate::link::{NON_KEY_RECORD_LINK_FIELDS, role_name_for_link_expression};
+use crate::link::{NON_KEY_RECORD_LINK_FIELDS, column_role_for_record_link_sql};
 use crate::relation::RECOVERY_POINT_NAMES;
 use crate::{
-    ColumnRoleKind, ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, PAYMENTS_TABLE_MARKER,
-    Relation, RelationMapping,
+    ColumnRoleKind, ColumnRoleSource, ColumnSourceWithConfigLine, KEYS_IN_PAYMENTS_TABLE_MARKER,
+    Mapping, Relation, RelationMapping,
 };
 
 /// The help text that lists the ways in which a role may be written in the configuration.
@@ -26,7 +26,10 @@ const RECOVERY_POINTS_SYNTAX_HELP: &str =
 /// The placeholders that a provider key template may use.
 const KEY_TEMPLATE_PLACEHOLDERS: &[&str] = &["scope", "key", "payment", "order"];
 
-pub(super) fn parse_table_mapping(relation: Relation, mut section: Section<'_>) -> RelationMapping {
+pub(super) fn parse_table_mapping(
+    relation: Relation,
+    mut section: TomlSection<'_>,
+) -> RelationMapping {
     let line = section.line_number(&section.source_span());
     let from = section
         .read_required_string("from")
@@ -35,7 +38,7 @@ pub(super) fn parse_table_mapping(relation: Relation, mut section: Section<'_>) 
     let mut roles = BTreeMap::new();
     for (role, kind, required) in relation.column_roles() {
         // The payment row says when it was made.
-        if *required && from != PAYMENTS_TABLE_MARKER {
+        if *required && from != KEYS_IN_PAYMENTS_TABLE_MARKER {
             section.require_key(role);
         }
         let source = if *kind == ColumnRoleKind::Link {
@@ -47,7 +50,7 @@ pub(super) fn parse_table_mapping(relation: Relation, mut section: Section<'_>) 
                     let line = section.line_number(&place);
                     for (part, source) in expressions {
                         roles.insert(
-                            role_name_for_link_expression(&part),
+                            column_role_for_record_link_sql(&part),
                             ColumnSourceWithConfigLine { source, line },
                         );
                     }
@@ -306,7 +309,7 @@ fn find_record_link_error(mapping: &Mapping) -> Option<(usize, String)> {
     let what = match mapping
         .tables
         .get(&Relation::IdempotencyKeys)
-        .filter(|keys| keys.from != PAYMENTS_TABLE_MARKER)
+        .filter(|keys| keys.from != KEYS_IN_PAYMENTS_TABLE_MARKER)
     {
         None => format!(
             "`record` links a payment to a table of idempotency records, but no such table \
@@ -345,14 +348,15 @@ fn find_key_template_error(
             .get(&relation)
             .is_some_and(|table| table.has_column_role(role))
     };
-    let is_joined = has(Relation::Payments, "record") || mapping.payments_hold_idempotency_key();
+    let is_joined =
+        has(Relation::Payments, "record") || mapping.is_idempotency_key_on_payment_row();
     let of_record = |role| {
         (is_joined || relation == Relation::IdempotencyKeys) && has(Relation::IdempotencyKeys, role)
     };
     let of_payment =
         |role| (is_joined || relation == Relation::Payments) && has(Relation::Payments, role);
     let is_known = |name: &&String| match name.as_str() {
-        "scope" => of_record("scope") && !mapping.payments_hold_idempotency_key(),
+        "scope" => of_record("scope") && !mapping.is_idempotency_key_on_payment_row(),
         "key" => of_record("key"),
         "payment" => of_payment("id") || of_record("payment_id"),
         "order" => of_payment("order_id") || of_record("order_id"),

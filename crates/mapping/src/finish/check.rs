@@ -4,17 +4,17 @@ use strum::VariantArray as _;
 
 use super::fit::describe_type_mismatch;
 use super::statement::{
-    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease,
+    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease_columns,
 };
 use super::{ConfiguredValue, DirectWriteAction, Placeholder};
 use crate::{ColumnRoleSource, Relation, Schema};
 
-/// The line number and the message of a mistake in `[finish]`.
+/// The line number and the message of a mistake in the `[finish]` section, which configures what a resume writes.
 type FinishConfigError = (usize, String);
 
 /// Checks `[finish]` against the tables. The error is the first mistake, with its line and what to write instead.
-pub(crate) fn check_finish_config(schema: &Schema) -> Result<(), String> {
-    let Some(finish) = schema.active_direct_write_config() else {
+pub(crate) fn validate_resume_writes_config(schema: &Schema) -> Result<(), String> {
+    let Some(finish) = schema.finish_config_if_supported() else {
         return Ok(());
     };
     for step in DirectWriteAction::VARIANTS {
@@ -23,13 +23,14 @@ pub(crate) fn check_finish_config(schema: &Schema) -> Result<(), String> {
         };
         let all = direct_write_statements(schema, *step);
         let checked = all.iter().try_for_each(|statement| {
-            check_columns(schema, statement)?;
-            check_expressions(schema, statement)?;
+            validate_written_table_and_columns(schema, statement)?;
+            validate_sql_value_expressions(schema, statement)?;
             check_written_status_is_final(schema, *step, statement)
         });
         checked
             .and_then(|()| {
-                check_no_row_stays_stuck(schema, *step, &all).map_err(|what| (writes.line, what))
+                check_step_writes_all_stuck_rows(schema, *step, &all)
+                    .map_err(|what| (writes.line, what))
             })
             .map_err(|(line, what)| schema.prefix_with_config_location(*step, line, &what))?;
     }
@@ -50,7 +51,10 @@ impl Schema {
     }
 }
 
-fn check_expressions(schema: &Schema, statement: &WriteStatement) -> Result<(), FinishConfigError> {
+fn validate_sql_value_expressions(
+    schema: &Schema,
+    statement: &WriteStatement,
+) -> Result<(), FinishConfigError> {
     let Some(table) = statement.catalog_table(schema) else {
         return Ok(());
     };
@@ -86,7 +90,10 @@ fn check_expressions(schema: &Schema, statement: &WriteStatement) -> Result<(), 
     Ok(())
 }
 
-fn check_columns(schema: &Schema, statement: &WriteStatement) -> Result<(), FinishConfigError> {
+fn validate_written_table_and_columns(
+    schema: &Schema,
+    statement: &WriteStatement,
+) -> Result<(), FinishConfigError> {
     let wrong = |what: String| Err((statement.row.line, what));
     let name = &statement.table;
     let Some(table) = statement
@@ -133,7 +140,7 @@ fn check_columns(schema: &Schema, statement: &WriteStatement) -> Result<(), Fini
             Placeholder::Payment(column) => (Relation::Payments, column),
             Placeholder::Named(_) => continue,
         };
-        let Some(found) = schema.catalog_table(relation) else {
+        let Some(found) = schema.catalog_entry_for_relation(relation) else {
             return wrong(format!(
                 "a placeholder names a column of {}, which is not mapped to a table",
                 relation.as_str()
@@ -216,15 +223,16 @@ fn check_written_status_is_final(
     }
 }
 
-/// Checks that a step of `[finish]` writes every row that would otherwise stay stuck.
-fn check_no_row_stays_stuck(
+/// Checks that a recovery step in the `[finish]` configuration writes every row that would otherwise stay stuck.
+fn check_step_writes_all_stuck_rows(
     schema: &Schema,
     step: DirectWriteAction,
     all: &[WriteStatement],
 ) -> Result<(), String> {
     let has = |target: WriteTarget| all.iter().any(|statement| statement.target == target);
     if matches!(step, DirectWriteAction::Hold | DirectWriteAction::Release) {
-        let table = find_table_with_lease(schema).and_then(|relation| schema.table(relation));
+        let table =
+            find_table_with_lease_columns(schema).and_then(|relation| schema.table(relation));
         let is_written = table.is_some_and(|table| {
             table
                 .column_name_for_role(if table.has_column_role("lease_until") {

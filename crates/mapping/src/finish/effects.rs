@@ -4,16 +4,16 @@ use super::statement::{
     WriteStatement, WriteTarget, direct_write_statements, find_table_with_attempt_counter,
 };
 use super::{ConfiguredValue, DirectWriteAction, Placeholder};
-use crate::profile::DirectWriteEffects;
+use crate::profile::ResumeFunctionWrites;
 use crate::{Relation, Schema};
-use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWrite};
+use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWriteOnResume};
 
-/// Returns what the installed database function writes for a step of `[finish]`, or `None` if that step is left to the
-/// payment service.
-pub(crate) fn direct_write_effects(
+/// Returns what the installed database function writes for one recovery step of the `[finish]` section, or `None` if
+/// that step is left to the payment service.
+pub(crate) fn describe_direct_write_effects(
     schema: &Schema,
     step: DirectWriteAction,
-) -> Option<DirectWriteEffects> {
+) -> Option<ResumeFunctionWrites> {
     let all = direct_write_statements(schema, step);
     let with = |target: WriteTarget| all.iter().find(|statement| statement.target == target);
     let role =
@@ -32,7 +32,7 @@ pub(crate) fn direct_write_effects(
                 .parse()
                 .ok()
         });
-        IdempotencyRecordWrite::Done { code }
+        IdempotencyRecordWriteOnResume::Done { code }
     });
     let has_triggers = all.iter().any(|statement| {
         statement
@@ -60,8 +60,8 @@ pub(crate) fn direct_write_effects(
         with(WriteTarget::Update(Relation::Payments)),
         with(WriteTarget::InsertPayment),
     ];
-    (!all.is_empty()).then(|| DirectWriteEffects {
-        record: record.unwrap_or(IdempotencyRecordWrite::None),
+    (!all.is_empty()).then(|| ResumeFunctionWrites {
+        record: record.unwrap_or(IdempotencyRecordWriteOnResume::None),
         updates_payment: with(WriteTarget::Update(Relation::Payments)).is_some(),
         inserts_payment: with(WriteTarget::InsertPayment).is_some(),
         attempt_on: find_table_with_attempt_counter(schema),

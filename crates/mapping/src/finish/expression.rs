@@ -8,7 +8,7 @@ use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer, Word};
 
 use super::value::{Placeholder, TemplatePiece, split_template};
-use crate::gate::{self, SqlTextKind};
+use crate::gate::{self, UserSqlKind};
 
 const ALLOWED_KEYWORDS: &str = "and array as between case distinct else end false for from ilike in is like not null or then true when";
 
@@ -54,7 +54,8 @@ enum ExpressionToken {
     Placeholder(Placeholder),
 }
 
-/// An open parenthesis: the function that it belongs to, and the number of arguments before the current one.
+/// A parenthesis that has not been closed yet while an SQL expression is checked. It holds the name of the called
+/// function and the number of arguments before the current one.
 struct UnclosedFunctionCall {
     function: String,
     commas: usize,
@@ -73,7 +74,7 @@ impl Expression {
             .iter()
             .map(ExpressionToken::to_sql_with_null_placeholder)
             .collect();
-        gate::validate_sql(SqlTextKind::Condition, &plain.join(" "))
+        gate::validate_sql(UserSqlKind::Condition, &plain.join(" "))
             .map_err(|refused| refused.why.replace("one condition", "one expression"))?;
         let mut reader = ExpressionParser {
             rest: &items,
@@ -113,13 +114,14 @@ impl ExpressionToken {
         }
     }
 
-    /// The token in lower case, as keywords are compared. A quoted name keeps its quotes, so it is no keyword.
+    /// Returns the token in lower case, for comparison with SQL keywords. A quoted name keeps its quotes, so it never
+    /// equals a keyword.
     fn lowercase_text(&self) -> String {
         self.to_sql_with_null_placeholder().to_lowercase()
     }
 }
 
-fn is_in_word_list(list: &str, word: &str) -> bool {
+fn is_in_space_separated_list(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
@@ -216,20 +218,21 @@ impl ExpressionParser<'_> {
             return self.parse_cast_type(spelling);
         }
         if (starts_call_of("extract") && word.quote_style.is_none())
-            || (starts_call_of("trim") && is_in_word_list("both leading trailing", spelling))
+            || (starts_call_of("trim")
+                && is_in_space_separated_list("both leading trailing", spelling))
             || next == Some(&ExpressionToken::Token(Token::RArrow)) && word.quote_style.is_none()
-            || (is_typed_literal && is_in_word_list(ALLOWED_CAST_TYPES, spelling))
+            || (is_typed_literal && is_in_space_separated_list(ALLOWED_CAST_TYPES, spelling))
         {
             return sql(spelling);
         }
-        if is_in_word_list("select table values with exists", spelling) {
+        if is_in_space_separated_list("select table values with exists", spelling) {
             return Err(
                 "an expression cannot have a subquery. Use the columns of the row itself, \
                  {record.COLUMN} or {payment.COLUMN}"
                     .to_owned(),
             );
         }
-        if is_in_word_list(ALLOWED_KEYWORDS, spelling) {
+        if is_in_space_separated_list(ALLOWED_KEYWORDS, spelling) {
             self.expression.may_be_null |=
                 spelling == "null" && !["is", "not", ","].contains(&self.previous.as_str());
             return sql(spelling);
@@ -238,7 +241,7 @@ impl ExpressionParser<'_> {
             return sql("at time zone");
         }
         if spelling == "current_timestamp"
-            || (is_in_word_list(CURRENT_TIME_FUNCTIONS, spelling)
+            || (is_in_space_separated_list(CURRENT_TIME_FUNCTIONS, spelling)
                 && self.skip_matching_words(&["(", ")"]))
         {
             return Ok(ExpressionPart::Placeholder(Placeholder::Named("now")));
@@ -268,7 +271,7 @@ impl ExpressionParser<'_> {
             "double" if self.skip_matching_words(&["precision"]) => "float8",
             "timestamp" if self.skip_matching_words(&["with", "time", "zone"]) => "timestamptz",
             "timestamp" if self.skip_matching_words(&["without", "time", "zone"]) => "timestamp",
-            listed if is_in_word_list(ALLOWED_CAST_TYPES, listed) => listed,
+            listed if is_in_space_separated_list(ALLOWED_CAST_TYPES, listed) => listed,
             other => {
                 return Err(format!(
                     "a cast to {other} is not allowed. The result is converted to the column's \
@@ -281,10 +284,10 @@ impl ExpressionParser<'_> {
     }
 
     fn parse_function_name(&mut self, name: &str) -> Result<ExpressionPart, String> {
-        if is_in_word_list(FUNCTION_LIKE_KEYWORDS, name) {
+        if is_in_space_separated_list(FUNCTION_LIKE_KEYWORDS, name) {
             self.expression.may_be_null |= name == "nullif" && self.calls.is_empty();
             Ok(ExpressionPart::Sql(name.to_owned()))
-        } else if is_in_word_list(ALLOWED_FUNCTIONS, name) {
+        } else if is_in_space_separated_list(ALLOWED_FUNCTIONS, name) {
             Ok(ExpressionPart::Sql(format!("pg_catalog.{name}")))
         } else {
             Err(format!(
@@ -319,7 +322,8 @@ impl ExpressionParser<'_> {
     fn reject_quoted_placeholder(&self, text: &str) -> Result<(), String> {
         let is_path = ["#>", "#>>"].contains(&self.previous.as_str())
             || self.calls.last().is_some_and(|call| {
-                call.commas == 1 && is_in_word_list("jsonb_set jsonb_insert", &call.function)
+                call.commas == 1
+                    && is_in_space_separated_list("jsonb_set jsonb_insert", &call.function)
             });
         let inner = text.split_inclusive('}').filter_map(|piece| {
             let start = piece.rfind('{')?;
@@ -351,7 +355,7 @@ fn parse_column_name(word: &Word) -> ExpressionPart {
 mod tests {
     use super::*;
 
-    fn rebuilt(text: &str) -> String {
+    fn parse_and_render_expression(text: &str) -> String {
         let parts = Expression::parse(text).unwrap().parts.into_iter();
         let words = parts.map(|part| match part {
             ExpressionPart::Sql(sql) => sql,
@@ -362,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn every_word_is_a_column_or_on_a_list() {
+    fn sql_expression_is_rebuilt_from_columns_and_allowed_words() {
         for (written, expected) in [
             (
                 "now() + interval '24 hours'",
@@ -383,12 +387,12 @@ mod tests {
             ),
             ("current_user", "<current_user>"),
         ] {
-            assert_eq!(rebuilt(written), expected);
+            assert_eq!(parse_and_render_expression(written), expected);
         }
     }
 
     #[test]
-    fn what_could_read_or_write_elsewhere_is_refused() {
+    fn sql_expression_that_could_access_other_data_is_rejected() {
         for (written, advice) in [
             ("(SELECT 1)", "subquery"),
             ("1 IN (VALUES (1))", "not allowed|subquery|expression"),
@@ -417,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn a_null_is_expected_only_where_it_is_spelled_out() {
+    fn expression_is_nullable_only_with_explicit_null_result() {
         let may_be_null = |text| Expression::parse(text).unwrap().may_be_null;
         assert!(may_be_null("CASE WHEN paid THEN NULL ELSE note END"));
         assert!(may_be_null("nullif({reason}, '')"));

@@ -13,7 +13,7 @@ use crate::sql::{SqlTypeFamily, quote_literal};
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
-/// The placeholders whose text is never a number, a time or a UUID.
+/// The names of the `[finish]` placeholders whose value is always plain text, and never a number, a time or a UUID.
 const TEXT_ONLY_PLACEHOLDERS: &[&str] = &[
     "currency",
     "currency_lower",
@@ -159,7 +159,10 @@ fn describe_length_overflow(
 
 /// Returns PL/pgSQL statements that fail when a configured constant does not fit its column, such as a value that an
 /// enum type lacks.
-pub(crate) fn constant_checks_sql(schema: &Schema, statement: &WriteStatement) -> String {
+pub(crate) fn sql_checking_constants_fit_columns(
+    schema: &Schema,
+    statement: &WriteStatement,
+) -> String {
     let mut checks = String::new();
     for computed in statement.column_values(schema) {
         let name = &computed.column;

@@ -7,7 +7,7 @@ use strum::VariantArray as _;
 use super::render::{ColumnValue, PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
 use super::same_row::DuplicateRowCheck;
 use super::statement::{
-    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease,
+    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease_columns,
 };
 use super::{DirectWriteAction, Placeholder};
 use crate::sql::{quote_identifier, quote_literal};
@@ -17,12 +17,13 @@ use crate::{ColumnRoleSource, Relation, Schema, zone};
 /// The clause that ends a PL/pgSQL `RAISE` whose message is shown to the operator as the reason for a refusal.
 const REFUSAL_ERRCODE_CLAUSE: &str = "USING ERRCODE = 'UN001'";
 
-const PAYMENT_UNFINISHED_SQL: &str = "p_target.payment_status IN ('created', 'pending', 'unknown')";
+const PAYMENT_NOT_FINAL_CONDITION: &str =
+    "p_target.payment_status IN ('created', 'pending', 'unknown')";
 
 /// Returns the body of the SQL function `service_writes(p_target, p_step)`, which says whether the installed function
 /// writes this `[finish]` step for this payment operation.
 pub(crate) fn can_write_function_body(schema: &Schema) -> String {
-    let has_lease = match find_table_with_lease(schema) {
+    let has_lease = match find_table_with_lease_columns(schema) {
         Some(Relation::IdempotencyKeys) => "(p_target).record_state = 'open'",
         _ => "(p_target).payment_id IS NOT NULL",
     };
@@ -196,15 +197,15 @@ pub fn target_row_condition(schema: &Schema, relation: Relation) -> String {
     }
 }
 
-/// Returns the SQL condition under which a statement runs.
-fn statement_run_condition(
+/// Returns the SQL condition under which the installed function runs one write statement of `[finish]`.
+fn statement_precondition_sql(
     schema: &Schema,
     step: DirectWriteAction,
     statement: &WriteStatement,
 ) -> String {
     match &statement.target {
         WriteTarget::Update(Relation::Payments) if step.marks_paid_or_failed() => {
-            PAYMENT_UNFINISHED_SQL.to_owned()
+            PAYMENT_NOT_FINAL_CONDITION.to_owned()
         }
         WriteTarget::Update(Relation::Payments) => "p_target.payment_id IS NOT NULL".to_owned(),
         WriteTarget::Update(Relation::Orders) if step.marks_paid_or_failed() => {
@@ -289,7 +290,7 @@ fn statement_block_sql(
     lines.push("PERFORM set_config('timezone', 'UTC', true);".to_owned());
     format!(
         "    IF {} THEN\n      DECLARE\n        unstuck_new {table}%ROWTYPE;\n      BEGIN\n        {}\n      END;\n    END IF;\n",
-        statement_run_condition(schema, step, statement),
+        statement_precondition_sql(schema, step, statement),
         lines.join("\n        ")
     )
 }
@@ -332,7 +333,7 @@ fn update_row_sql(
         relation == Relation::Orders
             && step == DirectWriteAction::Adopt
             && schema
-                .order_status_source()
+                .order_status_column_source()
                 .is_some_and(|status| status.reads_column(column))
     };
     let assignments = values.iter().map(|value| {
@@ -393,8 +394,8 @@ fn insert_payment_sql(schema: &Schema, values: &[ColumnValue]) -> Vec<String> {
     ]
 }
 
-/// Returns SQL that inserts a row, unless the service has already written that row together with a payment that is
-/// final.
+/// Returns the SQL lines that insert a row. They skip the insert if the payment is already final and the service has
+/// already written that row together with it.
 fn insert_if_missing_sql(
     schema: &Schema,
     step: DirectWriteAction,
@@ -402,8 +403,8 @@ fn insert_if_missing_sql(
     insert: &str,
 ) -> Vec<String> {
     let mut lines = Vec::new();
-    let is_final = format!("NOT {PAYMENT_UNFINISHED_SQL}");
-    match (statement.duplicate_row_check(schema, step), statement.catalog_table(schema)) {
+    let is_final = format!("NOT {PAYMENT_NOT_FINAL_CONDITION}");
+    match (statement.how_to_detect_existing_row(schema, step), statement.catalog_table(schema)) {
         (DuplicateRowCheck::Where { condition, .. }, Some(table)) => {
             let exists = format!("EXISTS (SELECT 1 FROM {} AS t WHERE {condition})", table.qualified_name());
             lines.push(format!("unstuck_rows := 0; IF {is_final} THEN unstuck_rows := ({exists})::int; END IF;"));

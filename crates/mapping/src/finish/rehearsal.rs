@@ -4,7 +4,7 @@
 use super::function::target_row_condition;
 use super::render::{PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
 use super::statement::{
-    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease,
+    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease_columns,
 };
 use super::{ConfiguredValue, DirectWriteAction, Placeholder};
 use crate::profile::SchemaInstallLevel;
@@ -19,22 +19,24 @@ const OPERATIONS_FROM_JSON_SQL: &str = "jsonb_to_recordset($1::jsonb) AS p_targe
     provider text, order_id text, payment_id text, attempt bigint, created_at timestamptz, p_values jsonb)";
 
 /// The name under which errors report the queries of a rehearsal, which is a dry run of `[finish]`.
-const REHEARSAL_QUERY_NAME: &str = "the rehearsal";
+const DRY_RUN_QUERY_NAME: &str = "the rehearsal";
 
 /// The maximum number of the service's own rows that a dry run compares with one row that `[finish]` would insert.
 const MAX_CANDIDATE_ROWS: usize = 20;
 
-/// The placeholders that describe the resume itself, so that the service's own rows have no value to compare them with.
-const RESUME_ONLY_PLACEHOLDERS: &[&str] = &["actor", "outcome", "until", "attempt"];
+/// The `[finish]` placeholders that describe the resume itself, such as who ran it. Rows that the service wrote have no
+/// values to compare with these.
+const PLACEHOLDERS_DESCRIBING_RESUME: &[&str] = &["actor", "outcome", "until", "attempt"];
 
-/// The read-only queries that simulate one write statement of `[finish]` for the payment operations in `$1`.
+/// The read-only queries that simulate one write statement of `[finish]`. The payment operations to simulate it for are
+/// passed as the SQL parameter `$1`.
 pub struct DryRunStatementQueries {
     pub target: WriteTarget,
     pub table: String,
     pub line: usize,
     pub columns: Vec<DryRunColumnQuery>,
-    /// The query that returns the service's own rows for each payment operation. It is set for an inserted row that
-    /// names its operation.
+    /// The query that returns, for each payment operation, the rows that the service itself wrote. It is set only for
+    /// an INSERT whose row holds an id of the operation.
     pub service_rows: Option<Checked>,
 }
 
@@ -43,7 +45,8 @@ pub struct DryRunColumnQuery {
     pub is_about_resume: bool,
     pub needs_charge: bool,
     pub has_generated_id: bool,
-    /// The query that returns a list with the column's value for each payment operation.
+    /// The query that returns the value that would be written to this column, as a list with one item for each payment
+    /// operation.
     pub values: Checked,
 }
 
@@ -54,21 +57,22 @@ impl Schema {
             .render_file(&format!("rehearsal/{name}.sql"))
     }
 
-    /// Whether a condition of `queries/README.md`, such as `payments.unfinished`, is true.
-    pub fn is_mapped(&self, condition: &str) -> bool {
+    /// Whether the table mapping provides what a query template's condition names, such as `payments.unfinished`. The
+    /// conditions are described in `queries/README.md`.
+    pub fn meets_mapping_condition(&self, condition: &str) -> bool {
         self.require_mapped(condition).is_ok()
     }
 
     pub fn has_lease(&self) -> bool {
-        find_table_with_lease(self).is_some()
+        find_table_with_lease_columns(self).is_some()
     }
 
     /// Returns the query that lists each payment operation's row in a mapped table, with the UTC offset of that table's
     /// time zone. Returns `None` for a relation that is mapped to a SELECT.
     pub fn operation_rows_query(&self, relation: Relation) -> Option<Checked> {
-        let table = self.catalog_table(relation)?.qualified_name();
+        let table = self.catalog_entry_for_relation(relation)?.qualified_name();
         let zone = zone::table_time_zone_sql(self, &self.table(relation)?.from);
-        Some(json_list_query(
+        Some(json_array_per_operation_query(
             &format!(
                 "jsonb_build_object('row', (SELECT to_jsonb(t.*) FROM {table} AS t WHERE {} LIMIT 1), 'utc_offset', \
                  extract(epoch FROM (p_target.created_at AT TIME ZONE {zone}) - (p_target.created_at AT TIME ZONE 'UTC'))::bigint)",
@@ -81,36 +85,33 @@ impl Schema {
 
     /// Returns the query for a list of a relation's columns, without those that the server generates.
     pub fn columns_query(&self, relation: Relation) -> Option<Checked> {
-        let table = quote_literal(&self.catalog_table(relation)?.qualified_name());
+        let table = quote_literal(&self.catalog_entry_for_relation(relation)?.qualified_name());
         let select = format!(
             "SELECT coalesce(jsonb_agg(jsonb_build_object('name', a.attname, 'is_nullable', NOT a.attnotnull, \
              'default', CASE WHEN a.attidentity <> '' THEN 'identity' ELSE pg_get_expr(d.adbin, d.adrelid) END) ORDER BY a.attnum), '[]') AS list \
              FROM pg_catalog.pg_attribute a LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
              WHERE a.attrelid = to_regclass({table}) AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''"
         );
-        Some(Checked::from_generated_sql(
-            REHEARSAL_QUERY_NAME,
-            select,
-            "",
-        ))
+        Some(Checked::from_generated_sql(DRY_RUN_QUERY_NAME, select, ""))
     }
 
     pub fn has_triggers(&self, relation: Relation) -> bool {
-        self.catalog_table(relation)
+        self.catalog_entry_for_relation(relation)
             .is_some_and(|table| table.has_triggers)
     }
 
-    /// Returns the configuration line of a `[finish]` step and the dry-run queries of its statements, or `None` if the
-    /// installed function does not write that step.
+    /// Returns the line number of a `[finish]` step in the configuration file, and the queries that simulate its
+    /// writes. Returns `None` if the installed database function does not carry out that step.
     pub fn dry_run_queries_for_action(
         &self,
         step: DirectWriteAction,
     ) -> Option<(usize, Vec<DryRunStatementQueries>)> {
-        let line = self.active_direct_write_config()?.steps.get(&step)?.line;
+        let line = self.finish_config_if_supported()?.steps.get(&step)?.line;
         let all = direct_write_statements(self, step).into_iter();
         // A service that writes its payment first has written it, so only the update applies.
         let applies = |statement: &WriteStatement| {
-            statement.target != WriteTarget::InsertPayment || !self.is_mapped("payments.unfinished")
+            statement.target != WriteTarget::InsertPayment
+                || !self.meets_mapping_condition("payments.unfinished")
         };
         let queries = all
             .filter(applies)
@@ -151,21 +152,25 @@ impl Schema {
             Some(DryRunColumnQuery {
                 name: column.column.clone(),
                 is_about_resume: *value == ConfiguredValue::Increment
-                    || uses(RESUME_ONLY_PLACEHOLDERS),
+                    || uses(PLACEHOLDERS_DESCRIBING_RESUME),
                 needs_charge: uses(&["reason"]),
                 has_generated_id: column.sql.contains("gen_random_uuid"),
-                values: json_list_query(&typed, "unstuck_operation.n", from.unwrap_or(&operations)),
+                values: json_array_per_operation_query(
+                    &typed,
+                    "unstuck_operation.n",
+                    from.unwrap_or(&operations),
+                ),
             })
         });
         let columns = columns.collect();
-        let identity = statement.id_column_conditions(self).map(|matches| {
+        let identity = statement.operation_id_column_conditions(self).map(|matches| {
             let (named, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
             let condition = conditions.join(" AND ");
             let values = computed.iter().filter(|column| named.contains(&column.column));
             let values: Vec<String> = values
                 .map(|column| format!("({})::{} AS {}", column.sql, column.declared_type, quote_identifier(&column.column)))
                 .collect();
-            json_list_query(
+            json_array_per_operation_query(
                 &format!(
                     "(SELECT coalesce(jsonb_agg(r.document), '[]') FROM (SELECT to_jsonb(t.*) AS document FROM {table} AS t \
                      WHERE {condition} LIMIT {MAX_CANDIDATE_ROWS}) r)"
@@ -175,7 +180,7 @@ impl Schema {
             )
         });
         if matches!(statement.target, WriteTarget::Insert(_))
-            && statement.is_written_only_by_resume(self, step)
+            && statement.is_row_never_written_by_service(self, step)
         {
             return None;
         }
@@ -189,9 +194,9 @@ impl Schema {
     }
 }
 
-/// Builds a query that returns one JSON list, with an item for each operation in `$1`.
-fn json_list_query(item: &str, position: &str, from: &str) -> Checked {
+/// Builds a query that returns a single JSON array, with one element for each payment operation in the parameter `$1`.
+fn json_array_per_operation_query(item: &str, position: &str, from: &str) -> Checked {
     let select =
         format!("SELECT coalesce(jsonb_agg({item} ORDER BY {position}), '[]') AS list FROM {from}");
-    Checked::from_generated_sql(REHEARSAL_QUERY_NAME, select, "$1")
+    Checked::from_generated_sql(DRY_RUN_QUERY_NAME, select, "$1")
 }

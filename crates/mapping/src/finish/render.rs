@@ -7,30 +7,30 @@ use std::collections::BTreeMap;
 
 use super::expression::{Expression, ExpressionPart};
 use super::statement::{WriteStatement, WriteTarget};
-use super::{ConfiguredValue, Placeholder, TemplatePiece, find_table_with_lease};
+use super::{ConfiguredValue, Placeholder, TemplatePiece, find_table_with_lease_columns};
 use crate::catalog::CatalogColumn;
 use crate::schema::column_sql;
 use crate::sql::{self, SqlTypeFamily, minor_units_per_major_sql, quote_identifier, quote_literal};
 use crate::{ColumnRoleSource, Relation, Schema, zone};
 
-/// The name of the `jsonb` document that holds the value of every placeholder.
+/// The SQL name of the `jsonb` document that holds the values of all `[finish]` placeholders, such as `{now}`.
 pub const PLACEHOLDER_VALUES_VARIABLE: &str = "unstuck_values";
 
-/// The placeholders that hold an instant. `locked_at` is internal: it is the lock time that makes a lock end at
-/// `until`.
+/// The `[finish]` placeholders whose value is a timestamp. `locked_at` is internal: it is the time at which a lock must
+/// be taken in order to expire at `until`.
 const TIMESTAMP_PLACEHOLDERS: &[&str] = &["now", "until", "locked_at"];
 
 /// The value that a step of `[finish]` writes to one column, as SQL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ColumnValue {
     pub column: String,
-    /// The column's type, as a cast would name it.
+    /// The column's SQL type, in the form in which it is written in a cast.
     pub declared_type: String,
-    /// An SQL expression of type `text` that can be cast to the column's type.
+    /// The value to write, as an SQL expression of type `text` that can be cast to the column's type.
     pub sql: String,
-    /// The team's expressions within this value whose result must not be NULL.
+    /// The team's custom SQL expressions within this value that must not evaluate to NULL.
     pub required: Vec<String>,
-    /// Whether the SQL needs the old row `t`.
+    /// Whether the SQL reads the row as it was before the write, which has the alias `t`.
     pub reads_old_row: bool,
 }
 
@@ -52,7 +52,7 @@ pub fn placeholder_values_sql(schema: &Schema) -> String {
         id_placeholder_type(schema, "payment"),
         "p_target.payment_id",
     );
-    let lease = find_table_with_lease(schema)
+    let lease = find_table_with_lease_columns(schema)
         .and_then(|relation| schema.table(relation)?.duration_setting("lease"))
         .map_or(0, |lease| lease.0);
     format!(
@@ -64,7 +64,8 @@ pub fn placeholder_values_sql(schema: &Schema) -> String {
     )
 }
 
-/// Returns the mapped payments table, or the table of idempotency records if only that one has this column role.
+/// Returns the mapped table that has a column for `role`, trying the payments before the idempotency records. If
+/// neither has one, it returns the payments.
 fn find_table_with_column_role<'s>(
     schema: &'s Schema,
     role: &str,
@@ -76,7 +77,7 @@ fn find_table_with_column_role<'s>(
         .unwrap_or(schema.mapped_relation(Relation::Payments))
 }
 
-/// The type of the column that `{order}` or `{payment}` comes from.
+/// Returns the SQL type of the column from which the placeholder `{order}` or `{payment}` takes its value.
 fn id_placeholder_type<'s>(schema: &'s Schema, placeholder: &str) -> &'s str {
     let (bound, role) = if placeholder == "order" {
         (find_table_with_column_role(schema, "order_id"), "order_id")
@@ -106,8 +107,8 @@ pub(super) fn placeholder_type<'s>(schema: &'s Schema, placeholder: &Placeholder
             _ => "text",
         },
         Placeholder::Named(_) => "text",
-        Placeholder::Record(column) => schema.column_type(Relation::IdempotencyKeys, column),
-        Placeholder::Payment(column) => schema.column_type(Relation::Payments, column),
+        Placeholder::Record(column) => schema.column_type_name(Relation::IdempotencyKeys, column),
+        Placeholder::Payment(column) => schema.column_type_name(Relation::Payments, column),
     }
 }
 
@@ -236,16 +237,17 @@ fn merge_json_sql(
 }
 
 impl WriteStatement {
-    /// Returns the SQL value of each of the statement's columns that exists in the table.
+    /// Returns the value, as SQL, that this write statement assigns to each of its columns. Columns that do not exist
+    /// in the table are left out.
     pub fn column_values(&self, schema: &Schema) -> Vec<ColumnValue> {
         let known = self.row.values.iter().filter_map(|(name, value)| {
             let column = self.catalog_table(schema)?.column(name)?;
-            Some(self.column_value(schema, column, value))
+            Some(self.render_column_value(schema, column, value))
         });
         known.collect()
     }
 
-    fn column_value(
+    fn render_column_value(
         &self,
         schema: &Schema,
         column: &CatalogColumn,

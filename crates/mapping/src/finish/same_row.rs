@@ -18,32 +18,32 @@ const EVENT_TYPE_COLUMN_NAME_PARTS: &[&str] = &[
 
 /// How to detect that the payment service has already written a row that `[finish]` would insert.
 pub(crate) enum DuplicateRowCheck {
-    /// The service never writes such a row, because the row records this resume or is inserted only for unfinished
-    /// payments.
+    /// No check for a duplicate is needed, because the payment service never writes such a row. The row either records
+    /// this resume, or is inserted only for unfinished payments.
     NeverWritten,
     Where {
         condition: String,
         /// The columns that the condition reads.
         columns: Vec<String>,
     },
-    /// A duplicate row cannot be detected, because no column holds an id of the payment operation.
+    /// A duplicate row cannot be detected, because none of the inserted columns holds an id of the payment operation.
     Unrecognisable,
 }
 
 impl WriteStatement {
     /// Returns how to detect that the service has already written this row. A row counts as the same if it has the
     /// operation's most specific id and is of the same kind.
-    pub(crate) fn duplicate_row_check(
+    pub(crate) fn how_to_detect_existing_row(
         &self,
         schema: &Schema,
         step: DirectWriteAction,
     ) -> DuplicateRowCheck {
-        if self.is_written_only_by_resume(schema, step)
+        if self.is_row_never_written_by_service(schema, step)
             || self.target != WriteTarget::Insert(Vec::new())
         {
             return DuplicateRowCheck::NeverWritten;
         }
-        let Some(mut matches) = self.id_column_conditions(schema) else {
+        let Some(mut matches) = self.operation_id_column_conditions(schema) else {
             return DuplicateRowCheck::Unrecognisable;
         };
         for (column, value) in &self.row.values {
@@ -65,8 +65,9 @@ impl WriteStatement {
         }
     }
 
-    /// Whether the row records the resume itself, so that the service writes none like it.
-    pub(super) fn is_written_only_by_resume(
+    /// Whether the row that this statement writes is a record of the resume itself, so that the payment service never
+    /// writes an equivalent row.
+    pub(super) fn is_row_never_written_by_service(
         &self,
         schema: &Schema,
         step: DirectWriteAction,
@@ -75,22 +76,25 @@ impl WriteStatement {
         !step.marks_paid_or_failed() || attempts.is_some_and(|attempts| attempts.from == self.table)
     }
 
-    /// Returns the columns that hold the payment operation's most specific id, each with the SQL condition that a row
-    /// has that id.
-    pub(super) fn id_column_conditions(&self, schema: &Schema) -> Option<Vec<(String, String)>> {
+    /// Returns the columns in which the written row stores the most specific id of its payment operation. Each column
+    /// comes with the SQL condition that matches rows with that id.
+    pub(super) fn operation_id_column_conditions(
+        &self,
+        schema: &Schema,
+    ) -> Option<Vec<(String, String)>> {
         let ids = [&["payment"][..], &["ref"], &["key", "scope"], &["order"]];
         ids.into_iter().find_map(|names| {
             let mut found = names
                 .iter()
-                .map(|name| self.placeholder_column_condition(schema, name));
+                .map(|name| self.find_column_set_to_placeholder(schema, name));
             let first = found.next()??;
             Some(std::iter::once(first).chain(found.flatten()).collect())
         })
     }
 
-    /// Finds the column that is set to this placeholder, or to a document that contains it. Returns that column and the
-    /// condition that a row has the same value there.
-    fn placeholder_column_condition(
+    /// Finds the column that this statement sets to the placeholder `name`, or to a JSON document that contains the
+    /// placeholder. Returns that column, and the SQL condition that an existing row has the same value in it.
+    fn find_column_set_to_placeholder(
         &self,
         schema: &Schema,
         name: &'static str,

@@ -2,19 +2,22 @@
 
 use strum::VariantArray as _;
 
-use super::{ConfiguredTableWrites, ConfiguredValue, DirectWriteAction, Placeholder, RowValues};
+use super::{
+    ConfiguredRowValues, ConfiguredValue, DirectWriteAction, FinishStepWrites, Placeholder,
+};
 use crate::catalog::CatalogTable;
 use crate::link::PaymentToRecordLink;
 use crate::{ColumnRoleSource, Relation, Schema};
 use payments::terms::PaymentRowInsertTiming;
 
-/// One UPDATE or INSERT. [`WriteStatement::column_values`] returns the SQL of its values.
+/// One UPDATE or INSERT that a `[finish]` step runs on the team's tables. [`WriteStatement::column_values`] returns the
+/// SQL of the values that it writes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WriteStatement {
     pub target: WriteTarget,
     /// The table's name as the table mapping writes it.
     pub table: String,
-    pub row: RowValues,
+    pub row: ConfiguredRowValues,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +43,7 @@ impl WriteStatement {
             .any(wanted)
     }
 
-    /// Returns the values that the statement writes to the columns which a column role of the table mapping reads.
+    /// Returns the values that this statement writes to the columns from which the mapped field `role` is read.
     pub(super) fn values_for_mapped_column<'v>(
         &'v self,
         role: Option<&'v ColumnRoleSource>,
@@ -61,7 +64,7 @@ impl WriteStatement {
 }
 
 /// Returns the mapped table whose rows hold the lease: the idempotency records or the payments.
-pub(crate) fn find_table_with_lease(schema: &Schema) -> Option<Relation> {
+pub(crate) fn find_table_with_lease_columns(schema: &Schema) -> Option<Relation> {
     [Relation::IdempotencyKeys, Relation::Payments]
         .into_iter()
         .find(|relation| {
@@ -71,7 +74,8 @@ pub(crate) fn find_table_with_lease(schema: &Schema) -> Option<Relation> {
         })
 }
 
-/// Returns the mapped table with the attempt counter that a plan shows and that the placeholder `{attempt}` continues.
+/// Returns the mapped table that holds the attempt counter. Plans show that counter, and the value of the placeholder
+/// `{attempt}` continues from it.
 pub(super) fn find_table_with_attempt_counter(schema: &Schema) -> Option<Relation> {
     let counts = |relation: &Relation| {
         schema
@@ -94,7 +98,7 @@ pub(crate) fn payment_row_insert_timing(schema: &Schema) -> PaymentRowInsertTimi
 /// Returns the UPDATE and INSERT statements of a `[finish]` step in the order in which they run. The list is empty if
 /// that step writes nothing on this database.
 pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<WriteStatement> {
-    let Some(finish) = schema.active_direct_write_config() else {
+    let Some(finish) = schema.finish_config_if_supported() else {
         return Vec::new();
     };
     let mut writes = match (
@@ -102,9 +106,9 @@ pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<
         finish.steps.get(&step),
         finish.steps.get(&DirectWriteAction::Hold),
     ) {
-        (DirectWriteAction::Release, None, Some(hold)) => ConfiguredTableWrites {
+        (DirectWriteAction::Release, None, Some(hold)) => FinishStepWrites {
             line: hold.line,
-            ..ConfiguredTableWrites::default()
+            ..FinishStepWrites::default()
         },
         (DirectWriteAction::Release, _, None) | (_, None, _) => return Vec::new(),
         (_, Some(writes), _) => writes.clone(),
@@ -119,7 +123,7 @@ pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<
         .partition(|insert| is_payments(&insert.table));
     let mut new_payment = named_payment.into_iter().next().map(|insert| insert.row);
     if step.marks_paid_or_failed()
-        && !payments.is_some_and(crate::RelationMapping::maps_unfinished_payment_state)
+        && !payments.is_some_and(crate::RelationMapping::has_unfinished_state_mapping)
     {
         new_payment = new_payment.or(writes.updates.remove(&Relation::Payments));
     }
@@ -156,11 +160,7 @@ pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<
 
 /// Increments the version column of every row that a `[finish]` step updates, so that a late worker's optimistic lock
 /// fails.
-fn add_version_increments(
-    schema: &Schema,
-    step: DirectWriteAction,
-    writes: &mut ConfiguredTableWrites,
-) {
+fn add_version_increments(schema: &Schema, step: DirectWriteAction, writes: &mut FinishStepWrites) {
     if step == DirectWriteAction::Release {
         return;
     }
@@ -175,14 +175,17 @@ fn add_version_increments(
         let Some(column) = table.column_name_for_role("attempt") else {
             continue;
         };
-        let is_inserted = relation == Relation::Payments && !table.maps_unfinished_payment_state();
+        let is_inserted = relation == Relation::Payments && !table.has_unfinished_state_mapping();
         let is_held = step == DirectWriteAction::Hold && relation != Relation::Orders;
         if (is_held && !is_inserted) || find_table_with_attempt_counter(schema) == Some(relation) {
             let line = writes.line;
-            writes.updates.entry(relation).or_insert_with(|| RowValues {
-                line,
-                ..RowValues::default()
-            });
+            writes
+                .updates
+                .entry(relation)
+                .or_insert_with(|| ConfiguredRowValues {
+                    line,
+                    ..ConfiguredRowValues::default()
+                });
         }
         let value = match (
             is_inserted,
@@ -199,23 +202,26 @@ fn add_version_increments(
 }
 
 /// Adds the lease columns to the writes that place or release an operator's hold.
-fn add_lease_columns(schema: &Schema, step: DirectWriteAction, writes: &mut ConfiguredTableWrites) {
+fn add_lease_columns(schema: &Schema, step: DirectWriteAction, writes: &mut FinishStepWrites) {
     let line = writes.line;
     let mut set = |relation: Relation, role: &str, name: &'static str| {
         if let Some(column) = schema
             .table(relation)
             .and_then(|table| table.column_name_for_role(role))
         {
-            let row = writes.updates.entry(relation).or_insert_with(|| RowValues {
-                line,
-                ..RowValues::default()
-            });
+            let row = writes
+                .updates
+                .entry(relation)
+                .or_insert_with(|| ConfiguredRowValues {
+                    line,
+                    ..ConfiguredRowValues::default()
+                });
             row.values
                 .entry(column.to_owned())
                 .or_insert_with(|| ConfiguredValue::from_placeholder(name));
         }
     };
-    let Some(relation) = find_table_with_lease(schema)
+    let Some(relation) = find_table_with_lease_columns(schema)
         .filter(|_| matches!(step, DirectWriteAction::Hold | DirectWriteAction::Release))
     else {
         return;
@@ -229,7 +235,7 @@ fn add_lease_columns(schema: &Schema, step: DirectWriteAction, writes: &mut Conf
     let holder = bound
         .table
         .column_name_for_role("lease_holder")
-        .and_then(|column| schema.catalog_table(relation)?.column(column));
+        .and_then(|column| schema.catalog_entry_for_relation(relation)?.column(column));
     match (step, holder) {
         (DirectWriteAction::Hold, Some(column)) if crate::sql::is_text(&column.type_name) => {
             set(relation, "lease_holder", "actor");
@@ -243,7 +249,10 @@ fn add_lease_columns(schema: &Schema, step: DirectWriteAction, writes: &mut Conf
 
 /// Adds the mapped columns, such as amount and currency, to a new payment row, unless the team has configured values
 /// for them.
-fn add_default_payment_columns(schema: &Schema, mut row: RowValues) -> RowValues {
+fn add_default_payment_columns(
+    schema: &Schema,
+    mut row: ConfiguredRowValues,
+) -> ConfiguredRowValues {
     let payments = schema.mapped_relation(Relation::Payments).table;
     let by_role = [
         ("order_id", "order"),
@@ -313,21 +322,21 @@ impl Schema {
         all.find(|statement| statement.target == WriteTarget::Update(relation))
     }
 
-    /// Returns the source of an order's status: the mapped one, or else a column named like a status that `[finish]`
-    /// sets to a constant.
-    pub(crate) fn order_status_source(&self) -> Option<ColumnRoleSource> {
+    /// Returns the column or expression that holds an order's status. If none is mapped, it uses a column with a
+    /// status-like name that the `[finish]` section sets to a constant.
+    pub(crate) fn order_status_column_source(&self) -> Option<ColumnRoleSource> {
         let mapped = self
             .table(Relation::Orders)?
             .column_role_source("status")
             .cloned();
         mapped.or_else(|| {
-            let steps = self.active_direct_write_config()?.steps.values();
+            let steps = self.finish_config_if_supported()?.steps.values();
             let rows = steps.filter_map(|writes| writes.updates.get(&Relation::Orders));
             let (column, _) = rows.flat_map(|row| &row.values).find(|(column, value)| {
                 let name = column.to_lowercase();
                 (name.ends_with("status") || name.ends_with("state"))
                     && value.as_constant().is_some()
-                    && !self.column_type(Relation::Orders, column).is_empty()
+                    && !self.column_type_name(Relation::Orders, column).is_empty()
             })?;
             Some(ColumnRoleSource::One(column.clone()))
         })
@@ -335,11 +344,11 @@ impl Schema {
 
     /// Returns the status that a step of `[finish]` gives the order, if that status is a constant.
     pub(crate) fn order_status_set_by_action(&self, step: DirectWriteAction) -> Option<String> {
-        let ColumnRoleSource::One(column) = self.order_status_source()? else {
+        let ColumnRoleSource::One(column) = self.order_status_column_source()? else {
             return None;
         };
         let row = self
-            .active_direct_write_config()?
+            .finish_config_if_supported()?
             .steps
             .get(&step)?
             .updates

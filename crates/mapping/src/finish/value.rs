@@ -8,12 +8,12 @@ use super::Expression;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConfiguredValue {
     Text(Vec<TemplatePiece<Placeholder>>),
-    /// A number or a boolean, as JSON writes it.
+    /// A number or a boolean, held as its JSON text.
     Scalar(String),
     List(Vec<ConfiguredValue>),
     Object(BTreeMap<String, ConfiguredValue>),
     Sql(Expression),
-    /// The column's old value plus one. Only a mapped version column has it.
+    /// The column is set to its old value plus one. This is used only for a mapped version column.
     Increment,
 }
 
@@ -29,7 +29,8 @@ pub enum Placeholder {
     Named(&'static str),
     /// A column of the idempotency record, with its value from before the `[finish]` step.
     Record(String),
-    /// A column of the payment row, with its value from before the `[finish]` step or as it was inserted.
+    /// The placeholder stands for a column of the payment row. Its value is the one from before the `[finish]` step, or
+    /// the one with which the row was inserted.
     Payment(String),
 }
 
@@ -185,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn doubled_braces_are_text_and_single_ones_are_placeholders() {
+    fn template_treats_double_braces_as_text_and_single_as_placeholder() {
         let expected = [
             TemplatePiece::Literal("{a}:".to_owned()),
             TemplatePiece::Placeholder("key".to_owned()),

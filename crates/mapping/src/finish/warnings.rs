@@ -4,9 +4,9 @@ use strum::VariantArray as _;
 
 use super::fit::describe_type_mismatch;
 use super::statement::{WriteStatement, WriteTarget, direct_write_statements};
-use super::{DirectWriteAction, direct_write_effects};
+use super::{DirectWriteAction, describe_direct_write_effects};
 use crate::{Relation, Schema};
-use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWrite};
+use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWriteOnResume};
 
 /// Returns one message for each omission or unsuitable value in `[finish]`, with its line and what to write.
 pub(crate) fn finish_config_warnings(schema: &Schema) -> Vec<String> {
@@ -25,7 +25,7 @@ pub(crate) fn finish_config_warnings(schema: &Schema) -> Vec<String> {
                 }));
         }
         let writes = schema
-            .active_direct_write_config()
+            .finish_config_if_supported()
             .and_then(|finish| finish.steps.get(step));
         if let Some(writes) = writes.filter(|_| step.marks_paid_or_failed()) {
             let gaps = describe_missing_writes(schema, *step, &all).into_iter();
@@ -42,7 +42,7 @@ fn describe_missing_writes(
     step: DirectWriteAction,
     all: &[WriteStatement],
 ) -> Vec<String> {
-    let Some(effects) = direct_write_effects(schema, step) else {
+    let Some(effects) = describe_direct_write_effects(schema, step) else {
         return Vec::new();
     };
     let has = |wanted: &str| schema.require_mapped(wanted).is_ok();
@@ -53,7 +53,7 @@ fn describe_missing_writes(
         ColumnWriteOnResume::None | ColumnWriteOnResume::Written => "The step is refused",
     };
     let is_adopt = step == DirectWriteAction::Adopt;
-    let writes_record = effects.record != IdempotencyRecordWrite::None;
+    let writes_record = effects.record != IdempotencyRecordWriteOnResume::None;
     let mut gaps = Vec::new();
     if is_adopt && has("orders.served") && effects.order != ColumnWriteOnResume::Written {
         gaps.push(format!(

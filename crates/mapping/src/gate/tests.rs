@@ -1,9 +1,9 @@
 //! What a mapping may say in SQL, and everything we could think of to get something past the gate.
 
-use crate::gate::{SqlTextKind, validate_sql};
+use crate::gate::{UserSqlKind, validate_sql};
 
-/// Texts that must be refused as a SELECT, grouped by trick. Only the catalogue knows what a function does, so
-/// `tests/mapped.rs` tests that.
+/// SQL texts that validation must refuse as a mapping's SELECT, grouped by how they try to get past it. Unsafe function
+/// calls are tested in `tests/mapped.rs`, because only the database catalogue knows what a function does.
 const FORBIDDEN_SQL_SAMPLES: &[&str] = &[
     // writing, also inside a common table expression or a subquery
     "DELETE FROM payments",
@@ -67,7 +67,7 @@ const FORBIDDEN_SQL_SAMPLES: &[&str] = &[
 fn forbidden_sql_fails_in_subqueries() {
     for text in FORBIDDEN_SQL_SAMPLES {
         assert!(
-            validate_sql(SqlTextKind::Select, text).is_err(),
+            validate_sql(UserSqlKind::Select, text).is_err(),
             "got through: {text}"
         );
         // An empty text is a harmless pair of parentheses there.
@@ -76,7 +76,7 @@ fn forbidden_sql_fails_in_subqueries() {
             format!("WITH x AS ({text}) SELECT 1"),
         ] {
             assert!(
-                validate_sql(SqlTextKind::Select, &outer).is_err(),
+                validate_sql(UserSqlKind::Select, &outer).is_err(),
                 "got through: {outer}"
             );
         }
@@ -96,7 +96,7 @@ fn bad_conditions_and_tables_rejected() {
         "$1 = 2",
     ] {
         assert!(
-            validate_sql(SqlTextKind::Condition, text).is_err(),
+            validate_sql(UserSqlKind::Condition, text).is_err(),
             "got through: {text}"
         );
     }
@@ -110,19 +110,19 @@ fn bad_conditions_and_tables_rejected() {
         "payments WHERE true",
     ] {
         assert!(
-            validate_sql(SqlTextKind::Table, text).is_err(),
+            validate_sql(UserSqlKind::Table, text).is_err(),
             "got through: {text}"
         );
     }
     for text in ["public.transfers", "\"Order Payments\""] {
-        assert_eq!(validate_sql(SqlTextKind::Table, text).unwrap().text, text);
+        assert_eq!(validate_sql(UserSqlKind::Table, text).unwrap().text, text);
     }
 }
 
 #[test]
 fn rebuilt_sql_drops_only_comments() {
     let passed = validate_sql(
-        SqlTextKind::Condition,
+        UserSqlKind::Condition,
         "state = 'x; -- y' -- open\n AND/* still */paid_at IS NULL -- end",
     )
     .unwrap();
@@ -133,7 +133,7 @@ fn rebuilt_sql_drops_only_comments() {
 fn valid_sql_passes_and_lists_calls() {
     let text = "SELECT t.*, u.\"Name\" FROM a t JOIN b u ON lower(u.id) = t.\"User\" \
         WHERE t.at > pg_catalog.now() - interval '1 day' AND \"Odd\"(t.x) ~ '^[0-9]+$' AND t.data ->> 'a' IN ('b', 'c')";
-    let calls = validate_sql(SqlTextKind::Select, text).unwrap().calls;
+    let calls = validate_sql(UserSqlKind::Select, text).unwrap().calls;
     let named: Vec<(Option<&str>, &str)> = calls
         .iter()
         .map(|call| (call.schema.as_deref(), call.name.as_str()))
@@ -153,7 +153,7 @@ fn valid_sql_passes_and_lists_calls() {
 #[test]
 fn rejection_gives_position_and_fix() {
     let describe = |text: &str| {
-        validate_sql(SqlTextKind::Select, text)
+        validate_sql(UserSqlKind::Select, text)
             .map_err(|refused| (refused.at.line, refused.at.column, refused.why))
     };
     let (line, column, why) = describe("SELECT id\nFROM payments FOR UPDATE").unwrap_err();
@@ -184,7 +184,7 @@ fn nesting_limits_bound_stack_and_time() {
     ];
     let refused = texts
         .iter()
-        .filter(|text| validate_sql(SqlTextKind::Condition, text).is_err())
+        .filter(|text| validate_sql(UserSqlKind::Condition, text).is_err())
         .count();
     assert!(refused >= 5, "{refused}");
 }

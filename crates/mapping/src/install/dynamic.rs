@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_field_of_a_row_becomes_one_parameter() {
+    fn each_field_of_a_row_argument_becomes_one_query_parameter() {
         let select = "SELECT ($1).order_id || $2 WHERE ($1).key <> ($1).order_id";
         let body = dynamic_sql_function_body(select, "unstuck.target, text", "text");
         assert!(body.contains("SELECT $3 || $2 WHERE $4 <> $3\n"), "{body}");
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_in_the_query_cannot_end_its_quotes() {
+    fn query_text_cannot_escape_dollar_quoting() {
         let body = dynamic_sql_function_body("SELECT '$body$'", "bigint", "SETOF text");
         assert!(
             body.contains("RETURN QUERY EXECUTE $_body$\nSELECT '$body$'\n$_body$ USING $1;"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{RuleFileError, rule_setting_keys};
-use payments::rule::{Rule, Severity};
+use payments::rule::{RuleMetadata, Severity};
 use payments::time::Seconds;
 
 /// The keys that every header needs, each with an example of its value.
@@ -24,12 +24,12 @@ const BUILT_IN_ONLY_KEYS: &[(&str, &str)] = &[
 const MAX_RULE_INTERVAL: Seconds = Seconds(3_600);
 
 pub(super) struct CustomRuleHeader {
-    pub(super) rule: Rule,
+    pub(super) rule: RuleMetadata,
     pub(super) id_line: usize,
     pub(super) needs: Vec<String>,
 }
 
-/// The header's values with their line numbers, and the mistakes found so far.
+/// The values in a rule file's header, each with its line number, and the errors that were found in it so far.
 struct RuleHeaderFields<'t> {
     values: BTreeMap<&'t str, (usize, &'t str)>,
     mistakes: Vec<RuleFileError>,
@@ -53,7 +53,7 @@ pub(super) fn parse_custom_rule_header(
         (Some(id), Some(sentence), Some(severity), Some(cadence), Some(next))
             if fields.mistakes.is_empty() =>
         {
-            let rule = Rule {
+            let rule = RuleMetadata {
                 id,
                 sentence,
                 severity,
@@ -72,7 +72,8 @@ pub(super) fn parse_custom_rule_header(
 }
 
 impl<'t> RuleHeaderFields<'t> {
-    /// Reads the comment lines above the query. Those without a known key are ordinary comments.
+    /// Parses the `-- key: value` comment lines above the query in a rule file. Lines without a known key are treated
+    /// as ordinary comments.
     fn from_header_comments(text: &'t str) -> Self {
         let mut fields = Self {
             values: BTreeMap::new(),
@@ -176,8 +177,8 @@ fn parse_rule_interval(text: &str) -> Result<Seconds, InvalidHeaderValueHint> {
         })
 }
 
-/// Parses the list of rule settings that a rule needs. A key may be spelled as in `[policy.rules]`, `retention`, or as
-/// in `$3`, `retention_s`.
+/// Parses the comma-separated names of the settings that a custom rule needs. A name may be spelled as in
+/// `[policy.rules]` (`retention`) or as in the query parameter `$3` (`retention_s`).
 fn parse_required_rule_settings(list: &str) -> Result<Vec<String>, InvalidHeaderValueHint> {
     let known = rule_setting_keys();
     let find = |name: &str| {

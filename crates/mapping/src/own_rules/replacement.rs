@@ -5,16 +5,16 @@
 
 use super::{CustomRule, RuleFileError, parse_rule_query, statement};
 use crate::database::{Database, ResultColumnTypes};
-use crate::gate::{self, SqlTextKind};
+use crate::gate::{self, UserSqlKind};
 use crate::library;
 use crate::named_query::NamedQuery;
 use crate::profile::{self, PreparedRule, QueryProfile};
 use crate::statement::Checked;
-use payments::rule::Rule;
+use payments::rule::RuleMetadata;
 
-/// A file below the folder of `--queries`.
+/// A file in the folder that `--queries` names, or in a subfolder. It is meant to replace a built-in query or rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct QueryFile {
+pub struct ReplacementQueryFile {
     /// The file's path as messages show it.
     pub shown: String,
     /// The file's path below the folder of `--queries`, as folder names followed by the file name.
@@ -31,7 +31,7 @@ pub enum QueryFileOutcome {
 }
 
 impl QueryFileOutcome {
-    pub fn warning(&self) -> Option<String> {
+    pub fn unused_file_warning(&self) -> Option<String> {
         match self {
             Self::Used { .. } => None,
             Self::LeftOut { file, why } => Some(format!(
@@ -46,12 +46,12 @@ impl QueryProfile {
     pub fn unused_query_file_warnings(&self) -> impl Iterator<Item = String> {
         self.replacements
             .iter()
-            .filter_map(QueryFileOutcome::warning)
+            .filter_map(QueryFileOutcome::unused_file_warning)
     }
 }
 
 pub(super) async fn apply_query_files(
-    files: &[QueryFile],
+    files: &[ReplacementQueryFile],
     profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) {
@@ -66,7 +66,7 @@ pub(super) async fn apply_query_files(
 }
 
 async fn apply_query_file(
-    file: &QueryFile,
+    file: &ReplacementQueryFile,
     profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) -> Result<(), String> {
@@ -109,7 +109,7 @@ async fn apply_query_file(
     }
 }
 
-fn built_in_rule(name: &str) -> Option<(Rule, Vec<String>)> {
+fn built_in_rule(name: &str) -> Option<(RuleMetadata, Vec<String>)> {
     let (file, text) = library::built_in_rule_files()
         .find(|(file, _)| file.strip_prefix("rules/") == Some(name))?;
     profile::header::parse_built_in_rule_header(file, text).map(|(rule, needs, _)| (rule, needs))
@@ -120,13 +120,13 @@ fn built_in_rule(name: &str) -> Option<(Rule, Vec<String>)> {
 fn parse_replacement_rule(
     file: &str,
     text: &str,
-    built_in: Rule,
+    built_in: RuleMetadata,
     needs: Vec<String>,
 ) -> Result<CustomRule, String> {
     let id = built_in.id.clone();
     let (rule, needs) = profile::header::parse_built_in_rule_header(file, text)
         .map_or((built_in, needs), |(rule, needs, _)| (rule, needs));
-    let rule = Rule {
+    let rule = RuleMetadata {
         id,
         file: file.to_owned(),
         ..rule
@@ -149,7 +149,7 @@ async fn replace_rule(
         .map_err(|why| why.to_string())?;
     profile.rules_off.retain(|(rule, _)| rule.id != own.rule.id);
     let file = PreparedRule {
-        coverage: own.row_coverage(),
+        coverage: own.rows_checked_per_run(),
         rule: own.rule,
         needs: own.needs,
         checked,
@@ -173,7 +173,7 @@ async fn check_replacement_query(
     built_in: &Checked,
     reading: &mut impl Database,
 ) -> Result<Checked, String> {
-    let passed = gate::validate_sql(SqlTextKind::Query, text)
+    let passed = gate::validate_sql(UserSqlKind::Query, text)
         .map_err(|refused| format!("line {}: {}", refused.at.line, refused.why))?;
     let volatile = statement::find_volatile_call(&passed.calls, reading).await;
     if let Some(call) = volatile.map_err(|why| why.to_string())? {
@@ -182,7 +182,7 @@ async fn check_replacement_query(
             call.at.line, call.name
         ));
     }
-    let checked = built_in.with_replaced_sql(file, passed.text.trim());
+    let checked = built_in.with_other_file_and_sql(file, passed.text.trim());
     let wanted = reading
         .describe(built_in)
         .await
@@ -206,7 +206,7 @@ async fn check_replacement_query(
     }
 }
 
-/// Lists the wanted columns that are absent or have another type, each with its type.
+/// Returns the expected result columns that a query lacks or returns with another type, each with its expected type.
 fn missing_or_mistyped_columns(
     wanted: &ResultColumnTypes,
     found: &ResultColumnTypes,

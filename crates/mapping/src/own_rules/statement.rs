@@ -7,14 +7,15 @@ use crate::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::rule::MAX_VIOLATIONS_PER_RULE;
 
-/// The SQL that wraps a custom rule's query. `given` declares the types of the parameters that the query does not use.
-/// No mapped relation is put in front of the query, so every table name means the team's own table.
-const RULE_WRAPPER_SQL: &str = "SELECT {columns} FROM ({query}) AS own, \
+/// The SQL template that wraps a custom rule's query; its subquery `given` declares the types of the parameters that
+/// the query does not use. It has no WITH list of mapped relations, so every table name in the query means the user's
+/// real table.
+const CUSTOM_RULE_WRAPPER_SQL: &str = "SELECT {columns} FROM ({query}) AS own, \
     (SELECT $1::timestamptz AS since, $2::timestamptz AS until, $3::jsonb AS policy) AS given LIMIT {limit}";
 
 /// The query for the position of the first volatile function among the names in `$2`, looked up in the schemas `$1` or
 /// on the search path.
-const FIRST_VOLATILE_FUNCTION_SQL: &str = "SELECT c.nth - 1 AS nth \
+const FIND_FIRST_VOLATILE_FUNCTION_SQL: &str = "SELECT c.nth - 1 AS nth \
     FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS c (schema, name, nth) \
     WHERE EXISTS (SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
         WHERE f.proname = c.name AND f.provolatile = 'v' \
@@ -25,7 +26,7 @@ const FIRST_VOLATILE_FUNCTION_SQL: &str = "SELECT c.nth - 1 AS nth \
 const RULE_RESULT_TEXT_COLUMNS: &[&str] =
     &["scope", "key", "order_id", "payment_id", "ref", "currency"];
 
-const OTHER_RULE_RESULT_COLUMNS: &[&str] = &["amount", "amount_major", "at", "detail"];
+const REMAINING_ALLOWED_RESULT_COLUMNS: &[&str] = &["amount", "amount_major", "at", "detail"];
 
 const INTEGER_TYPES: &[&str] = &["int2", "int4", "int8"];
 
@@ -73,7 +74,7 @@ pub(super) async fn find_volatile_call<'c>(
         .unzip();
     let given = [schemas, names];
     let position: Option<usize> = reading
-        .fetch_positions(FIRST_VOLATILE_FUNCTION_SQL, &given)
+        .fetch_positions(FIND_FIRST_VOLATILE_FUNCTION_SQL, &given)
         .await?
         .pop();
     Ok(position.and_then(|position| calls.get(position)))
@@ -81,11 +82,11 @@ pub(super) async fn find_volatile_call<'c>(
 
 fn wrap_rule_query(own: &CustomRule, columns: &str) -> Checked {
     // The query goes in last, so that nothing in its text is replaced.
-    let sql = RULE_WRAPPER_SQL
+    let sql = CUSTOM_RULE_WRAPPER_SQL
         .replace("{columns}", columns)
         .replace("{limit}", &MAX_VIOLATIONS_PER_RULE.to_string())
         .replace("{query}", own.query.text.trim());
-    Checked::from_generated_sql(&own.rule.file, sql, RULE_WRAPPER_SQL)
+    Checked::from_generated_sql(&own.rule.file, sql, CUSTOM_RULE_WRAPPER_SQL)
 }
 
 /// Returns the first result column of a custom rule that cannot be shown, and what to write instead.
@@ -110,12 +111,12 @@ fn find_invalid_column(columns: &ResultColumnTypes) -> Option<(&str, String)> {
             "amount" | "amount_major" if !columns.contains_key("currency") => format!(
                 "column `{name}` needs a column `currency` beside it. Add one, such as 'EUR' AS currency"
             ),
-            known if RULE_RESULT_TEXT_COLUMNS.contains(&known) || OTHER_RULE_RESULT_COLUMNS.contains(&known) => {
+            known if RULE_RESULT_TEXT_COLUMNS.contains(&known) || REMAINING_ALLOWED_RESULT_COLUMNS.contains(&known) => {
                 return None;
             }
             _ => format!(
                 "a rule cannot return a column `{name}`. Remove it, or name it with AS as one of {}",
-                [RULE_RESULT_TEXT_COLUMNS, OTHER_RULE_RESULT_COLUMNS].concat().join(", ")
+                [RULE_RESULT_TEXT_COLUMNS, REMAINING_ALLOWED_RESULT_COLUMNS].concat().join(", ")
             ),
         };
         Some((name.as_str(), message))
@@ -152,8 +153,8 @@ fn rule_result_select_list(columns: &ResultColumnTypes) -> String {
     list.join(", ")
 }
 
-/// Adds a line number of the rule file to a database error. The line is the first one that contains the name which the
-/// server rejected.
+/// Adds a line number to the database error of a custom rule. It is the first line of the rule file that contains the
+/// name, such as a table or column, that the server rejected.
 fn add_line_to_error(own: &CustomRule, error: StoreError) -> StoreError {
     let StoreError::Database { meaning, .. } = &error else {
         return error;
@@ -171,8 +172,8 @@ fn add_line_to_error(own: &CustomRule, error: StoreError) -> StoreError {
     invalid_rule_error(own, line, &format!("{message}. Correct the query"))
 }
 
-/// Builds the error for a wrong rule. It is not `CannotAnswer`, which would show the rule as off, because a wrong rule
-/// must be shown as NOT KNOWN.
+/// Builds the error for an invalid custom rule. The error is not `CannotAnswer`, which would show the rule as switched
+/// off, because an invalid rule must be shown as NOT KNOWN.
 fn invalid_rule_error(own: &CustomRule, line: usize, message: &str) -> StoreError {
     StoreError::WrongRule {
         file: own.rule.file.clone(),

@@ -5,7 +5,9 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::finish::{self, DirectWriteAction};
 use crate::install::GeneratedInstallSql;
-use crate::profile::{QueryProfile, RuleEnforcingIndex, SchemaInstallLevel, WriteCapabilities};
+use crate::profile::{
+    QueryProfile, SchemaInstallLevel, UniqueIndexEnforcingRule, WriteCapabilities,
+};
 use crate::template::QueryTemplates;
 use crate::vet::referenced_table_names;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
@@ -13,12 +15,12 @@ use monitor::snapshot::Signal;
 use payments::application::FinishViaApplicationConfig;
 use payments::live::ReconciliationStateKeyFormat;
 use payments::rule::PAYMENT_VS_ORDER_RULE_IDS;
-use payments::terms::{DirectWriteSupport, OrderPaymentModel, TableMappingVersion};
+use payments::terms::{OrderPaymentModel, ServiceRowWriteSupport, TableMappingVersion};
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
 
 /// The parts of the table mapping that each monitored count, such as stuck records, needs.
-const MAPPINGS_REQUIRED_PER_SIGNAL: &[(Signal, &str)] = &[
+const MAPPING_NEEDED_PER_MONITORED_COUNT: &[(Signal, &str)] = &[
     (Signal::Stuck, "idempotency_keys.in_progress"),
     (
         Signal::Unknown,
@@ -29,8 +31,9 @@ const MAPPINGS_REQUIRED_PER_SIGNAL: &[(Signal, &str)] = &[
     (Signal::Escalated, "installed"),
 ];
 
-/// The number of profiles that are cached. Databases with the same tables share the SQL texts of one profile.
-const PROFILE_CACHE_SIZE: usize = 4;
+/// The number of query profiles (sets of generated SQL queries) that are cached. Databases with the same tables share
+/// one profile.
+const MAX_CACHED_QUERY_PROFILES: usize = 4;
 
 /// Returns the queries and rules for a schema. Each one that cannot run on that schema has a sentence that says why.
 pub(crate) fn cached_query_profile(schema: &Schema, installed: SchemaInstallLevel) -> QueryProfile {
@@ -43,17 +46,17 @@ pub(crate) fn cached_query_profile(schema: &Schema, installed: SchemaInstallLeve
     if let Some((_, _, profile)) = lock().iter().find(is_same) {
         return profile.clone();
     }
-    let profile = generate_query_profile(schema, installed);
+    let profile = generate_queries_for_schema(schema, installed);
     let mut written = lock();
     written.insert(0, (schema.clone(), installed, profile.clone()));
-    written.truncate(PROFILE_CACHE_SIZE);
+    written.truncate(MAX_CACHED_QUERY_PROFILES);
     profile
 }
 
-fn generate_query_profile(schema: &Schema, installed: SchemaInstallLevel) -> QueryProfile {
+fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -> QueryProfile {
     let templates = QueryTemplates::new(schema, installed);
     let mut profile = QueryProfile::new(|file| templates.render_file(file), installed);
-    let off = MAPPINGS_REQUIRED_PER_SIGNAL
+    let off = MAPPING_NEEDED_PER_MONITORED_COUNT
         .iter()
         .filter_map(|(signal, roles)| {
             Some((*signal, templates.check_template_condition(roles).err()?))
@@ -79,7 +82,7 @@ fn generate_query_profile(schema: &Schema, installed: SchemaInstallLevel) -> Que
         file.proof = file
             .proof
             .as_ref()
-            .and_then(|proof| index_with_real_column_names(schema, proof));
+            .and_then(|proof| resolve_rule_index_columns(schema, proof));
     }
     profile.name.clone_from(&schema.mapping.name);
     profile.order_paid = schema.mapping.payments_per_order();
@@ -95,8 +98,8 @@ fn generate_query_profile(schema: &Schema, installed: SchemaInstallLevel) -> Que
             .filter(|name| schema.catalog.contains_key(name))
             .collect()
     };
-    profile.terms = write_capabilities(schema);
-    profile.direct_writes = direct_write_support(schema);
+    profile.terms = direct_write_capabilities(schema);
+    profile.direct_writes = determine_direct_write_support(schema);
     profile.application = finish::application_mark_paid_config(&schema.mapping).cloned();
     profile.version = (installed == SchemaInstallLevel::Current).then(|| mapping_version(schema));
     profile
@@ -112,9 +115,10 @@ fn mapping_version(schema: &Schema) -> TableMappingVersion {
     }
 }
 
-/// Returns whether a `[finish]` section would be accepted. Idempotency records and payments must be ordinary tables on
-/// one server, and the application must not be configured to mark payments as paid itself.
-fn direct_write_support(schema: &Schema) -> DirectWriteSupport {
+/// Returns whether the table mapping could have a `[finish]` section, with which a resume writes the rows directly. For
+/// that, idempotency records and payments must be ordinary tables on one server, and the application must not be
+/// configured to mark payments as paid itself.
+fn determine_direct_write_support(schema: &Schema) -> ServiceRowWriteSupport {
     let is_ordinary = |table: &RelationMapping| {
         let found = schema.catalog.get(&table.from);
         found.is_some_and(|found| found.is_table)
@@ -125,15 +129,15 @@ fn direct_write_support(schema: &Schema) -> DirectWriteSupport {
     let has_own_step = finish::application_mark_paid_config(&schema.mapping).is_some();
     if !has_own_step && schema.direct_writes_disabled_reason().is_none() && written.all(is_ordinary)
     {
-        DirectWriteSupport::Possible {
+        ServiceRowWriteSupport::Possible {
             schema: schema.mapping.name.clone(),
         }
     } else {
-        DirectWriteSupport::Impossible
+        ServiceRowWriteSupport::Impossible
     }
 }
 
-fn write_capabilities(schema: &Schema) -> WriteCapabilities {
+fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
     let orders = match schema.mapping.payments_per_order() {
         _ if schema
             .require_mapped("payments.order_id")
@@ -146,25 +150,25 @@ fn write_capabilities(schema: &Schema) -> WriteCapabilities {
         PaymentsAllowedPerOrder::Several => OrderPaymentModel::PaidSeveralTimes,
     };
     WriteCapabilities {
-        adopt: finish::direct_write_effects(schema, DirectWriteAction::Adopt),
-        fail: finish::direct_write_effects(schema, DirectWriteAction::Fail),
-        hold: finish::find_table_with_lease(schema).filter(|_| {
+        adopt: finish::describe_direct_write_effects(schema, DirectWriteAction::Adopt),
+        fail: finish::describe_direct_write_effects(schema, DirectWriteAction::Fail),
+        hold: finish::find_table_with_lease_columns(schema).filter(|_| {
             !finish::direct_write_statements(schema, DirectWriteAction::Hold).is_empty()
         }),
         orders,
         payment_row: finish::payment_row_insert_timing(schema),
         staging_charges: schema.charge_modes_allowed_in_staging(),
-        worker_life: Some(Seconds(schema.worker_seconds_after_lease_end()))
+        worker_life: Some(Seconds(schema.max_worker_seconds_past_lease()))
             .filter(|life| life.0 > 0),
     }
 }
 
 /// Returns the unique index that would enforce a rule, with its relation and column roles replaced by the team's own
 /// table and column names.
-fn index_with_real_column_names(
+fn resolve_rule_index_columns(
     schema: &Schema,
-    proof: &RuleEnforcingIndex,
-) -> Option<RuleEnforcingIndex> {
+    proof: &UniqueIndexEnforcingRule,
+) -> Option<UniqueIndexEnforcingRule> {
     let relation: Relation = proof.table.parse().ok()?;
     let table = schema.table(relation).filter(|table| !table.is_select())?;
     // An index without the provider proves more than one with it. Every other role must be a column.
@@ -187,7 +191,7 @@ fn index_with_real_column_names(
             _ => String::new(),
         },
     };
-    Some(RuleEnforcingIndex {
+    Some(UniqueIndexEnforcingRule {
         table: table.from.clone(),
         columns: columns.collect::<Option<_>>()?,
         only,

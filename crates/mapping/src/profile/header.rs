@@ -1,12 +1,12 @@
 //! Parses the header of a built-in rule: its comment lines of the form `-- key: value`.
 
-use super::RuleEnforcingIndex;
-use payments::rule::Rule;
+use super::UniqueIndexEnforcingRule;
+use payments::rule::RuleMetadata;
 use payments::time::Seconds;
 
 /// The content of a built-in rule's header: the rule, the settings that it needs, and the unique index that enforces
 /// it.
-pub(crate) type BuiltInRuleHeader = (Rule, Vec<String>, Option<RuleEnforcingIndex>);
+pub(crate) type BuiltInRuleHeader = (RuleMetadata, Vec<String>, Option<UniqueIndexEnforcingRule>);
 
 /// Parses a built-in rule's header. Returns `None` if the header is incomplete.
 pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<BuiltInRuleHeader> {
@@ -21,7 +21,7 @@ pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<Built
     let severity = describe("severity")?.parse().ok()?;
     let (id, sentence, next) = (owned("id")?, owned("sentence")?, owned("next")?);
     let cadence = Seconds(describe("cadence")?.strip_suffix('s')?.parse().ok()?);
-    let rule = Rule {
+    let rule = RuleMetadata {
         id,
         sentence,
         severity,
@@ -40,11 +40,11 @@ pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<Built
 }
 
 /// Parses an index that is written as `table (column, …) WHERE condition`.
-fn parse_enforcing_index(text: &str) -> Option<RuleEnforcingIndex> {
+fn parse_enforcing_index(text: &str) -> Option<UniqueIndexEnforcingRule> {
     let (index, only) = text.split_once(" WHERE ")?;
     let (table, columns) = index.strip_suffix(')')?.split_once(" (")?;
     let columns = columns.split(", ").map(str::to_owned).collect();
-    Some(RuleEnforcingIndex {
+    Some(UniqueIndexEnforcingRule {
         table: table.to_owned(),
         columns,
         only: only.to_owned(),
@@ -58,7 +58,7 @@ mod tests {
     use payments::policy::RuleParameters;
 
     #[test]
-    fn the_header_of_every_shipped_rule_is_whole() {
+    fn every_built_in_rule_has_a_valid_header() {
         let policy = serde_json::to_value(RuleParameters::default()).unwrap();
         for (file, text) in library::built_in_rule_files() {
             let (rule, needs, _) = parse_built_in_rule_header(file, text)

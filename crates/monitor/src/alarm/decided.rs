@@ -12,7 +12,7 @@ use crate::approvals::pending_resume_decisions;
 use crate::snapshot::{Signal, Snapshot};
 use guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, WAITING_FOR_SERVICE};
 use payments::ids::RecordId;
-use payments::money::Count;
+use payments::money::ExactOrCappedCount;
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::time;
@@ -43,8 +43,8 @@ pub(super) fn downgrade_alarms_awaiting_service(snapshot: &Snapshot, alarms: &mu
     alarms.extend(waiting_for_service_alarm(snapshot));
 }
 
-/// Returns true if an operator has decided the outcome of every payment in this monitored count. Returns false if the
-/// count or the list of payments is not available.
+/// Returns true if an operator has decided the outcome of every payment that the health signal `signal` counts. Returns
+/// false if the count or the list of payments is not available.
 fn has_decision_for_every_payment(
     snapshot: &Snapshot,
     signal: Signal,
@@ -56,7 +56,7 @@ fn has_decision_for_every_payment(
         Signal::Outbox | Signal::Webhooks | Signal::Escalated | Signal::Xmin => return false,
     };
     let count = snapshot.signal_count(signal).map(|counted| counted.count);
-    let (Some(Count::Exactly(count)), Some(list)) = (count, list.value()) else {
+    let (Some(ExactOrCappedCount::Exactly(count)), Some(list)) = (count, list.value()) else {
         return false;
     };
     let is_decided = |record: &&Record| decided.contains(&record.id);

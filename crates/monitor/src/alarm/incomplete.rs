@@ -5,7 +5,7 @@
 
 use super::{Alarm, Level};
 use crate::snapshot::{Signal, SignalCount, Snapshot};
-use payments::money::{Count, MoneyAtRisk};
+use payments::money::{ExactOrCappedCount, MoneyAtRisk};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 
@@ -43,7 +43,10 @@ pub(super) fn incomplete_data_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
 
 /// Counts the listed stuck or unknown payments, as a fallback when the count query has failed.
 /// Returns `None` if the list is empty.
-pub(super) fn count_listed_payments(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount> {
+pub(super) fn fallback_count_from_payment_list(
+    snapshot: &Snapshot,
+    signal: Signal,
+) -> Option<SignalCount> {
     let found: Vec<&Record> = match signal {
         Signal::Stuck => snapshot.stuck.value()?.iter().collect(),
         Signal::Unknown => {
@@ -56,7 +59,7 @@ pub(super) fn count_listed_payments(snapshot: &Snapshot, signal: Signal) -> Opti
     };
     Some(SignalCount {
         signal,
-        count: Count::Exactly(u64::try_from(found.len()).unwrap_or(u64::MAX)),
+        count: ExactOrCappedCount::Exactly(u64::try_from(found.len()).unwrap_or(u64::MAX)),
         money: found
             .iter()
             .filter_map(|record| record.money.clone())
@@ -76,7 +79,7 @@ pub(super) fn money_at_risk(snapshot: &Snapshot) -> MoneyAtRisk {
         let counted = snapshot
             .signal_count(signal)
             .cloned()
-            .or_else(|| count_listed_payments(snapshot, signal));
+            .or_else(|| fallback_count_from_payment_list(snapshot, signal));
         counted.map(|count| count.money).unwrap_or_default()
     };
     MoneyAtRisk {

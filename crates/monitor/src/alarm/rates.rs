@@ -24,7 +24,7 @@ const MIN_SPIKE_SHARE_PER_MILLE: u64 = 50;
 /// spike.
 const SPIKE_RISE_FACTOR: u64 = 3;
 /// The minimum number of responses that the previous hour needs to serve as a baseline.
-const MIN_BASELINE_RESPONSES: u64 = 100;
+const MIN_RESPONSES_IN_BASELINE_HOUR: u64 = 100;
 /// The number of 422 responses for a single idempotency key that raises an alarm.
 const SINGLE_KEY_422_THRESHOLD: u64 = 5;
 
@@ -37,7 +37,7 @@ enum SpikeReason {
     /// The share of errors is several times that of the previous hour. The value is the earlier
     /// share, in tenths of a percent.
     Rose(u64),
-    /// Requests with one idempotency key of this client were refused repeatedly.
+    /// The client with this scope had requests refused repeatedly for one and the same idempotency key.
     OneKey(Scope),
     /// Most of the refused requests came from this client.
     OneClient(Scope),
@@ -51,8 +51,8 @@ pub(super) fn payload_mismatch_alarm(
     let rates = snapshot.rates.value()?;
     let (now, pick) = (snapshot.db_now, |minute: ResponseCounts| minute.mismatch);
     let why = match normals.get("422") {
-        Some(normal) => spike_above_threshold(rates, now, pick, *normal),
-        None => spike_versus_previous_hour(rates, now, pick)
+        Some(normal) => detect_error_rate_above_threshold(rates, now, pick, *normal),
+        None => detect_rise_over_previous_hour(rates, now, pick)
             .or_else(|| spike_from_one_client(rates, now, snapshot.offenders.value()?)),
     }?;
     let next = "Tab 4 shows the client. Ask its team to use a new key for each payment. If rule I15 is \
@@ -78,8 +78,8 @@ pub(super) fn key_conflict_alarms(
     let found = snapshot.rates.value().and_then(|rates| {
         let pick = |minute: ResponseCounts| minute.conflict;
         let why = match normals.get("409") {
-            Some(normal) => spike_above_threshold(rates, now, pick, *normal),
-            None => spike_versus_previous_hour(rates, now, pick),
+            Some(normal) => detect_error_rate_above_threshold(rates, now, pick, *normal),
+            None => detect_rise_over_previous_hour(rates, now, pick),
         }?;
         let next = "Tab 4 shows which clients retry which keys. Do not touch records whose lease is \
          still active.";
@@ -96,7 +96,7 @@ pub(super) fn key_conflict_alarms(
     found.into_iter()
 }
 
-fn spike_above_threshold(
+fn detect_error_rate_above_threshold(
     rates: &ResponseCountsPerMinute,
     now: Instant,
     pick: fn(ResponseCounts) -> u64,
@@ -107,7 +107,7 @@ fn spike_above_threshold(
         .then_some(SpikeReason::AboveNormal(normal))
 }
 
-fn spike_versus_previous_hour(
+fn detect_rise_over_previous_hour(
     rates: &ResponseCountsPerMinute,
     now: Instant,
     pick: fn(ResponseCounts) -> u64,
@@ -116,7 +116,9 @@ fn spike_versus_previous_hour(
         rates.sum_within_window(SPIKE_WINDOW, now),
         rates.sum_before_window(SPIKE_WINDOW, now),
     );
-    if earlier.requests < MIN_BASELINE_RESPONSES || !exceeds_spike_minimums(sum, pick) {
+    if earlier.requests < MIN_RESPONSES_IN_BASELINE_HOUR
+        || !reaches_spike_count_and_share(sum, pick)
+    {
         return None;
     }
     let before = earlier.per_mille_of_requests(pick(earlier))?;
@@ -144,13 +146,13 @@ fn spike_from_one_client(
     }
     let all = clients.values().copied().fold(0, u64::saturating_add);
     let (client, count) = clients.into_iter().max_by_key(|(_, count)| *count)?;
-    (exceeds_spike_minimums(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
+    (reaches_spike_count_and_share(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
         .then(|| SpikeReason::OneClient(client.clone()))
 }
 
 /// Returns true if both the number of errors and their share of all responses are high enough for
 /// an alarm.
-fn exceeds_spike_minimums(sum: ResponseCounts, pick: fn(ResponseCounts) -> u64) -> bool {
+fn reaches_spike_count_and_share(sum: ResponseCounts, pick: fn(ResponseCounts) -> u64) -> bool {
     pick(sum) >= MIN_SPIKE_RESPONSES
         && sum
             .per_mille_of_requests(pick(sum))
@@ -222,7 +224,10 @@ mod tests {
 
     /// Builds response rates from two `(requests, errors)` pairs: one for the last minute, and one
     /// for a minute half an hour ago.
-    fn rates(last: (u64, u64), earlier: (u64, u64)) -> ResponseCountsPerMinute {
+    fn rates_now_and_half_hour_ago(
+        last: (u64, u64),
+        earlier: (u64, u64),
+    ) -> ResponseCountsPerMinute {
         let mut rates = ResponseCountsPerMinute::default();
         for ((requests, mismatch), ago) in [(last, 60), (earlier, 1800)] {
             let counts = ResponseCounts {
@@ -236,7 +241,7 @@ mod tests {
         rates
     }
 
-    fn offender(scope: &str, key: &str, mismatches: u64) -> RejectedClient {
+    fn client_with_422_responses(scope: &str, key: &str, mismatches: u64) -> RejectedClient {
         let (scope, key) = (Scope::new(scope), Some(Key::new(key)));
         RejectedClient {
             scope,
@@ -249,64 +254,107 @@ mod tests {
     }
 
     #[test]
-    fn a_normal_that_is_given_decides() {
+    fn configured_threshold_decides_what_counts_as_spike() {
         let pick = |minute: ResponseCounts| minute.mismatch;
         assert_eq!(
-            spike_above_threshold(&rates((400, 40), (0, 0)), now(), pick, 50),
+            detect_error_rate_above_threshold(
+                &rates_now_and_half_hour_ago((400, 40), (0, 0)),
+                now(),
+                pick,
+                50
+            ),
             Some(SpikeReason::AboveNormal(50))
         );
         assert_eq!(
-            spike_above_threshold(&rates((400, 40), (0, 0)), now(), pick, 100),
+            detect_error_rate_above_threshold(
+                &rates_now_and_half_hour_ago((400, 40), (0, 0)),
+                now(),
+                pick,
+                100
+            ),
             None
         );
         assert_eq!(
-            spike_above_threshold(&rates((12, 9), (0, 0)), now(), pick, 2),
+            detect_error_rate_above_threshold(
+                &rates_now_and_half_hour_ago((12, 9), (0, 0)),
+                now(),
+                pick,
+                2
+            ),
             None,
             "too few to be a spike"
         );
     }
 
     #[test]
-    fn a_rise_needs_an_hour_to_compare_with() {
+    fn spike_is_a_clear_rise_over_a_baseline_from_the_previous_hour() {
         let pick = |minute: ResponseCounts| minute.conflict;
         assert_eq!(
-            spike_versus_previous_hour(&rates((400, 40), (400, 4)), now(), pick),
+            detect_rise_over_previous_hour(
+                &rates_now_and_half_hour_ago((400, 40), (400, 4)),
+                now(),
+                pick
+            ),
             Some(SpikeReason::Rose(10))
         );
         assert_eq!(
-            spike_versus_previous_hour(&rates((400, 40), (400, 20)), now(), pick),
+            detect_rise_over_previous_hour(
+                &rates_now_and_half_hour_ago((400, 40), (400, 20)),
+                now(),
+                pick
+            ),
             None,
             "it is always like that here"
         );
         assert_eq!(
-            spike_versus_previous_hour(&rates((400, 40), (50, 0)), now(), pick),
+            detect_rise_over_previous_hour(
+                &rates_now_and_half_hour_ago((400, 40), (50, 0)),
+                now(),
+                pick
+            ),
             None,
             "nothing to compare with is no rise"
         );
         assert_eq!(
-            spike_versus_previous_hour(&rates((4000, 40), (400, 0)), now(), pick),
+            detect_rise_over_previous_hour(
+                &rates_now_and_half_hour_ago((4000, 40), (400, 0)),
+                now(),
+                pick
+            ),
             None,
             "one in a hundred wakes nobody"
         );
     }
 
     #[test]
-    fn one_key_or_one_client_stands_out() {
+    fn spike_of_422s_is_attributed_to_one_key_or_client() {
         let one_key = [
-            offender("shop-eu", "A", 1),
-            offender("partner-fit", "SESSION", 8),
+            client_with_422_responses("shop-eu", "A", 1),
+            client_with_422_responses("partner-fit", "SESSION", 8),
         ];
-        let found = spike_from_one_client(&rates((4000, 9), (0, 0)), now(), &one_key);
+        let found = spike_from_one_client(
+            &rates_now_and_half_hour_ago((4000, 9), (0, 0)),
+            now(),
+            &one_key,
+        );
         assert_eq!(found, Some(SpikeReason::OneKey(Scope::new("partner-fit"))));
         let ordinary: Vec<RejectedClient> = (0..40)
-            .map(|n| offender("partner-fit", &n.to_string(), 1))
+            .map(|n| client_with_422_responses("partner-fit", &n.to_string(), 1))
             .collect();
         assert_eq!(
-            spike_from_one_client(&rates((2000, 40), (0, 0)), now(), &ordinary),
+            spike_from_one_client(
+                &rates_now_and_half_hour_ago((2000, 40), (0, 0)),
+                now(),
+                &ordinary
+            ),
             None,
             "two in a hundred is an ordinary day"
         );
-        let found = spike_from_one_client(&rates((400, 40), (0, 0)), now(), &ordinary);
+        let found = spike_from_one_client(
+            &rates_now_and_half_hour_ago((400, 40), (0, 0)),
+            now(),
+            &ordinary,
+        );
         assert_eq!(
             found,
             Some(SpikeReason::OneClient(Scope::new("partner-fit")))

@@ -4,7 +4,7 @@
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
 use payments::money::Totals;
-use payments::settlement::{Break, BreakKind};
+use payments::settlement::{BreakKind, SettlementBreak};
 
 const SETTLEMENT_ALARM_KEY: &str = "settlement";
 
@@ -17,7 +17,8 @@ pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
         .iter()
         .map(|one| one.at.unwrap_or(one.first_seen))
         .min()?;
-    let is_unrecorded = |one: &Break| matches!(one.kind, BreakKind::Orphan | BreakKind::Duplicate);
+    let is_unrecorded =
+        |one: &SettlementBreak| matches!(one.kind, BreakKind::Orphan | BreakKind::Duplicate);
     let level = if open.iter().any(is_unrecorded) {
         Level::Critical
     } else {
@@ -28,7 +29,7 @@ pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
         _ => format!("{} settlement breaks are open", all.break_count_label()),
     };
     let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
-    let money = |one: &Break| one.theirs.clone().or_else(|| one.ours.clone());
+    let money = |one: &SettlementBreak| one.theirs.clone().or_else(|| one.ours.clone());
     let money: Totals = open.iter().filter_map(money).collect();
     let consequence = if all.is_truncated && !money.is_empty() {
         format!("At least {money} is affected.")
@@ -46,7 +47,7 @@ pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
 impl Alarm {
     /// Returns true if this alarm is about differences between the settlement reports and the
     /// database.
-    pub fn is_settlement(&self) -> bool {
+    pub fn is_about_settlement_breaks(&self) -> bool {
         self.key == SETTLEMENT_ALARM_KEY
     }
 }

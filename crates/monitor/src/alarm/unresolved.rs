@@ -2,15 +2,15 @@
 //! payment once.
 
 use super::{Alarm, Level, incomplete};
-use crate::cause::DAY;
+use crate::cause::ONE_DAY;
 use crate::snapshot::{Signal, Snapshot};
-use payments::money::{Count, MoneyAtRisk};
+use payments::money::{ExactOrCappedCount, MoneyAtRisk};
 use payments::time::{Instant, Seconds};
 
 /// The time window that is searched for 409 responses. Spike detection uses the same window.
 const CONFLICT_SEARCH_WINDOW: Seconds = Seconds(300);
 
-/// The end of the alarm's summary if no idempotency record is stuck.
+/// The text that ends the summary of the alarm for unresolved payments if no idempotency record is stuck.
 pub const UNKNOWN_OUTCOME_SUFFIX: &str = "with unknown outcome";
 
 /// The first sentence of the alarm's consequence text, as long as the provider has not been asked.
@@ -76,7 +76,7 @@ pub(super) fn unresolved_payments_alarm(
         .filter_map(|alarm| alarm.since)
         .min();
     let (day, today) = (
-        DAY.before(snapshot.db_now),
+        ONE_DAY.before(snapshot.db_now),
         estimate_incident_start(snapshot),
     );
     let older = if today.is_some() && oldest.is_some_and(|at| at <= day) {
@@ -101,7 +101,7 @@ pub(super) fn unresolved_payments_alarm(
 /// Estimates when the incident began, as the creation time of the oldest unresolved record of the
 /// last 24 hours. Older records are ignored.
 fn estimate_incident_start(snapshot: &Snapshot) -> Option<Instant> {
-    let day = DAY.before(snapshot.db_now);
+    let day = ONE_DAY.before(snapshot.db_now);
     let listed = snapshot
         .stuck
         .value()
@@ -121,18 +121,21 @@ enum CountSource {
     List,
 }
 
-fn signal_count_and_source(snapshot: &Snapshot, signal: Signal) -> (Count, CountSource) {
+fn signal_count_and_source(
+    snapshot: &Snapshot,
+    signal: Signal,
+) -> (ExactOrCappedCount, CountSource) {
     match snapshot.signal_count(signal) {
         Some(counted) => (counted.count, CountSource::Count),
         None => (
-            incomplete::count_listed_payments(snapshot, signal)
-                .map_or(Count::Exactly(0), |counted| counted.count),
+            incomplete::fallback_count_from_payment_list(snapshot, signal)
+                .map_or(ExactOrCappedCount::Exactly(0), |counted| counted.count),
             CountSource::List,
         ),
     }
 }
 
-fn format_count_or_lower_bound((count, source): (Count, CountSource)) -> String {
+fn format_count_or_lower_bound((count, source): (ExactOrCappedCount, CountSource)) -> String {
     match source {
         CountSource::Count => count.to_string(),
         CountSource::List => format!("{count}+"),

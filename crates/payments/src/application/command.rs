@@ -9,7 +9,7 @@ use crate::time::{self, Seconds};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FinishCommandTemplate {
-    /// The program has no placeholder, so no row can choose it.
+    /// The program to run. It may not contain a placeholder, so that the data in a row can never choose the program.
     pub program: String,
     pub arguments: Vec<Template>,
     pub timeout: Seconds,
@@ -17,7 +17,7 @@ pub struct FinishCommandTemplate {
 
 /// A command with every value filled in. It is run without a shell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CommandLine {
+pub struct ExternalResumeCommand {
     pub program: String,
     pub arguments: Vec<String>,
     pub timeout: Seconds,
@@ -55,7 +55,7 @@ impl FinishCommandTemplate {
     pub(super) fn fill_placeholders(
         &self,
         values: PlaceholderValues<'_>,
-    ) -> Result<CommandLine, CommandNotRunnable> {
+    ) -> Result<ExternalResumeCommand, CommandNotRunnable> {
         let argument = |template: &Template| {
             let text = template
                 .fill_placeholders(values)
@@ -68,7 +68,7 @@ impl FinishCommandTemplate {
             }
         };
         let arguments = self.arguments.iter().map(argument);
-        Ok(CommandLine {
+        Ok(ExternalResumeCommand {
             program: self.program.clone(),
             arguments: arguments.collect::<Result<_, _>>()?,
             timeout: self.timeout,
@@ -77,7 +77,7 @@ impl FinishCommandTemplate {
 }
 
 /// Quotes the words as a POSIX shell needs them, so that their boundaries are visible and the line can be pasted.
-impl fmt::Display for CommandLine {
+impl fmt::Display for ExternalResumeCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let words = std::iter::once(&self.program).chain(&self.arguments);
         let quoted: Vec<String> = words.map(|word| shell_quote_word(word)).collect();

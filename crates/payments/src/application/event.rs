@@ -8,39 +8,39 @@ use crate::ids::ProviderRef;
 pub struct ResendableWebhookEvent {
     /// The provider's type of the event, such as `charge.succeeded`.
     pub kind: String,
-    pub id: WebhookEventIdLookup,
-    /// The adapter's instructions for sending an event again.
+    pub id: WebhookEventIdSearchResult,
+    /// The provider adapter's instructions on how to resend a webhook event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub how: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum WebhookEventIdLookup {
+pub enum WebhookEventIdSearchResult {
     Found(String),
-    /// The events that were read do not include it.
+    /// The webhook event was not among the events that were read from the provider.
     NotListed,
-    /// The API key is not permitted to read events.
+    /// The event's id could not be looked up, because the API key is not permitted to read the provider's events.
     Forbidden,
-    /// The events were not read for another reason.
+    /// The provider's events were not read, for a reason other than missing permission.
     NotKnown,
 }
 
 impl ResendableWebhookEvent {
-    pub(super) fn with_unknown_id(kind: &str) -> Self {
+    pub(super) fn with_unknown_event_id(kind: &str) -> Self {
         Self {
             kind: kind.to_owned(),
-            id: WebhookEventIdLookup::NotKnown,
+            id: WebhookEventIdSearchResult::NotKnown,
             how: None,
         }
     }
 
-    pub fn found_id(&self) -> Option<&str> {
+    pub fn event_id_if_found(&self) -> Option<&str> {
         match &self.id {
-            WebhookEventIdLookup::Found(id) => Some(id),
-            WebhookEventIdLookup::NotListed
-            | WebhookEventIdLookup::Forbidden
-            | WebhookEventIdLookup::NotKnown => None,
+            WebhookEventIdSearchResult::Found(id) => Some(id),
+            WebhookEventIdSearchResult::NotListed
+            | WebhookEventIdSearchResult::Forbidden
+            | WebhookEventIdSearchResult::NotKnown => None,
         }
     }
 
@@ -50,14 +50,14 @@ impl ResendableWebhookEvent {
         let kind = &self.kind;
         let unnamed = |note: &str| format!("the {kind} event of {charge} again.{note}");
         let text = match &self.id {
-            WebhookEventIdLookup::Found(id) => format!("event {id} ({kind}) again."),
-            WebhookEventIdLookup::NotListed => {
+            WebhookEventIdSearchResult::Found(id) => format!("event {id} ({kind}) again."),
+            WebhookEventIdSearchResult::NotListed => {
                 unnamed(" Its id was not found; the event may be too old.")
             }
-            WebhookEventIdLookup::Forbidden => {
+            WebhookEventIdSearchResult::Forbidden => {
                 unnamed(" To see the event's id, give the API key permission to read events.")
             }
-            WebhookEventIdLookup::NotKnown => unnamed(""),
+            WebhookEventIdSearchResult::NotKnown => unnamed(""),
         };
         match &self.how {
             Some(how) => format!("{text} {how}"),

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::Observed;
+use crate::evidence::ObservedCharge;
 use crate::record::RecordDetail;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ pub enum Placeholder {
     Currency,
     Scope,
     Key,
-    /// A column of the payment's row.
+    /// The placeholder stands for the value of this column in the payment's row.
     Column(String),
 }
 
@@ -91,7 +91,7 @@ impl fmt::Display for Placeholder {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlaceholderValues<'a> {
     pub detail: &'a RecordDetail,
-    pub charge: &'a Observed,
+    pub charge: &'a ObservedCharge,
 }
 
 impl PlaceholderValues<'_> {
@@ -102,7 +102,13 @@ impl PlaceholderValues<'_> {
         let money = self.charge.money();
         let value = match placeholder {
             Placeholder::Ref => self.charge.provider_ref.to_string(),
-            Placeholder::Event => self.charge.details.event.as_ref()?.found_id()?.to_owned(),
+            Placeholder::Event => self
+                .charge
+                .details
+                .event
+                .as_ref()?
+                .event_id_if_found()?
+                .to_owned(),
             Placeholder::Payment => record.payment.as_ref()?.to_string(),
             Placeholder::Order => order()?,
             Placeholder::OrderCode => facts.order_code.clone()?,

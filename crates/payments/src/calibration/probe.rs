@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strum::VariantArray as _;
 
-use super::{Calibration, ProviderCalibrationReport};
-use crate::evidence::{Mode, Observed};
+use super::{LookUpCalibrationResult, ProviderCalibrationReport};
+use crate::evidence::{LiveOrTestMode, ObservedCharge};
 use crate::ids::{
     Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId,
 };
 use crate::links::{
-    ChargeLinkColumn, ChargeMetadataFields, Links, detect_field_holding_our_id,
+    ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, find_charge_field_matching_column,
     is_plausible_id_field,
 };
 use crate::money::Money;
-use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, Query, Window};
+use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindow};
 use crate::spelling::{OrderIdSimilarity, compare_order_ids};
 use crate::time::{Instant, Seconds};
 
@@ -26,7 +26,7 @@ const CHARGE_TIME_TOLERANCE: Seconds = Seconds(300);
 
 /// A payment that our database shows as paid.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PaidRow {
+pub struct PaidPaymentSample {
     pub id: RecordId,
     pub payment: Option<PaymentId>,
     pub reference: Option<String>,
@@ -43,7 +43,7 @@ pub struct PaidRow {
 /// A charge that was read from the provider by its id, with the fields that may hold our ids.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InspectedCharge {
-    pub charge: Observed,
+    pub charge: ObservedCharge,
     pub fields: ChargeMetadataFields,
     /// The fields for our ids that exist only on an object that wraps the charge, each with that object's kind, such as
     /// `checkout session`.
@@ -63,7 +63,7 @@ pub enum PaidRowLookupOutcome {
     FoundOnlyByStoredId(Box<InspectedCharge>),
     /// The payment row stores no provider id, and an ordinary provider look-up found a charge.
     FoundWithoutId,
-    /// Our reference finds a charge, but one with another id and amount than the row's.
+    /// A look-up by our merchant reference finds a charge, but its id and amount differ from those in the payment row.
     AnotherCharge,
     /// The stored provider id is of a kind that the adapter cannot look up. The string explains why.
     OtherKindOfId(String),
@@ -72,35 +72,36 @@ pub enum PaidRowLookupOutcome {
 }
 
 #[derive(Debug, Clone)]
-pub struct PaidRowTestLookup<'r> {
-    pub row: &'r PaidRow,
+pub struct KnownPaidPaymentLookup<'r> {
+    pub row: &'r PaidPaymentSample,
     pub answer: PaidRowLookupOutcome,
 }
 
-/// The provider and the database for which calibration tests that look-ups find known paid payments.
+/// The provider, database and settings that a calibration tests. Calibration checks that provider look-ups find
+/// payments that are known to be paid.
 #[derive(Debug, Clone)]
 pub struct CalibrationTarget {
     pub provider: ProviderName,
     pub database: String,
     /// The environment variable that holds the provider's API key.
     pub secret_variable: Option<String>,
-    pub key_mode: Option<Mode>,
-    pub declared_mode: Option<Mode>,
+    pub key_mode: Option<LiveOrTestMode>,
+    pub declared_mode: Option<LiveOrTestMode>,
     /// The provider mode (live or test) that the kind of the environment suggests.
-    pub assumed_mode: Option<Mode>,
-    pub declared_links: Links,
-    /// The fields in which the adapter expects our ids by default.
-    pub default_links: Links,
+    pub assumed_mode: Option<LiveOrTestMode>,
+    pub declared_links: ChargeFieldLinks,
+    /// The fields of the provider's charges in which the adapter expects our ids by default.
+    pub default_links: ChargeFieldLinks,
     /// Whether the provider's adapter says in which fields of a charge a merchant may put ids.
     pub learns_links: bool,
     /// Whether provider look-ups rely on listing charges by time.
     pub proves_by_time: bool,
 }
 
-/// Chooses which of the newest paid payment rows to look up at the provider. Rows with a stored id are preferred, and
-/// each order counts once. The first [`CALIBRATION_SAMPLE_SIZE`] are looked up, and the others may show further
-/// locations.
-pub fn choose_paid_rows_to_look_up(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
+/// Chooses which of the newest paid payment rows to look up at the provider, preferring rows with a stored provider id
+/// and taking one row per order. Only the first [`CALIBRATION_SAMPLE_SIZE`] are looked up; the others may reveal
+/// further merchant locations.
+pub fn choose_paid_rows_to_look_up(mut rows: Vec<PaidPaymentSample>) -> Vec<PaidPaymentSample> {
     // Nobody is charged for a free order.
     rows.retain(|row| row.money.as_ref().is_none_or(|money| money.minor > 0));
     if rows.iter().any(|row| row.provider_ref.is_some()) {
@@ -115,7 +116,7 @@ pub fn choose_paid_rows_to_look_up(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
     rows
 }
 
-impl PaidRow {
+impl PaidPaymentSample {
     pub fn link_column_value(&self, column: ChargeLinkColumn) -> Option<&str> {
         match column {
             ChargeLinkColumn::OrderCode => self.order_code.as_deref(),
@@ -127,7 +128,10 @@ impl PaidRow {
     }
 
     /// Returns the look-up that would be made if this payment were stuck and had no provider id.
-    pub fn lookup_without_provider_id(&self, links: &Links) -> Query {
+    pub fn provider_query_without_charge_id(
+        &self,
+        links: &ChargeFieldLinks,
+    ) -> ProviderLookUpQuery {
         let sent = |linked, usual| {
             self.link_column_value(if links.has_link_for_column(linked) {
                 linked
@@ -135,7 +139,7 @@ impl PaidRow {
                 usual
             })
         };
-        Query {
+        ProviderLookUpQuery {
             id: self.id.clone(),
             provider_ref: None,
             provider_key: self.provider_key.clone(),
@@ -150,14 +154,14 @@ impl PaidRow {
         }
     }
 
-    fn charge_search_window(&self) -> Window {
-        Window {
+    fn charge_search_window(&self) -> TimeWindow {
+        TimeWindow {
             from: self.created_at,
             to: DEFAULT_CHARGE_REQUEST_WINDOW.after(self.changed_at),
         }
     }
 
-    fn label(&self) -> String {
+    fn label_for_messages(&self) -> String {
         match (&self.provider_ref, &self.payment) {
             (Some(id), _) => id.to_string(),
             (None, Some(payment)) => format!("payment {payment}"),
@@ -166,15 +170,15 @@ impl PaidRow {
     }
 }
 
-impl<'r> PaidRowTestLookup<'r> {
-    pub fn unanswered(row: &'r PaidRow, why: String) -> Self {
+impl<'r> KnownPaidPaymentLookup<'r> {
+    pub fn without_provider_response(row: &'r PaidPaymentSample, why: String) -> Self {
         Self {
             row,
             answer: PaidRowLookupOutcome::Unanswered(why),
         }
     }
 
-    fn row_and_inspected_charge(&self) -> Option<(&'r PaidRow, &InspectedCharge)> {
+    fn row_with_found_charge(&self) -> Option<(&'r PaidPaymentSample, &InspectedCharge)> {
         match &self.answer {
             PaidRowLookupOutcome::Found(found)
             | PaidRowLookupOutcome::FoundOnlyByStoredId(found) => Some((self.row, found)),
@@ -187,45 +191,46 @@ impl<'r> PaidRowTestLookup<'r> {
     }
 
     pub fn is_found(&self) -> bool {
-        self.row_and_inspected_charge().is_some()
+        self.row_with_found_charge().is_some()
             || self.answer == PaidRowLookupOutcome::FoundWithoutId
     }
 }
 
-type SampledRowAndCharge<'p> = (&'p PaidRow, &'p InspectedCharge);
+type SampledRowAndCharge<'p> = (&'p PaidPaymentSample, &'p InspectedCharge);
 
-/// Learns from the provider's responses which charge fields hold our ids, and decides whether an empty response can be
-/// trusted.
+/// Builds a report from test look-ups of payments that are known to be paid. The report says which charge fields hold
+/// our ids, and whether a response without charges can be trusted.
 pub fn build_calibration_report(
     subject: &CalibrationTarget,
-    probes: &[PaidRowTestLookup<'_>],
+    probes: &[KnownPaidPaymentLookup<'_>],
     now: Instant,
 ) -> ProviderCalibrationReport {
     let pairs: Vec<SampledRowAndCharge<'_>> = probes
         .iter()
-        .filter_map(PaidRowTestLookup::row_and_inspected_charge)
+        .filter_map(KnownPaidPaymentLookup::row_with_found_charge)
         .collect();
     let links = detect_id_fields_from_samples(subject, &pairs);
     let seen_mode = pairs.iter().find_map(|(_, found)| found.charge.mode);
     let mode = seen_mode.or(subject.key_mode);
     let found = probes.iter().filter(|probe| probe.is_found()).count();
     let assumed_mode = subject.assumed_mode.filter(|_| found == 0);
-    let failure = diagnose_wrong_key_mode(subject, mode, subject.declared_mode.or(assumed_mode))
-        .or_else(|| diagnose_missing_charges(subject, probes))
-        .or_else(|| diagnose_wrong_id_field(subject, &pairs))
-        .or_else(|| diagnose_wrong_list_filter(subject, &links, &pairs));
+    let failure =
+        describe_live_or_test_key_mismatch(subject, mode, subject.declared_mode.or(assumed_mode))
+            .or_else(|| diagnose_missing_charges(subject, probes))
+            .or_else(|| diagnose_wrong_id_field(subject, &pairs))
+            .or_else(|| diagnose_wrong_list_filter(subject, &links, &pairs));
     ProviderCalibrationReport {
         database: subject.database.clone(),
         at: now,
         calibration: match failure {
-            Some(why) => Calibration::Failed { why },
-            None if probes.is_empty() => Calibration::NoPaidRows,
-            None => Calibration::Confirmed,
+            Some(why) => LookUpCalibrationResult::Failed { why },
+            None if probes.is_empty() => LookUpCalibrationResult::NoPaidRows,
+            None => LookUpCalibrationResult::Confirmed,
         },
         mode,
         sampled: probes.len(),
         found,
-        misleading_fields: contradicted_default_id_fields(subject, &pairs),
+        misleading_fields: default_id_fields_with_other_values(subject, &pairs),
         objects: used_provider_object_kinds(&links, &pairs),
         locations: pairs
             .iter()
@@ -246,8 +251,8 @@ fn field_matches_column(
     Some(compare_order_ids(sent, row.link_column_value(column)?) != OrderIdSimilarity::Other)
 }
 
-/// Returns true if at least one sampled charge has the column's value in the field, and no charge has a different value
-/// there.
+/// Returns true if at least one sampled charge holds the value of our `column` in its `field`, and no sampled charge
+/// holds a different value in that field.
 fn is_id_field_confirmed(
     pairs: &[SampledRowAndCharge<'_>],
     column: ChargeLinkColumn,
@@ -262,7 +267,7 @@ fn is_id_field_confirmed(
 fn detect_id_fields_from_samples(
     subject: &CalibrationTarget,
     pairs: &[SampledRowAndCharge<'_>],
-) -> Links {
+) -> ChargeFieldLinks {
     let mut links = subject.declared_links.clone();
     if !subject.learns_links {
         return links;
@@ -285,7 +290,7 @@ fn detect_id_fields_from_samples(
             continue;
         };
         let values: Vec<&str> = samples.iter().map(|(_, value)| *value).collect();
-        let field = detect_field_holding_our_id(&samples)
+        let field = find_charge_field_matching_column(&samples)
             .filter(|field| is_plausible_id_field(*column, field, &values));
         if let Some(field) = field {
             links.set(*column, field);
@@ -296,7 +301,7 @@ fn detect_id_fields_from_samples(
 
 /// Returns the charge fields in which the adapter expects our ids by default, but in which this shop sends other
 /// values.
-fn contradicted_default_id_fields(
+fn default_id_fields_with_other_values(
     subject: &CalibrationTarget,
     pairs: &[SampledRowAndCharge<'_>],
 ) -> BTreeSet<String> {
@@ -315,7 +320,7 @@ fn contradicted_default_id_fields(
 }
 
 fn used_provider_object_kinds(
-    links: &Links,
+    links: &ChargeFieldLinks,
     pairs: &[SampledRowAndCharge<'_>],
 ) -> BTreeSet<String> {
     let mut objects = BTreeSet::new();
@@ -336,10 +341,10 @@ fn describe_api_key_setting(subject: &CalibrationTarget) -> String {
     )
 }
 
-fn diagnose_wrong_key_mode(
+fn describe_live_or_test_key_mismatch(
     subject: &CalibrationTarget,
-    seen: Option<Mode>,
-    wanted: Option<Mode>,
+    seen: Option<LiveOrTestMode>,
+    wanted: Option<LiveOrTestMode>,
 ) -> Option<String> {
     let (seen, wanted) = seen.zip(wanted).filter(|(seen, wanted)| seen != wanted)?;
     Some(format!(
@@ -353,7 +358,7 @@ fn diagnose_wrong_key_mode(
 
 fn diagnose_missing_charges(
     subject: &CalibrationTarget,
-    probes: &[PaidRowTestLookup<'_>],
+    probes: &[KnownPaidPaymentLookup<'_>],
 ) -> Option<String> {
     let provider = &subject.provider;
     let mut missing = Vec::new();
@@ -369,23 +374,23 @@ fn diagnose_missing_charges(
                 return Some(format!(
                     "Provider {provider} knows {}, but does not find it by its provider key or payment id. \
                      Check `provider_key` in the mapping and `lookup_by_key` in [providers.{provider}].",
-                    probe.row.label()
+                    probe.row.label_for_messages()
                 ));
             }
             PaidRowLookupOutcome::AnotherCharge => {
                 return Some(format!(
                     "Provider {provider} shows a charge of another amount for {}. Check `reference` in \
                      [providers.{provider}], and `amount_unit` and `currency` in the mapping.",
-                    probe.row.label()
+                    probe.row.label_for_messages()
                 ));
             }
             // A table may hold a few such ids, and the other rows then test the key.
             PaidRowLookupOutcome::OtherKindOfId(why)
-                if !probes.iter().any(PaidRowTestLookup::is_found) =>
+                if !probes.iter().any(KnownPaidPaymentLookup::is_found) =>
             {
                 return Some(why.clone());
             }
-            PaidRowLookupOutcome::Missing => missing.push(probe.row.label()),
+            PaidRowLookupOutcome::Missing => missing.push(probe.row.label_for_messages()),
             PaidRowLookupOutcome::Found(_)
             | PaidRowLookupOutcome::FoundWithoutId
             | PaidRowLookupOutcome::OtherKindOfId(_) => {}
@@ -424,18 +429,18 @@ fn diagnose_wrong_id_field(
     ))
 }
 
-/// Describes why a list by time would miss the sampled charges, if it would. Such a list is
-/// filtered by our time and, without a link, by our amount.
+/// Returns an explanation if listing the provider's charges by time would miss the sampled charges. Such a list is
+/// filtered by the time of our payment row and, if no charge field holds one of our ids, by its amount.
 fn diagnose_wrong_list_filter(
     subject: &CalibrationTarget,
-    links: &Links,
+    links: &ChargeFieldLinks,
     pairs: &[SampledRowAndCharge<'_>],
 ) -> Option<String> {
     if !subject.proves_by_time || pairs.len() < 2 {
         return None;
     }
     let is_in_time = |(row, found): &SampledRowAndCharge<'_>| {
-        let Window { from, to } = row.charge_search_window();
+        let TimeWindow { from, to } = row.charge_search_window();
         let listed = CHARGE_TIME_TOLERANCE.before(from)..=CHARGE_TIME_TOLERANCE.after(to);
         let times = [found.charge.created_at, found.charge.details.paid_at];
         times.iter().flatten().any(|at| listed.contains(at))

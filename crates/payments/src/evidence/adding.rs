@@ -1,19 +1,19 @@
 //! Adds charges to a look-up that its own requests did not return, or did not return reliably.
 
-use super::{Absence, Evidence, LookupOutcome, LookupStep, Observed};
+use super::{AbsenceCertainty, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge};
 
-/// The name of the step that marks a provider look-up as answered from saved evidence.
+/// The name of the extra entry among a provider look-up's requests that marks its result as taken from saved evidence.
 const SAVED_EVIDENCE_STEP_NAME: &str = "saved evidence";
 
-impl Observed {
-    /// Returns true if either charge has the other's main id among its ids. Attempts that only share an alias, such as
-    /// the provider's order, are different charges.
-    pub fn shares_main_id_with(&self, other: &Self) -> bool {
+impl ObservedCharge {
+    /// Returns true if either charge has the other's main id among its ids. Two charge attempts that share only a
+    /// secondary id, such as that of the provider's order, are different charges.
+    pub fn is_same_charge_as(&self, other: &Self) -> bool {
         self.is_known_by_id(&other.provider_ref) || other.is_known_by_id(&self.provider_ref)
     }
 
     /// Adds the ids and references that an earlier fetch of the same charge has and this one lacks.
-    pub fn copy_missing_ids_from(&mut self, earlier: &Self) {
+    pub fn fill_ids_from_earlier_fetch(&mut self, earlier: &Self) {
         for id in earlier.aliases.iter().chain([&earlier.provider_ref]) {
             if !self.is_known_by_id(id) {
                 self.aliases.push(id.clone());
@@ -30,15 +30,15 @@ impl Observed {
 
 impl Evidence {
     /// Adds a charge to the provider look-up's result, replacing an earlier fetch of the same charge.
-    pub fn add_charge(&mut self, mut charge: Observed) {
+    pub fn add_charge(&mut self, mut charge: ObservedCharge) {
         let (unanswered, others) = match &mut self.outcome {
             LookupOutcome::Found { observed, .. } => {
                 if let Some(known) = observed
                     .iter_mut()
-                    .find(|one| one.shares_main_id_with(&charge))
+                    .find(|one| one.is_same_charge_as(&charge))
                 {
-                    charge.copy_missing_ids_from(known);
-                    if !known.is_unattributed() {
+                    charge.fill_ids_from_earlier_fetch(known);
+                    if !known.is_matched_only_by_amount_and_time() {
                         charge.details.found_by = known.details.found_by;
                     }
                     *known = charge;
@@ -48,7 +48,9 @@ impl Evidence {
                 return;
             }
             LookupOutcome::NotFound { absence, .. } => (None, *absence),
-            LookupOutcome::Unreachable { why, .. } => (Some(why.clone()), Absence::MayHaveMissed),
+            LookupOutcome::Unreachable { why, .. } => {
+                (Some(why.clone()), AbsenceCertainty::MayHaveMissed)
+            }
         };
         self.outcome = LookupOutcome::Found {
             observed: vec![charge],
@@ -75,10 +77,10 @@ impl Evidence {
 
     /// Records that a charge was taken from saved evidence, and was not read again.
     pub fn mark_as_from_saved_evidence(&mut self) {
-        self.steps.push(LookupStep {
+        self.steps.push(LookupTraceEntry {
             asked: SAVED_EVIDENCE_STEP_NAME.to_owned(),
             answered: "no refund or dispute of the charge was listed since it was read".to_owned(),
-            ..LookupStep::default()
+            ..LookupTraceEntry::default()
         });
     }
 

@@ -2,14 +2,14 @@
 //! payments.
 
 use super::{
-    Absence, ChargeMatchBasis, Class, Evidence, LookupOutcome, Observed, OrderTimeSpan,
-    RowStoringChargeId,
+    AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+    OrderTimeSpan, RowStoringChargeId,
 };
 use crate::ids::{OrderId, PaymentId};
-use crate::links::{ChargeLinkColumn, Links};
-use crate::query::Query;
+use crate::links::{ChargeFieldLinks, ChargeLinkColumn};
+use crate::query::ProviderLookUpQuery;
 
-/// A number of at most this many digits may be the id of a row in any table.
+/// The maximum number of digits of an id that is treated as a serial row id. Such an id is not unique across tables.
 const MAX_ROW_NUMBER_DIGITS: usize = 9;
 
 /// The payment and the order in our database that the ids on a charge refer to.
@@ -21,15 +21,15 @@ pub struct LinkedRowIds {
     pub order: Option<OrderId>,
 }
 
-impl Observed {
+impl ObservedCharge {
     /// Returns true if the provider look-up returned this charge only because its amount and time match.
-    pub fn is_unattributed(&self) -> bool {
+    pub fn is_matched_only_by_amount_and_time(&self) -> bool {
         self.details.found_by == ChargeMatchBasis::AmountAndTime
     }
 
     /// Returns true if the charge has the stored provider id, the payment id or the provider key that the look-up asked
     /// about.
-    pub fn matches_queried_ids(&self, query: &Query) -> bool {
+    pub fn has_any_id_from_query(&self, query: &ProviderLookUpQuery) -> bool {
         query
             .provider_ref
             .as_ref()
@@ -38,17 +38,17 @@ impl Observed {
             || (query.provider_key.is_some() && self.provider_key == query.provider_key)
     }
 
-    /// Returns true if the charge may pay the queried order, judging by the rows that store the charge and the rows
-    /// that the ids on it refer to.
-    pub fn may_belong_to_order(&self, query: &Query, named: &LinkedRowIds) -> bool {
+    /// Returns true if this charge may pay the order in `query`. It judges by our payment rows that store the charge's
+    /// id, and by the rows that our ids on the charge refer to.
+    pub fn may_belong_to_order(&self, query: &ProviderLookUpQuery, named: &LinkedRowIds) -> bool {
         let mut charge = self.clone();
         charge.details.found_by = ChargeMatchBasis::AmountAndTime;
         attribute_or_reject_charge(&mut charge, query, named)
     }
 
-    /// Returns true if all of our ids on the charge are row numbers, which are not unique across tables. An order's
-    /// code or a reference counts as unique, whatever it looks like.
-    pub fn refers_only_by_row_numbers(&self, links: &Links) -> bool {
+    /// Returns true if all of our ids on the charge are numeric row ids, which are not unique across tables. An order
+    /// code or a merchant reference counts as unique, even if it is numeric.
+    pub fn has_only_row_numbers_as_our_ids(&self, links: &ChargeFieldLinks) -> bool {
         let is_row_number = |id: &str, unique: ChargeLinkColumn| {
             !links.has_link_for_column(unique)
                 && id.len() <= MAX_ROW_NUMBER_DIGITS
@@ -71,7 +71,7 @@ impl Observed {
 impl Evidence {
     /// Returns the charges that the recovery decision is based on. If a charge with one of our ids has moved or
     /// reserved money, charges that match only by amount and time are left out.
-    pub fn charges_for_recovery_decision(&self) -> Vec<&Observed> {
+    pub fn charges_for_recovery_decision(&self) -> Vec<&ObservedCharge> {
         self.outcome.charges_relevant_to_recovery()
     }
 
@@ -80,9 +80,9 @@ impl Evidence {
     /// `named` has an entry for each charge, in their order.
     pub fn attribute_charges(
         &mut self,
-        query: &Query,
+        query: &ProviderLookUpQuery,
         life: OrderTimeSpan,
-        links: &Links,
+        links: &ChargeFieldLinks,
         named: &[LinkedRowIds],
     ) {
         let LookupOutcome::Found {
@@ -102,13 +102,13 @@ impl Evidence {
                 .as_ref()
                 .is_some_and(|id| hit.is_known_by_id(id))
                 && (query.provider_key.is_none() || hit.provider_key != query.provider_key);
-            if is_only_linked && is_stored_by_other_orders(hit, query) {
+            if is_only_linked && is_charge_id_only_on_other_orders(hit, query) {
                 return false;
             }
             if is_only_linked
                 && hit.details.stored_by.is_empty()
                 && (hit.order.is_some() || hit.reference.is_some())
-                && hit.refers_only_by_row_numbers(links)
+                && hit.has_only_row_numbers_as_our_ids(links)
                 && hit.predates_order(life)
             {
                 mark_charge_unattributed(hit);
@@ -116,7 +116,9 @@ impl Evidence {
             }
             attribute_or_reject_charge(hit, query, &named)
         });
-        let is_irrelevant = |hit: &Observed| hit.class == Class::Failed && hit.is_unattributed();
+        let is_irrelevant = |hit: &ObservedCharge| {
+            hit.class == ChargeStatusClass::Failed && hit.is_matched_only_by_amount_and_time()
+        };
         if observed.len() == listed || !observed.iter().all(is_irrelevant) {
             return;
         }
@@ -136,7 +138,7 @@ impl Evidence {
 
     /// Marks the provider look-up as incomplete if the provider does not know a stored id, because the account may be
     /// the wrong one.
-    pub fn mark_incomplete_if_id_unknown(&mut self, query: &Query) {
+    pub fn mark_incomplete_if_stored_id_not_found(&mut self, query: &ProviderLookUpQuery) {
         let Some(stored) = &query.provider_ref else {
             return;
         };
@@ -144,33 +146,42 @@ impl Evidence {
             LookupOutcome::Found {
                 observed, others, ..
             } if !observed.iter().any(|hit| hit.is_known_by_id(stored)) => {
-                *others = Absence::MayHaveMissed;
+                *others = AbsenceCertainty::MayHaveMissed;
             }
-            LookupOutcome::NotFound { absence, .. } => *absence = Absence::MayHaveMissed,
+            LookupOutcome::NotFound { absence, .. } => *absence = AbsenceCertainty::MayHaveMissed,
             LookupOutcome::Found { .. } | LookupOutcome::Unreachable { .. } => {}
         }
     }
 }
 
 impl LookupOutcome {
-    pub(super) fn charges_relevant_to_recovery(&self) -> Vec<&Observed> {
+    pub(super) fn charges_relevant_to_recovery(&self) -> Vec<&ObservedCharge> {
         let Self::Found { observed, .. } = self else {
             return Vec::new();
         };
-        let is_decided = observed
-            .iter()
-            .any(|hit| !hit.is_unattributed() && !matches!(hit.class, Class::Failed | Class::Open));
+        let is_decided = observed.iter().any(|hit| {
+            !hit.is_matched_only_by_amount_and_time()
+                && !matches!(
+                    hit.class,
+                    ChargeStatusClass::Failed | ChargeStatusClass::Open
+                )
+        });
         let deciding = observed.iter();
         deciding
-            .filter(|hit| !(is_decided && hit.is_unattributed()))
+            .filter(|hit| !(is_decided && hit.is_matched_only_by_amount_and_time()))
             .collect()
     }
 }
 
-/// Returns true if a charge stays in the provider look-up's result. An unattributed charge is tied to the queried order
-/// if our rows connect the two, and is dropped if it belongs to someone else.
-fn attribute_or_reject_charge(hit: &mut Observed, query: &Query, named: &LinkedRowIds) -> bool {
-    if !hit.is_unattributed() {
+/// Decides whether a charge stays in the result of a provider look-up, and returns true if it does. A charge whose
+/// owner is not known is assigned to the queried order if our database connects the two, and is dropped if it belongs
+/// to someone else.
+fn attribute_or_reject_charge(
+    hit: &mut ObservedCharge,
+    query: &ProviderLookUpQuery,
+    named: &LinkedRowIds,
+) -> bool {
+    if !hit.is_matched_only_by_amount_and_time() {
         return true;
     }
     let stored_by = &hit.details.stored_by;
@@ -194,14 +205,14 @@ fn attribute_or_reject_charge(hit: &mut Observed, query: &Query, named: &LinkedR
 
 /// Clears a charge's order id and reference, which name none of our rows, and marks it as matched only by amount and
 /// time.
-fn mark_charge_unattributed(hit: &mut Observed) {
+fn mark_charge_unattributed(hit: &mut ObservedCharge) {
     hit.order = None;
     hit.reference = None;
     hit.details.found_by = ChargeMatchBasis::AmountAndTime;
 }
 
 /// Whether payment rows store the charge's id, and all of those rows belong to other orders.
-fn is_stored_by_other_orders(hit: &Observed, query: &Query) -> bool {
+fn is_charge_id_only_on_other_orders(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
     let rows = &hit.details.stored_by;
     let is_other = |row: &RowStoringChargeId| row.order.is_some() && row.order != query.order;
     query.order.is_some() && !rows.is_empty() && rows.iter().all(is_other)

@@ -2,12 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Observed;
+use super::ObservedCharge;
 use crate::application::ResendableWebhookEvent;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
 use crate::time::Instant;
 
-/// Optional facts about a charge. Look-ups that were stored without them have none.
+/// Optional details of a charge, such as its customer and card. They are empty in provider look-ups that were stored
+/// without them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChargeDetails {
@@ -35,15 +36,16 @@ pub struct ChargeDetails {
     pub stored_by: Vec<RowStoringChargeId>,
     #[serde(skip_serializing_if = "ChargeMatchBasis::is_matched_by_id")]
     pub found_by: ChargeMatchBasis,
-    /// The event that announces the charge. It is looked for only while the service has yet to record the charge.
+    /// The provider's webhook event that announces this charge. The event is searched for only while the service has
+    /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<ResendableWebhookEvent>,
-    /// Sentences on what the provider cannot show about this charge.
+    /// Warnings, one sentence each, about information on this charge that the provider cannot supply.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
     #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
     pub refund_visibility: RefundVisibility,
-    /// Those of its aliases that name a checkout, which may have other charges too.
+    /// The charge's alternative ids that identify a checkout. The same checkout may have other charges too.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub checkouts: Vec<ProviderRef>,
     /// The id that the provider's refund call takes, where that is not the charge's main id.
@@ -60,7 +62,7 @@ pub struct ChargeDetails {
 pub enum RefundVisibility {
     #[default]
     Shown,
-    /// A refunded charge looks like a paid one.
+    /// The look-up would not show a refund, so a refunded charge looks like a paid one.
     Hidden,
 }
 
@@ -75,7 +77,7 @@ impl RefundVisibility {
 pub struct Refund {
     #[serde(rename = "ref")]
     pub provider_ref: Option<ProviderRef>,
-    /// In minor units of the charge's currency.
+    /// The refunded amount, in minor units of the charge's currency.
     pub amount: Option<i64>,
     pub state: RefundState,
     pub created_at: Option<Instant>,
@@ -84,10 +86,10 @@ pub struct Refund {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefundState {
-    /// Not final. A status that the adapter does not list counts as pending.
+    /// The refund is not final yet. A refund status that the provider adapter does not list also counts as pending.
     Pending,
     Succeeded,
-    /// Failed or cancelled: the merchant still has the money.
+    /// The refund failed or was cancelled, so the merchant still has the money.
     Failed,
 }
 
@@ -95,13 +97,13 @@ pub enum RefundState {
 #[serde(rename_all = "snake_case")]
 pub enum DisputeState {
     Open,
-    /// The merchant keeps the money.
+    /// The dispute was decided in favour of the merchant, who keeps the money.
     Won,
     /// The bank returned the money to the customer.
     Lost,
 }
 
-/// A payment row that stores an id of a charge.
+/// Identifies a payment row in our database that stores one of the provider's ids for a charge.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowStoringChargeId {
     pub payment: PaymentId,
@@ -112,10 +114,10 @@ pub struct RowStoringChargeId {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChargeMatchBasis {
-    /// It carries one of our ids, or the provider returned it when asked for one.
+    /// The charge carries one of our ids, or the provider returned it in response to a request for one of our ids.
     #[default]
     Id,
-    /// It has our amount and was made at about our time. Nothing ties it to the payment.
+    /// The charge has the payment's amount and was made at about the same time, but no id ties it to the payment.
     AmountAndTime,
 }
 
@@ -125,10 +127,10 @@ impl ChargeMatchBasis {
     }
 }
 
-impl Observed {
+impl ObservedCharge {
     /// Returns true if one person may have made both charges. Only a different customer or card at the provider rules
     /// that out, and if either the customer or the card is equal, a difference in the other is ignored.
-    pub fn may_be_same_payer_as(&self, other: &Self) -> bool {
+    pub fn may_have_same_payer_as(&self, other: &Self) -> bool {
         self.same_payer_if_known(other).unwrap_or(true)
     }
 

@@ -1,6 +1,6 @@
 //! Drops the charges of a look-up that the record's own facts show to be somebody else's.
 
-use super::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
+use super::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use crate::record::RecordDetail;
 
 impl Evidence {
@@ -17,13 +17,15 @@ impl Evidence {
         };
         let listed = observed.len();
         observed.retain(|hit| {
-            !(hit.is_unattributed()
+            !(hit.is_matched_only_by_amount_and_time()
                 && matches!(
-                    hit.owning_payment_or_order(detail),
+                    hit.determine_charge_owner(detail),
                     ChargeOwner::Another { .. }
                 ))
         });
-        let is_irrelevant = |hit: &Observed| hit.class == Class::Failed && hit.is_unattributed();
+        let is_irrelevant = |hit: &ObservedCharge| {
+            hit.class == ChargeStatusClass::Failed && hit.is_matched_only_by_amount_and_time()
+        };
         if observed.len() < listed && observed.iter().all(is_irrelevant) {
             self.outcome = LookupOutcome::NotFound {
                 absence: *others,

@@ -4,8 +4,8 @@
 use super::super::ids::{OrderId, PaymentId};
 use super::super::record::{RecordDetail, SiblingPayment};
 use super::super::spelling::{OrderIdSimilarity, compare_order_ids};
-use super::super::terms::ProviderKeyOwner;
-use super::{Observed, RowStoringChargeId};
+use super::super::terms::ProviderIdempotencyKeyOwner;
+use super::{ObservedCharge, RowStoringChargeId};
 
 /// The owner of a charge, according to the ids on it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -13,40 +13,44 @@ pub enum ChargeOwner {
     /// The charge carries this payment's provider key, payment id or provider id, and no other id.
     /// Only such a charge can mark the payment as paid or failed.
     ThisPayment,
-    /// The charge has this payment's order, but a different key or payment. Such a charge counts towards "charged
-    /// twice".
+    /// The charge belongs to this payment's order, but has a different idempotency key or payment id. Such a charge
+    /// counts when deciding whether the order was charged twice.
     ThisOrder,
-    /// The charge names another payment or order, and nothing of ours.
+    /// The charge carries the id of another payment or order, and no id of the payment that is looked up.
     Another {
         /// The payment or order that owns the charge, such as `payment pay_9` or `order B-9`.
         theirs: String,
     },
-    /// The charge names this payment and another one.
+    /// The ids on the charge refer both to this payment and to another payment.
     Contested {
         /// Our id on the charge, such as `key pay:shop:k1`.
         ours: String,
-        /// The other owner, such as `payment pay_9`.
+        /// A label for the other owner that the charge names, such as `payment pay_9`.
         theirs: String,
     },
-    /// The charge carries no id at all, and may be ours.
+    /// The charge carries no id that identifies its owner, so it may belong to this payment.
     Unnamed,
 }
 
-impl Observed {
-    /// Returns the owner of this charge. A key or provider id that merely differs from ours is
-    /// ignored, because services and providers generate new ones. A key that belongs to another
-    /// record is not ignored.
-    pub fn owning_payment_or_order(&self, detail: &RecordDetail) -> ChargeOwner {
+impl ObservedCharge {
+    /// Returns the payment or order that this charge belongs to. An idempotency key or provider id on the charge that
+    /// merely differs from ours is ignored, because services and providers generate new ones. A key that belongs to
+    /// another idempotency record does count.
+    pub fn determine_charge_owner(&self, detail: &RecordDetail) -> ChargeOwner {
         let by_order = self.compare_order_id_with_ours(detail);
-        let ours = self.describe_our_id_on_charge(detail);
-        if let Some(theirs) = self.other_payment_storing_charge(detail) {
+        let ours = self.describe_id_matching_payment(detail);
+        if let Some(theirs) = self.describe_other_payment_storing_id(detail) {
             let by_order = by_order.filter(|(spelling, _)| *spelling != OrderIdSimilarity::Other);
             return match ours.or(by_order.map(|(_, order)| order)) {
                 Some(ours) => ChargeOwner::Contested { ours, theirs },
                 None => ChargeOwner::Another { theirs },
             };
         }
-        match (ours, self.other_referenced_payment(detail), &by_order) {
+        match (
+            ours,
+            self.find_reference_to_other_payment(detail),
+            &by_order,
+        ) {
             (Some(ours), Some((_, theirs)), _) => ChargeOwner::Contested { ours, theirs },
             (Some(ours), None, Some((OrderIdSimilarity::Other, theirs))) => {
                 ChargeOwner::Contested {
@@ -69,7 +73,8 @@ impl Observed {
         }
     }
 
-    /// Whether the charge names the order and nothing else: no payment, no key, and no row stores it.
+    /// Whether the order id is the only link between this charge and our database: the charge carries no payment
+    /// reference or idempotency key, and no row stores its id.
     pub fn is_linked_only_by_order_id(&self, detail: &RecordDetail) -> bool {
         let stored = detail
             .siblings
@@ -85,12 +90,13 @@ impl Observed {
                 .any(|id| self.is_known_by_id(id))
     }
 
-    /// Describes the payment that stores the charge's id, if only payments of other orders store it.
-    fn other_payment_storing_charge(&self, detail: &RecordDetail) -> Option<String> {
+    /// Returns a label such as "payment 42" for a payment row that stores this charge's id, provided that only payments
+    /// of other orders store that id.
+    fn describe_other_payment_storing_id(&self, detail: &RecordDetail) -> Option<String> {
         let stored_by = &self.details.stored_by;
         let record = &detail.record;
         let is_of_order = |row: &RowStoringChargeId| {
-            is_payment_of_record(&row.payment, detail)
+            belongs_to_idempotency_record(&row.payment, detail)
                 || (record.order.is_some() && row.order == record.order)
         };
         let is_stored_here = record
@@ -103,7 +109,7 @@ impl Observed {
     }
 
     /// Returns the id of this payment that the charge carries, if any.
-    fn describe_our_id_on_charge(&self, detail: &RecordDetail) -> Option<String> {
+    fn describe_id_matching_payment(&self, detail: &RecordDetail) -> Option<String> {
         let key = detail
             .provider_key
             .as_ref()
@@ -111,7 +117,7 @@ impl Observed {
         let payment = self
             .reference
             .as_ref()
-            .filter(|reference| is_payment_of_record(reference, detail));
+            .filter(|reference| belongs_to_idempotency_record(reference, detail));
         let stored = detail
             .record
             .provider_ref
@@ -122,9 +128,9 @@ impl Observed {
             .or_else(|| stored.map(|stored| format!("stored provider id {stored}")))
     }
 
-    /// Returns another payment that the charge refers to, if any, and whether that is a known payment of the same
-    /// order.
-    fn other_referenced_payment(
+    /// If the charge refers to a payment other than this one, returns a description of that payment, and whether it is
+    /// a known payment of the same order.
+    fn find_reference_to_other_payment(
         &self,
         detail: &RecordDetail,
     ) -> Option<(OtherPaymentRelation, String)> {
@@ -143,7 +149,7 @@ impl Observed {
         {
             return Some((OtherPaymentRelation::Sibling, named(&sibling.payment)));
         }
-        let is_its_key = |owner: &&ProviderKeyOwner| {
+        let is_its_key = |owner: &&ProviderIdempotencyKeyOwner| {
             self.provider_key.as_ref() == Some(&owner.provider_key) && owner.id != detail.record.id
         };
         if let Some(owner) = detail.terms.key_owners.iter().find(is_its_key) {
@@ -163,7 +169,7 @@ impl Observed {
         if let Some(owner) = detail
             .ref_owner
             .as_ref()
-            .filter(|owner| stored && !is_payment_of_record(owner, detail))
+            .filter(|owner| stored && !belongs_to_idempotency_record(owner, detail))
         {
             return Some((OtherPaymentRelation::Not, named(owner)));
         }
@@ -175,7 +181,7 @@ impl Observed {
             })
         };
         reference
-            .filter(|reference| !is_payment_of_record(reference, detail))
+            .filter(|reference| !belongs_to_idempotency_record(reference, detail))
             .filter(|reference| {
                 !is_same_or_similar_order_id(reference.as_str(), ours.as_str())
                     && !names_order(reference)
@@ -205,7 +211,7 @@ impl Observed {
     }
 }
 
-/// Whether another payment that a charge names is one of the same order.
+/// Whether the other payment that a charge refers to belongs to the same order as the payment being looked up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum OtherPaymentRelation {
     Sibling,
@@ -218,7 +224,7 @@ fn is_same_or_similar_order_id(one: &str, other: &str) -> bool {
 
 /// Whether `payment` belongs to this idempotency record. Some services write a payment row for each attempt, so all
 /// rows with the record's scope and key count.
-fn is_payment_of_record(payment: &PaymentId, detail: &RecordDetail) -> bool {
+fn belongs_to_idempotency_record(payment: &PaymentId, detail: &RecordDetail) -> bool {
     detail.record.payment.as_ref() == Some(payment)
         || detail
             .siblings

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Absence, Evidence, LookupOutcome, LookupStep};
-use crate::query::Window;
+use super::{AbsenceCertainty, Evidence, LookupOutcome, LookupTraceEntry};
+use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds, format_timestamp};
 
 /// The longest time by which a charge may precede the earliest database row of its order.
@@ -31,9 +31,9 @@ impl OrderTimeSpan {
 /// Only [`crate::live::ProviderChargeCache::prove_all_charges_seen`] constructs one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AbsenceProof {
-    period: Window,
+    period: TimeWindow,
     source: AbsenceProofSource,
-    /// The seconds between the end of the period and the look-up.
+    /// The time between the end of the period that this proof covers and the provider look-up.
     lag: Seconds,
 }
 
@@ -45,7 +45,7 @@ pub(crate) enum AbsenceProofSource {
 }
 
 impl AbsenceProof {
-    pub(crate) fn new(period: Window, source: AbsenceProofSource, lag: Seconds) -> Self {
+    pub(crate) fn new(period: TimeWindow, source: AbsenceProofSource, lag: Seconds) -> Self {
         Self {
             period,
             source,
@@ -53,21 +53,23 @@ impl AbsenceProof {
         }
     }
 
-    /// Returns the time after which a charge would not have been seen, if the provider lags.
-    pub fn charges_unchecked_since(&self) -> Option<Instant> {
+    /// Returns the time after which a new charge would have been missed because the provider shows charges with a
+    /// delay. Returns `None` if there is no such delay.
+    pub fn covered_until_if_provider_lags(&self) -> Option<Instant> {
         (self.lag > Seconds(0)).then_some(self.period.to)
     }
 }
 
-/// How far a look-up has searched for the charges of the payment's order.
+/// How completely a provider look-up has searched for all charges of the payment's order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum OrderChargeSearchCoverage {
     Complete(AbsenceProof),
-    /// The provider can neither search nor list, so only the attempts in our rows were asked about.
+    /// The provider can neither search nor list charges, so only the payment attempts that our database records were
+    /// looked up.
     KnownAttempts,
     Incomplete {
-        /// A clause that says what was not searched, and what to do about it.
+        /// A part of a sentence that says which charges were not searched, and what to do about that.
         why: String,
     },
 }
@@ -94,8 +96,8 @@ impl OrderChargeSearchCoverage {
 }
 
 impl Evidence {
-    /// Returns how completely the order's charges were searched for. Provider look-ups of earlier releases, and those
-    /// from reports, do not say.
+    /// Returns how completely this provider look-up searched for the order's charges. Returns `None` for look-ups that
+    /// earlier releases stored, and for those built from reports.
     pub fn order_charge_search_coverage(&self) -> Option<&OrderChargeSearchCoverage> {
         self.steps
             .iter()
@@ -105,7 +107,9 @@ impl Evidence {
     /// Whether a charge with one of our ids has moved money.
     pub fn has_charge_that_moved_money(&self) -> bool {
         let mut charges = self.charges().iter();
-        charges.any(|hit| hit.class.has_ever_moved_money() && !hit.is_unattributed())
+        charges.any(|hit| {
+            hit.class.has_ever_moved_money() && !hit.is_matched_only_by_amount_and_time()
+        })
     }
 
     /// Records the search. After an incomplete one, the look-up can have missed any charge.
@@ -117,27 +121,27 @@ impl Evidence {
         let has_found_money = self.has_charge_that_moved_money();
         match (&mut self.outcome, &search) {
             (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Incomplete { .. }) => {
-                *others = Absence::MayHaveMissed;
+                *others = AbsenceCertainty::MayHaveMissed;
             }
             (
                 LookupOutcome::NotFound { absence, why },
                 OrderChargeSearchCoverage::Incomplete { why: reason },
             ) => {
-                *absence = Absence::MayHaveMissed;
+                *absence = AbsenceCertainty::MayHaveMissed;
                 *why = format!("{why}; {reason}");
             }
             (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Complete(proof))
-                if has_found_money && proof.charges_unchecked_since().is_none() =>
+                if has_found_money && proof.covered_until_if_provider_lags().is_none() =>
             {
-                *others = Absence::Consistent;
+                *others = AbsenceCertainty::Consistent;
             }
             _ => {}
         }
-        self.steps.push(LookupStep {
+        self.steps.push(LookupTraceEntry {
             asked: ORDER_SEARCH_STEP_NAME.to_owned(),
             answered: search.describe(),
             order_search: Some(search),
-            ..LookupStep::default()
+            ..LookupTraceEntry::default()
         });
         self
     }

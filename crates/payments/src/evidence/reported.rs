@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use super::{Class, DisputeState, Evidence, LookupOutcome, Observed, RefundState};
+use super::{
+    ChargeStatusClass, DisputeState, Evidence, LookupOutcome, ObservedCharge, RefundState,
+};
 use crate::ids::ProviderRef;
 use crate::time::Instant;
 use crate::timeline::TimelineEntry;
@@ -26,7 +28,7 @@ pub enum ChargeChangeKind {
 
 /// Maps keywords in webhook event names (lower case, with underscores) to the change of a charge that they report. The
 /// first match wins.
-const CHANGES_BY_EVENT_KEYWORD: &[(&[&str], Option<ChargeChangeKind>)] = &[
+const CHARGE_CHANGE_BY_WEBHOOK_KEYWORD: &[(&[&str], Option<ChargeChangeKind>)] = &[
     (
         &[
             "payout",
@@ -89,19 +91,20 @@ const CHANGES_BY_EVENT_KEYWORD: &[(&[&str], Option<ChargeChangeKind>)] = &[
     ),
 ];
 
-/// Returns the change to a charge that a webhook event with this name reports.
-pub fn charge_change_for_event_name(kind: &str) -> Option<ChargeChangeKind> {
+/// Returns the kind of change to a charge, such as a capture or a refund, that is indicated by a webhook event's name.
+pub fn charge_change_from_webhook_name(kind: &str) -> Option<ChargeChangeKind> {
     let kind = kind.to_ascii_lowercase().replace([' ', '-'], "_");
     if kind == "capture" {
         return Some(ChargeChangeKind::Taken);
     }
-    CHANGES_BY_EVENT_KEYWORD
+    CHARGE_CHANGE_BY_WEBHOOK_KEYWORD
         .iter()
         .find(|(words, _)| words.iter().any(|word| kind.contains(word)))
         .and_then(|(_, says)| *says)
 }
 
-/// Returns the change that a settlement report line of this kind reports.
+/// Converts the kind of a settlement report line, such as `refund`, into the change to the charge that the line
+/// reports.
 pub fn charge_change_for_report_line(kind: &str) -> Option<ChargeChangeKind> {
     match kind.to_ascii_lowercase().as_str() {
         "charge" => Some(ChargeChangeKind::Taken),
@@ -114,7 +117,7 @@ pub fn charge_change_for_report_line(kind: &str) -> Option<ChargeChangeKind> {
 /// A change to a charge, such as a refund, that a webhook event or a settlement report reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedChargeChange {
-    /// The charge, by any of its ids.
+    /// The provider's id for the charge, which may be its main id or an alias.
     pub provider_ref: ProviderRef,
     pub says: ChargeChangeKind,
     pub at: Instant,
@@ -163,8 +166,9 @@ impl ReportedChargeChange {
         reported
     }
 
-    /// Reads events and settlement lines out of a record's timeline. Events with a wrong signature are left out.
-    pub fn from_timeline(entries: &[TimelineEntry]) -> Vec<Self> {
+    /// Extracts the changes to charges that the webhook events and settlement report lines in a record's timeline
+    /// report. Events with an invalid signature are left out.
+    pub fn from_payment_timeline(entries: &[TimelineEntry]) -> Vec<Self> {
         let forged = |entry: &TimelineEntry| {
             entry
                 .detail
@@ -176,7 +180,7 @@ impl ReportedChargeChange {
         let events = events.filter_map(|entry| {
             Some(Self {
                 provider_ref: ProviderRef::new(entry.reference.as_deref()?),
-                says: charge_change_for_event_name(&entry.what)?,
+                says: charge_change_from_webhook_name(&entry.what)?,
                 at: entry.at,
             })
         });
@@ -194,7 +198,7 @@ impl ReportedChargeChange {
 
 /// Updates the charges of provider look-ups with webhook events and settlement report lines. These can be newer than
 /// the look-up, and many providers report disputes and refunds only in events.
-pub fn apply_reported_changes<'a>(
+pub fn apply_webhook_and_settlement_changes<'a>(
     evidence: &'a [Evidence],
     reported: &[ReportedChargeChange],
 ) -> Cow<'a, [Evidence]> {
@@ -207,7 +211,7 @@ pub fn apply_reported_changes<'a>(
     for one in &mut evidence {
         if let LookupOutcome::Found { observed, .. } = &mut one.outcome {
             for hit in observed {
-                hit.class = state_after_reported_changes(hit, one.started_at, &reported);
+                hit.class = charge_state_after_reported_changes(hit, one.started_at, &reported);
             }
         }
     }
@@ -216,7 +220,7 @@ pub fn apply_reported_changes<'a>(
 
 /// Returns true if the look-up already shows how a reported dispute or refund ended: the dispute was won, the refund
 /// failed, or the "refund" is the part of a hold that was not captured.
-fn is_change_explained_by_lookup(hit: &Observed, says: ChargeChangeKind) -> bool {
+fn is_change_explained_by_lookup(hit: &ObservedCharge, says: ChargeChangeKind) -> bool {
     match says {
         ChargeChangeKind::Disputed | ChargeChangeKind::ChargedBack => {
             hit.details.dispute == Some(DisputeState::Won)
@@ -235,11 +239,11 @@ fn is_change_explained_by_lookup(hit: &Observed, says: ChargeChangeKind) -> bool
 }
 
 /// Returns the state of a charge after applying all reported changes in time order.
-fn state_after_reported_changes(
-    hit: &Observed,
+fn charge_state_after_reported_changes(
+    hit: &ObservedCharge,
     asked_at: Instant,
     reported: &[&ReportedChargeChange],
-) -> Class {
+) -> ChargeStatusClass {
     let counts_refunds = hit.money.refunded.is_some_and(|back| back != 0);
     reported
         .iter()
@@ -247,27 +251,31 @@ fn state_after_reported_changes(
         .filter(|one| one.at > asked_at || !is_change_explained_by_lookup(hit, one.says))
         .fold(hit.class, |class, one| match (one.says, class) {
             // The capture was reported after the look-up. The next look-up has to confirm it.
-            (ChargeChangeKind::Taken, Class::Authorised | Class::Open | Class::Failed)
-                if one.at > asked_at =>
-            {
-                Class::Pending
-            }
-            (ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded, Class::Succeeded)
-                if !counts_refunds =>
-            {
-                Class::Refunding
-            }
-            (ChargeChangeKind::Disputed, Class::Succeeded | Class::Refunding) => Class::Disputed,
+            (
+                ChargeChangeKind::Taken,
+                ChargeStatusClass::Authorised | ChargeStatusClass::Open | ChargeStatusClass::Failed,
+            ) if one.at > asked_at => ChargeStatusClass::Pending,
+            (
+                ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded,
+                ChargeStatusClass::Succeeded,
+            ) if !counts_refunds => ChargeStatusClass::Refunding,
+            (
+                ChargeChangeKind::Disputed,
+                ChargeStatusClass::Succeeded | ChargeStatusClass::Refunding,
+            ) => ChargeStatusClass::Disputed,
             (
                 ChargeChangeKind::ChargedBack,
-                Class::Succeeded | Class::Refunding | Class::Disputed,
-            ) => Class::ChargedBack,
+                ChargeStatusClass::Succeeded
+                | ChargeStatusClass::Refunding
+                | ChargeStatusClass::Disputed,
+            ) => ChargeStatusClass::ChargedBack,
             // An older event does not override the state that the look-up returned.
-            (ChargeChangeKind::RefundFailed, Class::Refunding)
-            | (ChargeChangeKind::DisputeWon, Class::Disputed | Class::ChargedBack)
-                if hit.class == Class::Succeeded || one.at > asked_at =>
-            {
-                Class::Succeeded
+            (ChargeChangeKind::RefundFailed, ChargeStatusClass::Refunding)
+            | (
+                ChargeChangeKind::DisputeWon,
+                ChargeStatusClass::Disputed | ChargeStatusClass::ChargedBack,
+            ) if hit.class == ChargeStatusClass::Succeeded || one.at > asked_at => {
+                ChargeStatusClass::Succeeded
             }
             (
                 ChargeChangeKind::Taken

@@ -1,38 +1,39 @@
 //! The reasons, other than a wrong key or account, for which a provider does not know a stored id.
 
-use super::{Evidence, LookupStep};
+use super::{Evidence, LookupTraceEntry};
 
-const UNSUPPORTED_ID_LOOKUP_STEP_NAME: &str = "stored id of another kind";
-const HIDDEN_CHECKOUT_LOOKUP_STEP_NAME: &str = "stored id not shown";
+const STEP_NAME_FOR_UNSUPPORTED_ID: &str = "stored id of another kind";
+const ID_HIDDEN_IF_UNPAID_STEP_NAME: &str = "stored id not shown";
 
 /// The reason why the provider found nothing under the id that our payment row stores. Each variant holds the
 /// explanation in sentences.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UnknownIdReason {
-    /// The id names an object that the adapter cannot ask about, such as a subscription.
+    /// The stored id names a kind of provider object that the adapter cannot fetch, such as a subscription.
     OtherKind(String),
-    /// The provider does not show a checkout that nobody has paid.
+    /// The stored id may name a checkout that nobody has paid, and this provider returns nothing for such checkouts.
     HiddenIfUnpaid(String),
 }
 
 impl UnknownIdReason {
-    pub fn into_reason(self) -> String {
+    pub fn into_explanation(self) -> String {
         match self {
             Self::OtherKind(why) | Self::HiddenIfUnpaid(why) => why,
         }
     }
 }
 
-/// Stores the reason why a provider id was not found as a step of the provider look-up, although it is not a request.
-impl From<UnknownIdReason> for LookupStep {
+/// Converts the reason why the provider does not know an id into a look-up step, so that it is stored with the look-up
+/// even though it is not a request.
+impl From<UnknownIdReason> for LookupTraceEntry {
     fn from(unknown: UnknownIdReason) -> Self {
         let asked = match unknown {
-            UnknownIdReason::OtherKind(_) => UNSUPPORTED_ID_LOOKUP_STEP_NAME,
-            UnknownIdReason::HiddenIfUnpaid(_) => HIDDEN_CHECKOUT_LOOKUP_STEP_NAME,
+            UnknownIdReason::OtherKind(_) => STEP_NAME_FOR_UNSUPPORTED_ID,
+            UnknownIdReason::HiddenIfUnpaid(_) => ID_HIDDEN_IF_UNPAID_STEP_NAME,
         };
         Self {
             asked: asked.to_owned(),
-            answered: unknown.into_reason(),
+            answered: unknown.into_explanation(),
             ..Self::default()
         }
     }
@@ -40,14 +41,14 @@ impl From<UnknownIdReason> for LookupStep {
 
 impl Evidence {
     /// Returns the adapter's explanation of why the stored id was not found, if it has one.
-    pub fn unknown_id_reason(&self) -> Option<UnknownIdReason> {
+    pub fn reason_stored_id_not_found(&self) -> Option<UnknownIdReason> {
         self.steps
             .iter()
             .find_map(|step| match step.asked.as_str() {
-                UNSUPPORTED_ID_LOOKUP_STEP_NAME => {
+                STEP_NAME_FOR_UNSUPPORTED_ID => {
                     Some(UnknownIdReason::OtherKind(step.answered.clone()))
                 }
-                HIDDEN_CHECKOUT_LOOKUP_STEP_NAME => {
+                ID_HIDDEN_IF_UNPAID_STEP_NAME => {
                     Some(UnknownIdReason::HiddenIfUnpaid(step.answered.clone()))
                 }
                 _ => None,

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::rows::PaymentRow;
 use super::state::LiveReconciliationSettings;
 use super::tracked::MAX_CHARGE_REFETCH_INTERVAL;
-use crate::evidence::{Class, Observed};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderRef};
-use crate::query::Window;
+use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds, age};
 
 const SECONDS_PER_DAY: u64 = 86_400;
@@ -19,31 +19,32 @@ const SECONDS_PER_DAY: u64 = 86_400;
 const DECLINE_FINAL_AFTER: Seconds = Seconds(SECONDS_PER_DAY);
 
 /// A range of ages of paid payment rows, and how often those rows are looked up at the provider again.
-pub(super) struct PaidRowAgeBand {
+pub(super) struct PaidRowRecheckSchedule {
     youngest: Seconds,
     oldest: Seconds,
     every: Seconds,
 }
 
-pub(super) const PAID_ROW_AGE_BANDS: [PaidRowAgeBand; 3] = [
-    PaidRowAgeBand {
+pub(super) const RECHECK_INTERVALS_BY_PAID_ROW_AGE: [PaidRowRecheckSchedule; 3] = [
+    PaidRowRecheckSchedule {
         youngest: Seconds(0),
         oldest: Seconds(3 * SECONDS_PER_DAY),
         every: MAX_CHARGE_REFETCH_INTERVAL,
     },
-    PaidRowAgeBand {
+    PaidRowRecheckSchedule {
         youngest: Seconds(3 * SECONDS_PER_DAY),
         oldest: Seconds(30 * SECONDS_PER_DAY),
         every: Seconds(3 * SECONDS_PER_DAY),
     },
-    PaidRowAgeBand {
+    PaidRowRecheckSchedule {
         youngest: Seconds(30 * SECONDS_PER_DAY),
         oldest: Seconds(120 * SECONDS_PER_DAY),
         every: Seconds(14 * SECONDS_PER_DAY),
     },
 ];
 
-/// The maximum number of paid rows in one range of ages that a reconciliation round looks up again.
+/// The maximum number of paid payment rows of one age range that are looked up again at the provider in one
+/// reconciliation round.
 const MAX_PAID_ROW_LOOKUPS_PER_ROUND: usize = 15;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
@@ -51,7 +52,7 @@ const MAX_PAID_ROW_LOOKUPS_PER_ROUND: usize = 15;
 pub enum PaymentRowStateFilter {
     Paid,
     Unfinished,
-    /// Unfinished, failed or cancelled.
+    /// Selects the payment rows that are unfinished, failed or cancelled.
     NotPaid,
 }
 
@@ -59,8 +60,9 @@ pub enum PaymentRowStateFilter {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PaymentRowSelection {
     pub state: PaymentRowStateFilter,
-    pub window: Window,
-    /// The last row that was read, after which the selection continues. That row was created at the end of `window`.
+    pub window: TimeWindow,
+    /// The id of the last payment row that was read, after which the selection continues. That row's creation time is
+    /// the end of `window`.
     pub after: Option<PaymentId>,
     pub most: Option<usize>,
 }
@@ -74,18 +76,18 @@ pub struct PaymentRowToLookUp {
 /// The provider's response to the look-up of one payment row.
 #[derive(Debug, Clone)]
 pub enum RowLookupResponse {
-    Charges(Vec<Observed>),
-    /// Nothing was found, as is usual for a checkout that nobody has tried to pay.
+    Charges(Vec<ObservedCharge>),
+    /// The provider has no charge for the payment row, as is usual for a checkout that nobody has tried to pay.
     Nothing,
     /// The provider does not know the id that the row stores.
     UnknownId,
-    /// The row has no id that the provider can look up.
+    /// The provider was not asked, because the payment row has no id that it can look up.
     NotAsked,
     Failed(String),
 }
 
 impl RowLookupResponse {
-    pub fn charges(&self) -> &[Observed] {
+    pub fn charges(&self) -> &[ObservedCharge] {
         if let Self::Charges(charges) = self {
             charges
         } else {
@@ -96,16 +98,18 @@ impl RowLookupResponse {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum RowLookupOutcome {
-    /// A charge holds money or is under way, and nothing ties it to this row or its order.
+enum UnpaidRowLookupStatus {
+    /// The look-up found a charge that holds money or is in progress, but nothing ties that charge to this payment row
+    /// or its order.
     Unattributed,
-    /// A charge holds money or is under way. It is tracked for as long as it may pay this row.
+    /// A charge has taken money or is in progress. Live reconciliation tracks that charge for as long as it may pay
+    /// this payment row.
     Tracked,
-    /// Every charge was declined, has expired or was returned.
+    /// Every charge of the payment row was declined, has expired, or had its money returned.
     Ended,
     Payable,
     Nothing,
-    /// Nothing was found, but a charge may not have appeared yet.
+    /// The look-up found no charge, but it was made so early that a charge may not be visible at the provider yet.
     TooEarly,
     NotKnown,
 }
@@ -114,24 +118,26 @@ enum RowLookupOutcome {
 struct CachedRowLookup {
     at: Instant,
     stored_id: Option<ProviderRef>,
-    outcome: RowLookupOutcome,
+    outcome: UnpaidRowLookupStatus,
 }
 
-/// One pass over the paid rows of an age band.
+/// The progress of looking up all paid payment rows of one age range again at the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct PaidRowRecheckProgress {
     started_at: Instant,
-    /// The last row that was read; `None` once the pass has ended.
+    /// The creation time and id of the last paid row that this scan has read, or `None` once the scan has ended.
     position: Option<(Instant, PaymentId)>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RowLookupHistory {
-    /// The answers about rows that are not paid, by database.
+    /// The cached results of provider look-ups for unpaid payment rows, grouped by database.
     answers: BTreeMap<usize, BTreeMap<PaymentId, CachedRowLookup>>,
-    /// The passes, by the index of their age band.
+    /// The progress of rechecking paid rows at the provider, for each range of row ages. The key is the range's index
+    /// in `RECHECK_INTERVALS_BY_PAID_ROW_AGE`.
     passes: BTreeMap<usize, PaidRowRecheckProgress>,
-    /// Whether a paid row was found without its stored id. Only then does an empty response count.
+    /// Whether the provider has found a paid row's charge by our reference, without the stored provider id. Only then
+    /// does an empty response show that a payment took no money.
     pub finds_by_reference: bool,
 }
 
@@ -159,8 +165,8 @@ impl RowLookupHistory {
         Some(self.cached_lookup(asked)?.at)
     }
 
-    /// Returns true if it is time to look up an unpaid row again. The interval between look-ups grows with the row's
-    /// age.
+    /// Returns true if an unpaid payment row is due to be looked up at the provider again. The interval between
+    /// look-ups grows with the row's age.
     pub fn is_lookup_due(
         &self,
         asked: &PaymentRowToLookUp,
@@ -175,7 +181,7 @@ impl RowLookupHistory {
         if age <= scope.back {
             pause = pause.min(MAX_CHARGE_REFETCH_INTERVAL);
         }
-        let is_final = answer.outcome == RowLookupOutcome::Ended && age >= DECLINE_FINAL_AFTER;
+        let is_final = answer.outcome == UnpaidRowLookupStatus::Ended && age >= DECLINE_FINAL_AFTER;
         !is_final && pause.after(answer.at) < now
     }
 
@@ -183,25 +189,35 @@ impl RowLookupHistory {
         &mut self,
         asked: &PaymentRowToLookUp,
         response: &RowLookupResponse,
-        is_attributed: impl Fn(&Observed) -> bool,
+        is_attributed: impl Fn(&ObservedCharge) -> bool,
         scope: &LiveReconciliationSettings,
         now: Instant,
     ) {
-        let has_ended = |one: &Observed| matches!(one.class, Class::Failed | Class::Reversed);
-        let is_unpaid = |one: &Observed| has_ended(one) || one.class == Class::Open;
-        let is_tied = |one: &Observed| is_unpaid(one) || is_attributed(one);
+        let has_ended = |one: &ObservedCharge| {
+            matches!(
+                one.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Reversed
+            )
+        };
+        let is_unpaid =
+            |one: &ObservedCharge| has_ended(one) || one.class == ChargeStatusClass::Open;
+        let is_tied = |one: &ObservedCharge| is_unpaid(one) || is_attributed(one);
         let is_early = now < scope.capabilities.settle.after(asked.row.created_at);
         let outcome = match response {
-            RowLookupResponse::Charges(all) if all.iter().all(has_ended) => RowLookupOutcome::Ended,
-            RowLookupResponse::Charges(all) if all.iter().all(is_unpaid) => {
-                RowLookupOutcome::Payable
+            RowLookupResponse::Charges(all) if all.iter().all(has_ended) => {
+                UnpaidRowLookupStatus::Ended
             }
-            RowLookupResponse::Charges(all) if all.iter().all(is_tied) => RowLookupOutcome::Tracked,
-            RowLookupResponse::Charges(_) => RowLookupOutcome::Unattributed,
-            RowLookupResponse::Nothing if is_early => RowLookupOutcome::TooEarly,
-            RowLookupResponse::Nothing => RowLookupOutcome::Nothing,
+            RowLookupResponse::Charges(all) if all.iter().all(is_unpaid) => {
+                UnpaidRowLookupStatus::Payable
+            }
+            RowLookupResponse::Charges(all) if all.iter().all(is_tied) => {
+                UnpaidRowLookupStatus::Tracked
+            }
+            RowLookupResponse::Charges(_) => UnpaidRowLookupStatus::Unattributed,
+            RowLookupResponse::Nothing if is_early => UnpaidRowLookupStatus::TooEarly,
+            RowLookupResponse::Nothing => UnpaidRowLookupStatus::Nothing,
             RowLookupResponse::UnknownId | RowLookupResponse::NotAsked => {
-                RowLookupOutcome::NotKnown
+                UnpaidRowLookupStatus::NotKnown
             }
             RowLookupResponse::Failed(_) => return,
         };
@@ -214,21 +230,21 @@ impl RowLookupHistory {
         answers.insert(asked.row.payment.clone(), answer);
     }
 
-    /// Returns each payment that was looked up at the provider, with a flag that is true if it took no money apart from
-    /// the charges that reconciliation tracks. The flag is `None` if that is not known.
-    fn unpaid_status_by_payment(
+    /// Returns each payment that was looked up at the provider, and whether it is unpaid, ignoring the charges that
+    /// reconciliation already tracks. The value is `None` if that is not known.
+    fn looked_up_payments_with_unpaid_flag(
         &self,
         database: usize,
     ) -> impl Iterator<Item = (&PaymentId, Option<bool>)> {
         let answers = self.answers.get(&database).into_iter().flatten();
         answers.map(|(payment, answer)| {
             let is_unpaid = match answer.outcome {
-                RowLookupOutcome::Unattributed => Some(false),
-                RowLookupOutcome::Ended | RowLookupOutcome::Payable | RowLookupOutcome::Tracked => {
-                    Some(true)
-                }
-                RowLookupOutcome::Nothing => self.finds_by_reference.then_some(true),
-                RowLookupOutcome::TooEarly | RowLookupOutcome::NotKnown => None,
+                UnpaidRowLookupStatus::Unattributed => Some(false),
+                UnpaidRowLookupStatus::Ended
+                | UnpaidRowLookupStatus::Payable
+                | UnpaidRowLookupStatus::Tracked => Some(true),
+                UnpaidRowLookupStatus::Nothing => self.finds_by_reference.then_some(true),
+                UnpaidRowLookupStatus::TooEarly | UnpaidRowLookupStatus::NotKnown => None,
             };
             (payment, is_unpaid)
         })
@@ -236,25 +252,25 @@ impl RowLookupHistory {
 
     pub fn unpaid_payments(&self, database: usize) -> BTreeSet<PaymentId> {
         let unpaid = self
-            .unpaid_status_by_payment(database)
+            .looked_up_payments_with_unpaid_flag(database)
             .filter(|(_, is_unpaid)| *is_unpaid == Some(true));
         unpaid.map(|(payment, _)| payment.clone()).collect()
     }
 
-    pub fn count_inconclusive_lookups(&self, database: usize) -> usize {
-        self.unpaid_status_by_payment(database)
+    pub fn count_rows_with_inconclusive_lookup(&self, database: usize) -> usize {
+        self.looked_up_payments_with_unpaid_flag(database)
             .filter(|(_, is_unpaid)| is_unpaid.is_none())
             .count()
     }
 
-    /// Selects the next paid rows to look up again in one range of ages, unless the last scan of that range is recent
-    /// enough.
-    pub fn next_paid_row_selection(
+    /// Selects the next paid rows to look up again at the provider, within the range of row ages that has the index
+    /// `band`. Returns `None` if that range was scanned recently enough.
+    pub fn next_paid_rows_to_recheck(
         &self,
         band: usize,
         now: Instant,
     ) -> Option<PaymentRowSelection> {
-        let ages = PAID_ROW_AGE_BANDS.get(band)?;
+        let ages = RECHECK_INTERVALS_BY_PAID_ROW_AGE.get(band)?;
         let (to, after) = match self.passes.get(&band) {
             Some(PaidRowRecheckProgress {
                 position: Some((at, payment)),
@@ -265,7 +281,7 @@ impl RowLookupHistory {
         };
         Some(PaymentRowSelection {
             state: PaymentRowStateFilter::Paid,
-            window: Window {
+            window: TimeWindow {
                 from: ages.oldest.before(now),
                 to,
             },
@@ -274,7 +290,8 @@ impl RowLookupHistory {
         })
     }
 
-    /// Moves the scan position of one range of ages past the paid rows that each database returned.
+    /// Advances the scan of the paid payment rows in the age range `band` past the rows that each database has just
+    /// returned.
     pub fn advance_paid_row_cursor(
         &mut self,
         band: usize,

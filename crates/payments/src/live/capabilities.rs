@@ -8,7 +8,7 @@ use crate::time::{Instant, Seconds, format_duration_for_prose, format_timestamp}
 pub struct ListingCapabilities {
     /// The properties of the provider's list of charges by time, if it has such a list.
     pub list: Option<ChargeListProperties>,
-    /// Whether refunds and disputes are listed by their own time.
+    /// Whether the provider can list refunds and disputes by the time at which they happened.
     pub lists_changes: bool,
     /// How long a new charge may take to appear in a provider look-up.
     pub settle: Seconds,
@@ -16,21 +16,22 @@ pub struct ListingCapabilities {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChargeListProperties {
-    /// The time by which the provider's list always lags. Charges newer than this are not requested.
+    /// The delay with which every charge appears in the provider's list. Charges that are younger than this delay are
+    /// not requested.
     pub lag: Seconds,
     /// How long a charge may take to appear in a list that is not strongly consistent.
     pub index_delay: Seconds,
     /// How far back the provider's list of charges may be read, if that is limited.
     pub history: Option<Seconds>,
-    pub items: ListedChargeCompleteness,
+    pub items: ChargeListDetailLevel,
     pub selected_by: ChargeListTimeField,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ListedChargeCompleteness {
+pub enum ChargeListDetailLevel {
     Whole,
-    /// The listed charges lack ids, refunds or disputes, so a charge is read by its id before it is reported as a
-    /// mismatch.
+    /// The charges in the provider's list lack ids, refunds or disputes, so each charge is fetched by its id before it
+    /// is reported as a mismatch.
     Abridged,
 }
 
@@ -49,13 +50,13 @@ impl ChargeListProperties {
 }
 
 impl ListingCapabilities {
-    pub(super) fn list_lag(self) -> Seconds {
+    pub(super) fn charge_list_visibility_delay(self) -> Seconds {
         self.list.map_or(Seconds(0), |list| list.lag)
     }
 
     pub(super) fn lists_partial_charge_data(self) -> bool {
         self.list
-            .is_some_and(|list| list.items == ListedChargeCompleteness::Abridged)
+            .is_some_and(|list| list.items == ChargeListDetailLevel::Abridged)
     }
 
     pub(super) fn lists_by_update_time(self) -> bool {
@@ -64,7 +65,8 @@ impl ListingCapabilities {
     }
 }
 
-/// Something that a complete comparison does not cover.
+/// A limitation of live reconciliation: something that stays unchecked even after the comparison with the provider is
+/// complete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]

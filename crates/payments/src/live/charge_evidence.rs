@@ -13,16 +13,16 @@ use serde::{Deserialize, Serialize};
 
 use super::capabilities::ChargeListProperties;
 use super::judge::{ChargeAttribution, MatchedPurchase};
-use super::list_check::all_charge_ids;
-use super::listed_periods::{EvidenceOrigin, ListedChargePeriod, ListedChargePeriods};
+use super::list_check::charge_id_and_aliases;
+use super::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};
 use super::rows::{PaymentRowState, RowMatchStrength};
 use super::tracked::{ChargeFetchMethod, TrackedCharge};
-use crate::evidence::{Class, Observed};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{ProviderAccount, ProviderRef};
-use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, Window};
+use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, TimeWindow};
 use crate::time::{Instant, Seconds};
 
-pub use candidates::{CandidateCharge, CandidateMatchStrength, LookupSubject};
+pub use candidates::{CandidateCharge, CandidateMatchStrength, LookedUpPayment};
 pub use proving::{
     AbsenceProofRequest, AbsenceUnprovenReason, ChargeQueryMethod, OrderSearchResult,
 };
@@ -38,23 +38,24 @@ const UNPAID_ATTEMPT_RETENTION: Seconds = Seconds(30 * 86_400);
 /// again.
 const ASSUMED_CLOCK_SKEW: Seconds = Seconds(60);
 
-/// The time at which a question found a payment that is known to be paid.
+/// The last time at which a provider query was shown to work, because it found a payment that is known to be paid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-struct LastSuccessfulQueryTest {
+struct LastSuccessfulCalibration {
     at: Instant,
     #[serde(skip)]
-    origin: EvidenceOrigin,
+    origin: ChargeListingOrigin,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProviderChargeCache {
-    /// The charges that no paid row records, by their main ids.
+    /// The provider's charges that are not recorded in any paid payment row, by their primary provider id.
     open: BTreeMap<ProviderRef, TrackedCharge>,
-    /// The periods of each account. The key's own account has the empty name.
+    /// The periods whose charges were listed completely, by provider account. The account that owns the API key has the
+    /// empty name.
     listed: BTreeMap<String, ListedChargePeriods>,
-    calibrated: BTreeMap<ChargeQueryMethod, LastSuccessfulQueryTest>,
-    /// Open charges up to this time were forgotten, because there were too many.
+    calibrated: BTreeMap<ChargeQueryMethod, LastSuccessfulCalibration>,
+    /// The time up to which cached charges that no paid row records were evicted, because there were too many.
     forgotten_until: Option<Instant>,
 }
 
@@ -63,38 +64,42 @@ fn account_name(account: Option<&ProviderAccount>) -> &str {
 }
 
 impl ProviderChargeCache {
-    /// Processes a charge that was just read from the provider. It is kept among the charges that no paid row records,
-    /// unless a look-up would find it through its payment row.
-    pub(super) fn record_charge(&mut self, charge: &TrackedCharge, owner: &ChargeAttribution<'_>) {
+    /// Updates the cache with a charge that was just read from the provider. The charge is kept among those that no
+    /// paid row records, unless a provider look-up would find it through its payment row.
+    pub(super) fn keep_or_remove_charge(
+        &mut self,
+        charge: &TrackedCharge,
+        owner: &ChargeAttribution<'_>,
+    ) {
         let (is_open, purchase) = match owner {
             ChargeAttribution::NotKnown => return,
             ChargeAttribution::SomePaidRow => (false, None),
             ChargeAttribution::Nobody => (
-                !charge.is_filtered && charge.charge.class != Class::Failed,
+                !charge.is_filtered && charge.charge.class != ChargeStatusClass::Failed,
                 None,
             ),
             ChargeAttribution::Purchase(owned) => (
-                must_keep_charge(charge, owned),
+                must_cache_charge_for_look_ups(charge, owned),
                 Some(owned.purchase.clone()),
             ),
         };
         if is_open {
-            self.upsert_unrecorded_charge(TrackedCharge {
+            self.upsert_charge_without_paid_row(TrackedCharge {
                 purchase,
                 finding: None,
                 may_pay: Vec::new(),
                 ..charge.clone()
             });
         } else {
-            for id in all_charge_ids(&charge.charge) {
+            for id in charge_id_and_aliases(&charge.charge) {
                 self.open.remove(id);
             }
         }
     }
 
     /// Stores a charge. If it is already stored, the more recently fetched version is kept, with the ids of both.
-    pub(super) fn upsert_unrecorded_charge(&mut self, mut charge: TrackedCharge) {
-        let ids: Vec<ProviderRef> = all_charge_ids(&charge.charge).cloned().collect();
+    pub(super) fn upsert_charge_without_paid_row(&mut self, mut charge: TrackedCharge) {
+        let ids: Vec<ProviderRef> = charge_id_and_aliases(&charge.charge).cloned().collect();
         for id in &ids {
             let Some(mut earlier) = self.open.remove(id) else {
                 continue;
@@ -110,48 +115,51 @@ impl ProviderChargeCache {
         self.open.insert(charge.id().clone(), charge);
     }
 
-    /// Updates a charge that no paid row records, after it was fetched again by its id.
-    pub fn record_fetched_charge(
+    /// Updates the cached copy of a charge after it was fetched again by its id. This applies to charges that no paid
+    /// payment row stores.
+    pub fn update_refetched_charge(
         &mut self,
-        charge: &Observed,
+        charge: &ObservedCharge,
         account: Option<ProviderAccount>,
         now: Instant,
     ) {
         let mut read = TrackedCharge::new(charge.clone(), account, now);
         read.source = ChargeFetchMethod::Id;
-        self.upsert_unrecorded_charge(read);
+        self.upsert_charge_without_paid_row(read);
     }
 
-    /// Notes that all charges of a period were passed to [`Self::record_charge`].
+    /// Records that a period was listed completely, which means that all of its charges were passed to
+    /// [`Self::keep_or_remove_charge`].
     pub(super) fn record_listed_period(
         &mut self,
         account: Option<&ProviderAccount>,
-        window: Window,
+        window: TimeWindow,
         listed_at: Instant,
     ) {
         let periods = self.listed.entry(account_name(account).to_owned());
         periods.or_default().add(ListedChargePeriod {
             window,
             listed_at,
-            origin: EvidenceOrigin::ThisProcess,
+            origin: ChargeListingOrigin::ThisProcess,
         });
     }
 
-    /// Merges in all the charges and listed periods that a provider look-up has gathered, for use by that same look-up.
+    /// Adds all charges and listed periods from `more`, which a provider look-up has gathered. The result is meant for
+    /// use by that same look-up.
     pub fn merge_all(&mut self, more: &Self) {
         self.merge_and_trim_periods(more, |period| period.window.to);
     }
 
-    /// Merges in the charges and listed periods that a provider look-up has gathered, for use by later look-ups. The
-    /// end of each listed period is left out, because charges may still appear in it.
-    pub fn merge_stable_periods(
+    /// Adds the charges and listed periods that one provider look-up has gathered to this cache, for use by later
+    /// look-ups. The end of each listed period is left out, because charges may still appear in it.
+    pub fn merge_except_newest_period_ends(
         &mut self,
         more: &Self,
         list: Option<ChargeListProperties>,
         now: Instant,
     ) {
         self.merge_and_trim_periods(more, |period| {
-            stable_period_end(period.window, period.listed_at, list)
+            listing_is_final_until(period.window, period.listed_at, list)
         });
         self.evict_old_charges(now);
     }
@@ -162,7 +170,7 @@ impl ProviderChargeCache {
         end: impl Fn(&ListedChargePeriod) -> Instant,
     ) {
         for charge in more.open.values() {
-            self.upsert_unrecorded_charge(charge.clone());
+            self.upsert_charge_without_paid_row(charge.clone());
         }
         for (account, periods) in &more.listed {
             let known = self.listed.entry(account.clone()).or_default();
@@ -175,19 +183,19 @@ impl ProviderChargeCache {
         self.calibrated.extend(&more.calibrated);
     }
 
-    /// Returns true if `more` has enough new evidence to justify writing the saved state.
+    /// Returns true if the cache `more` adds enough new information to this one to justify saving the state again.
     pub fn is_update_worth_saving(&self, more: &Self) -> bool {
-        const MIN_DURATION_WORTH_SAVING: Seconds = Seconds(900);
+        const MIN_NEW_TIME_SPAN_TO_SAVE: Seconds = Seconds(900);
         let is_new = |(id, charge): (&ProviderRef, &TrackedCharge)| {
             let known = self.open.get(id);
             known.is_none_or(|known| known.charge.class != charge.charge.class)
         };
         let is_long = |one: &ListedChargePeriod| {
-            MIN_DURATION_WORTH_SAVING.after(one.window.from) < one.window.to
+            MIN_NEW_TIME_SPAN_TO_SAVE.after(one.window.from) < one.window.to
         };
-        let is_due = |(question, new): (&ChargeQueryMethod, &LastSuccessfulQueryTest)| {
+        let is_due = |(question, new): (&ChargeQueryMethod, &LastSuccessfulCalibration)| {
             let known = self.calibrated.get(question);
-            known.is_none_or(|known| MIN_DURATION_WORTH_SAVING.after(known.at) < new.at)
+            known.is_none_or(|known| MIN_NEW_TIME_SPAN_TO_SAVE.after(known.at) < new.at)
         };
         more.open.iter().any(is_new)
             || more
@@ -199,7 +207,7 @@ impl ProviderChargeCache {
     }
 
     /// Forgets which periods were listed, because the provider's list turned out to leave out charges.
-    pub(super) fn discard_listed_periods(&mut self) {
+    pub(super) fn forget_listed_time_ranges(&mut self) {
         self.listed.clear();
         self.calibrated.remove(&ChargeQueryMethod::List);
     }
@@ -217,7 +225,7 @@ impl ProviderChargeCache {
         self.open.retain(|_, one| one.made_at() > newest_forgotten);
         let until = ASSUMED_CLOCK_SKEW.after(newest_forgotten);
         for periods in self.listed.values_mut() {
-            periods.forget_until(until);
+            periods.forget_periods_up_to(until);
         }
         self.forgotten_until = self.forgotten_until.max(Some(until));
     }
@@ -226,7 +234,7 @@ impl ProviderChargeCache {
         self.forgotten_until
     }
 
-    pub(super) fn unrecorded_charges(&self) -> impl Iterator<Item = &TrackedCharge> {
+    pub(super) fn charges_without_paid_row(&self) -> impl Iterator<Item = &TrackedCharge> {
         self.open.values()
     }
 
@@ -238,9 +246,10 @@ impl ProviderChargeCache {
     }
 }
 
-/// Returns the time up to which no more charges can appear in a period that was listed at `listed_at`.
-pub(super) fn stable_period_end(
-    window: Window,
+/// Returns the time up to which the provider's list of `window`, fetched at `listed_at`, is final. Later charges may
+/// still be missing from it, because of the provider's listing delay and clock skew.
+pub(super) fn listing_is_final_until(
+    window: TimeWindow,
     listed_at: Instant,
     list: Option<ChargeListProperties>,
 ) -> Instant {
@@ -251,9 +260,9 @@ pub(super) fn stable_period_end(
 }
 
 /// Whether a charge that matches one of our orders or payments has to be remembered for later provider look-ups.
-fn must_keep_charge(charge: &TrackedCharge, owned: &MatchedPurchase<'_>) -> bool {
+fn must_cache_charge_for_look_ups(charge: &TrackedCharge, owned: &MatchedPurchase<'_>) -> bool {
     let row = &owned.best.row;
-    if charge.charge.class == Class::Failed {
+    if charge.charge.class == ChargeStatusClass::Failed {
         // A decline matters only until its payment is finished.
         return row.state == PaymentRowState::Unfinished;
     }

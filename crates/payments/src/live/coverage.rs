@@ -3,19 +3,19 @@
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
-use crate::query::Window;
+use crate::query::TimeWindow;
 use crate::time::Instant;
 
 /// The maximum number of reconciled time intervals that are kept. The oldest are dropped, and compared again if they
 /// are needed.
 const MAX_COVERAGE_INTERVALS: usize = 32;
 
-/// Disjoint time intervals, oldest first.
+/// The time intervals whose charges have been reconciled. They do not overlap, and the oldest comes first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct CoveredTimeIntervals(Vec<Window>);
+pub(super) struct CoveredTimeIntervals(Vec<TimeWindow>);
 
 impl CoveredTimeIntervals {
-    pub fn add(&mut self, mut added: Window) {
+    pub fn add(&mut self, mut added: TimeWindow) {
         self.0.retain(|known| {
             let touches = known.from <= added.to && added.from <= known.to;
             if touches {
@@ -31,7 +31,7 @@ impl CoveredTimeIntervals {
     }
 
     /// Forgets all covered time outside the window `kept`.
-    pub fn clip_to_window(&mut self, kept: Window) {
+    pub fn clip_to_window(&mut self, kept: TimeWindow) {
         self.0.retain_mut(|known| {
             known.from = known.from.max(kept.from);
             known.to = known.to.min(kept.to);
@@ -39,21 +39,22 @@ impl CoveredTimeIntervals {
         });
     }
 
-    pub fn newest_interval(&self) -> Option<Window> {
+    pub fn newest_interval(&self) -> Option<TimeWindow> {
         self.0.last().copied()
     }
 
     /// Returns how much of the time window `wanted` is not covered.
-    pub fn uncovered_duration(&self, wanted: Window) -> TimeDelta {
+    pub fn uncovered_duration(&self, wanted: TimeWindow) -> TimeDelta {
         let length = |from: Instant, to: Instant| (to - from).max(TimeDelta::zero());
-        let overlap = |known: &Window| length(known.from.max(wanted.from), known.to.min(wanted.to));
+        let overlap =
+            |known: &TimeWindow| length(known.from.max(wanted.from), known.to.min(wanted.to));
         length(wanted.from, wanted.to) - self.0.iter().map(overlap).sum::<TimeDelta>()
     }
 
     /// Returns the parts of `wanted` that are not covered, newest first.
-    pub fn gaps(&self, wanted: Window) -> Vec<Window> {
-        let before = |gap: &Window| {
-            self.newest_gap(Window {
+    pub fn gaps(&self, wanted: TimeWindow) -> Vec<TimeWindow> {
+        let before = |gap: &TimeWindow| {
+            self.newest_gap(TimeWindow {
                 from: wanted.from,
                 to: gap.from,
             })
@@ -61,8 +62,8 @@ impl CoveredTimeIntervals {
         std::iter::successors(self.newest_gap(wanted), before).collect()
     }
 
-    /// Returns the newest part of `wanted` that is not covered.
-    pub fn newest_gap(&self, wanted: Window) -> Option<Window> {
+    /// Returns the newest part of the period `wanted` whose charges have not been compared yet, if there is one.
+    pub fn newest_gap(&self, wanted: TimeWindow) -> Option<TimeWindow> {
         let mut gap = wanted;
         for known in self.0.iter().rev() {
             if known.to < gap.to {
@@ -76,8 +77,8 @@ impl CoveredTimeIntervals {
 }
 
 /// Joins the time windows that touch or overlap, and returns them newest first.
-pub fn merge_touching_windows(windows: impl IntoIterator<Item = Window>) -> Vec<Window> {
-    let mut windows: Vec<Window> = windows.into_iter().collect();
+pub fn merge_touching_windows(windows: impl IntoIterator<Item = TimeWindow>) -> Vec<TimeWindow> {
+    let mut windows: Vec<TimeWindow> = windows.into_iter().collect();
     windows.sort_by_key(|window| std::cmp::Reverse(window.to));
     windows.dedup_by(|older, newer| {
         let touches = newer.from <= older.to;
@@ -89,9 +90,9 @@ pub fn merge_touching_windows(windows: impl IntoIterator<Item = Window>) -> Vec<
     windows
 }
 
-/// Returns the window from the earliest possible time up to `to`.
-pub(super) fn window_ending_at(to: Instant) -> Window {
-    Window {
+/// Returns a time window that has no lower bound and ends at `to`.
+pub(super) fn window_ending_at(to: Instant) -> TimeWindow {
+    TimeWindow {
         from: Instant::MIN_UTC,
         to,
     }
@@ -101,31 +102,46 @@ pub(super) fn window_ending_at(to: Instant) -> Window {
 mod tests {
     use super::*;
 
-    fn window(from: i64, to: i64) -> Window {
+    fn window_from_epoch_seconds(from: i64, to: i64) -> TimeWindow {
         let at = |second| Instant::from_timestamp(second, 0).unwrap();
-        Window {
+        TimeWindow {
             from: at(from),
             to: at(to),
         }
     }
 
     #[test]
-    fn gaps_are_named_newest_first_until_none_is_left() {
+    fn uncovered_gaps_are_returned_newest_first() {
         let mut coverage = CoveredTimeIntervals::default();
-        coverage.add(window(20, 40));
-        coverage.add(window(60, 80));
+        coverage.add(window_from_epoch_seconds(20, 40));
+        coverage.add(window_from_epoch_seconds(60, 80));
         assert_eq!(
-            coverage.uncovered_duration(window(30, 100)).num_seconds(),
+            coverage
+                .uncovered_duration(window_from_epoch_seconds(30, 100))
+                .num_seconds(),
             40
         );
         let mut gaps = Vec::new();
-        while let Some(gap) = coverage.newest_gap(window(10, 100)) {
+        while let Some(gap) = coverage.newest_gap(window_from_epoch_seconds(10, 100)) {
             gaps.push(gap);
             coverage.add(gap);
         }
-        assert_eq!(gaps, [window(80, 100), window(40, 60), window(10, 20)]);
-        assert_eq!(coverage.newest_interval(), Some(window(10, 100)));
-        coverage.clip_to_window(window(0, 50));
-        assert_eq!(coverage.newest_gap(window(10, 100)), Some(window(50, 100)));
+        assert_eq!(
+            gaps,
+            [
+                window_from_epoch_seconds(80, 100),
+                window_from_epoch_seconds(40, 60),
+                window_from_epoch_seconds(10, 20)
+            ]
+        );
+        assert_eq!(
+            coverage.newest_interval(),
+            Some(window_from_epoch_seconds(10, 100))
+        );
+        coverage.clip_to_window(window_from_epoch_seconds(0, 50));
+        assert_eq!(
+            coverage.newest_gap(window_from_epoch_seconds(10, 100)),
+            Some(window_from_epoch_seconds(50, 100))
+        );
     }
 }

@@ -10,12 +10,15 @@ use crate::links::ChargeMetadataFields;
 /// Patterns by field name, such as `metadata.app`. A pattern is a value, or the beginning of one followed by `*`.
 type PatternsByField = BTreeMap<String, Vec<String>>;
 
-/// `compare_only` and `compare_except` of the policy.
+/// The filter that decides which of the provider's charges are ours, from the settings `compare_only` and
+/// `compare_except` in `[policy]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChargeFilter {
-    /// A charge is ours only if each of these fields matches.
+    /// The patterns that a charge's fields must all match for the charge to count as ours, rather than another
+    /// application's.
     pub only: PatternsByField,
-    /// A charge is not ours if any of these fields matches.
+    /// The patterns of `compare_except`. A charge belongs to another application if any of these fields matches its
+    /// pattern.
     pub except: PatternsByField,
 }
 

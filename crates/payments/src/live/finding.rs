@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
 use crate::money::Money;
 use crate::rule::RuleViolation;
-use crate::settlement::Break;
+use crate::settlement::SettlementBreak;
 use crate::time::Instant;
 
 #[derive(
@@ -23,24 +23,25 @@ pub enum FindingKind {
     /// The row is paid, and its charge failed, was cancelled or was never paid.
     NotCharged,
     OtherAmount,
-    /// The row is paid, and its charge was refunded in whole or in part.
+    /// The payment row is marked as paid, but its charge was refunded in whole or in part.
     Refunded,
     Disputed,
     ChargedBack,
     /// The row is refunded, and the provider still has all or part of the money.
     NotRefunded,
-    /// The order was paid once, but not by the charge that its row stores.
+    /// The order was paid once, but by a different charge than the one whose id its payment row stores.
     OtherCharge,
-    /// The provider does not know the id that a paid row stores.
+    /// A paid payment row stores a charge id that the provider does not know.
     UnknownId,
     /// A placed order has an uncaptured hold that expires within a day.
     HoldExpiring,
-    /// The hold of a placed order has ended without a capture.
+    /// The authorisation hold of a placed order has ended without a capture.
     HoldLapsed,
 }
 
 impl FindingKind {
-    /// Returns the words that follow a count of such reconciliation findings, such as `charged twice`.
+    /// Returns the label that is shown after the number of reconciliation findings of this kind, such as
+    /// `charged twice`.
     pub fn label(self) -> &'static str {
         match self {
             Self::NotRecorded => "charged and not recorded",
@@ -88,7 +89,7 @@ impl FindingAcknowledgementKey {
 
     /// Returns the acknowledgement key for a mismatch in a settlement report, which is the id that the console shows
     /// for that mismatch.
-    pub fn for_settlement_break(mismatch: &Break) -> Self {
+    pub fn for_settlement_break(mismatch: &SettlementBreak) -> Self {
         Self(format!("rb_{}", mismatch.number))
     }
 
@@ -104,16 +105,17 @@ impl fmt::Display for FindingAcknowledgementKey {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
+pub struct ReconciliationFinding {
     pub kind: FindingKind,
     pub provider: ProviderName,
     pub charge: ProviderRef,
-    /// The index of the database that has the row. A charge without a row is shown under all of them.
+    /// The index of the database that has the payment row. A finding about a charge without a payment row is shown for
+    /// every database.
     pub database: Option<usize>,
     pub record: Option<RecordId>,
     pub payment: Option<PaymentId>,
     pub order: Option<OrderId>,
-    /// The amount affected.
+    /// The amount of money that the finding affects.
     pub money: Option<Money>,
     pub at: Instant,
     pub detail: String,
@@ -122,7 +124,7 @@ pub struct Finding {
     pub dashboard: Option<String>,
 }
 
-impl Finding {
+impl ReconciliationFinding {
     pub fn acknowledgement_key(&self) -> FindingAcknowledgementKey {
         let minor = self.money.as_ref().map_or(0, |money| money.minor);
         FindingAcknowledgementKey(format!(

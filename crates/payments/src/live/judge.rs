@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::capabilities::ListingCapabilities;
-use super::finding::{Finding, FindingKind};
+use super::finding::{FindingKind, ReconciliationFinding};
 use super::rows::{
     ChargeRowMatch, DatabaseRowMatches, PaymentRow, PaymentRowState, RowMatchStrength,
 };
-use super::tracked::{ChargeFetchMethod, ChargeId, PresenceAtProvider, Purchase, TrackedCharge};
-use crate::evidence::Class;
+use super::tracked::{
+    ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge,
+};
+use crate::evidence::ChargeStatusClass;
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::money::Money;
 use crate::time::Instant;
@@ -19,28 +21,28 @@ mod holds;
 /// another charge at least ten times as large.
 const MAX_CARD_VERIFICATION_AMOUNT: i64 = 200;
 
-/// The purchase that a charge belongs to, according to its ids.
+/// Says which of our purchases, if any, a provider's charge belongs to, according to the ids on the charge.
 pub(super) enum ChargeAttribution<'m> {
     Purchase(MatchedPurchase<'m>),
     Nobody,
-    /// The charge may belong to a database that cannot be read.
+    /// The charge's purchase is not known, because it may be in a database that cannot be read.
     NotKnown,
-    /// Several databases have an order with the id on the charge, and one of them has a paid row that stores no
+    /// The order id on the charge exists in several databases, and one of them has a paid payment row that stores no
     /// provider id.
     SomePaidRow,
 }
 
 pub(super) struct MatchedPurchase<'m> {
-    pub purchase: Purchase,
+    pub purchase: ChargeableOrderOrPayment,
     /// The payment row that matches the charge most strongly.
     pub best: &'m ChargeRowMatch,
-    /// All payment rows of the purchase.
+    /// All payment rows of the purchase to which the charge was matched.
     pub rows: Vec<&'m ChargeRowMatch>,
 }
 
 /// Returns the purchase that each of `count` charges belongs to. `None` in `databases` stands for a database that
 /// cannot be read.
-pub(super) fn attribute_charges_to_purchases(
+pub(super) fn match_charges_to_orders_or_payments(
     count: usize,
     databases: &[Option<DatabaseRowMatches>],
 ) -> Vec<ChargeAttribution<'_>> {
@@ -102,8 +104,8 @@ fn attribute_one_charge<'m>(
     };
     ChargeAttribution::Purchase(MatchedPurchase {
         purchase: match order {
-            Some(order) => Purchase::Order(database, order.clone()),
-            None => Purchase::Payment(database, best.row.payment.clone()),
+            Some(order) => ChargeableOrderOrPayment::Order(database, order.clone()),
+            None => ChargeableOrderOrPayment::Payment(database, best.row.payment.clone()),
         },
         best,
         rows: hits
@@ -116,12 +118,12 @@ fn attribute_one_charge<'m>(
 
 impl MatchedPurchase<'_> {
     /// Whether the charge matches the purchase's only paid row, so that reconciliation need not track it any further.
-    pub fn agrees_with_charge(&self, charge: &TrackedCharge) -> bool {
+    pub fn only_paid_row_matches_charge(&self, charge: &TrackedCharge) -> bool {
         let is_paid = |hit: &&&ChargeRowMatch| hit.row.state == PaymentRowState::Paid;
-        charge.charge.class == Class::Succeeded
+        charge.charge.class == ChargeStatusClass::Succeeded
             && self.best.row.was_paid()
             && self.rows.iter().filter(is_paid).count() <= 1
-            && mismatch_with_recorded_row(charge, self.best).is_none()
+            && compare_charge_with_its_payment(charge, self.best).is_none()
     }
 }
 
@@ -131,13 +133,14 @@ impl MatchedPurchase<'_> {
     reason = "most kept charges have a finding, so a box would save nothing"
 )]
 pub(super) enum ChargeComparisonOutcome {
-    /// The charge agrees with our rows and is no longer tracked.
+    /// The charge agrees with our payment rows, so live reconciliation stops tracking it.
     Agrees,
-    /// Data for the comparison is missing, so the previous result still applies.
+    /// Data that is needed to compare the charge with the payment rows is missing, so the previous result still
+    /// applies.
     Unchanged,
     Kept {
-        purchase: Option<Purchase>,
-        finding: Option<Finding>,
+        purchase: Option<ChargeableOrderOrPayment>,
+        finding: Option<ReconciliationFinding>,
         may_pay: Vec<PaymentId>,
         is_placed_hold: bool,
     },
@@ -145,15 +148,16 @@ pub(super) enum ChargeComparisonOutcome {
 
 #[derive(Default)]
 pub(super) struct ChargeComparisonResults {
-    /// The outcome of each charge, keyed by its index.
+    /// The result of comparing each charge with our payment rows, keyed by the charge's index.
     pub outcomes: BTreeMap<usize, ChargeComparisonOutcome>,
-    /// The provider ids in our rows whose charges have to be fetched before an order can be compared.
+    /// The provider charge ids that are stored in our payment rows and whose charges must be fetched before an order
+    /// can be compared.
     pub wanted: Vec<ChargeId>,
 }
 
 pub(super) struct ChargeComparer<'j> {
     pub provider: &'j ProviderName,
-    /// Whether a row's payment method is this provider's.
+    /// A function that returns true if a payment row's method belongs to the provider that is being reconciled.
     pub is_ours: &'j dyn Fn(&str) -> bool,
     pub now: Instant,
     /// The start of the reconciliation window. An older charge without a row raises no new finding, because its row may
@@ -161,8 +165,8 @@ pub(super) struct ChargeComparer<'j> {
     pub since: Instant,
     /// The time since which this reconciliation round has listed every charge.
     pub listed_since: Option<Instant>,
-    /// The number of stored ids that have not been fetched yet. Any of them may be an alias of a
-    /// charge that seems to have no row.
+    /// The number of provider ids that our payment rows store and that have not been fetched from the provider yet. Any
+    /// of them may be another id of a charge that seems to have no payment row.
     pub unread_ids: usize,
     pub capabilities: ListingCapabilities,
 }
@@ -172,7 +176,7 @@ struct ChargeWithMatchingRows<'m> {
     index: usize,
     charge: &'m TrackedCharge,
     best: &'m ChargeRowMatch,
-    /// The paid row that records the charge.
+    /// The paid payment row that accounts for this charge, if there is one.
     recorded: Option<&'m ChargeRowMatch>,
 }
 
@@ -186,10 +190,10 @@ impl ChargeComparer<'_> {
     ) -> ChargeComparisonResults {
         let mut judgement = ChargeComparisonResults::default();
         let mut purchases: BTreeMap<
-            Purchase,
+            ChargeableOrderOrPayment,
             (Vec<ChargeWithMatchingRows<'_>>, Vec<&ChargeRowMatch>),
         > = BTreeMap::new();
-        let owners = attribute_charges_to_purchases(charges.len(), databases);
+        let owners = match_charges_to_orders_or_payments(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
             let outcome = match owner {
                 ChargeAttribution::NotKnown => ChargeComparisonOutcome::Unchanged,
@@ -232,7 +236,7 @@ impl ChargeComparer<'_> {
     /// Evaluates a charge that matches no order. Such a charge is never reported as a double
     /// charge.
     fn evaluate_unattributed_charge(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
-        let is_relevant = charge.presence == PresenceAtProvider::Found
+        let is_relevant = charge.presence == ChargePresenceAtProvider::Found
             && (charge.has_unrefunded_amount() || charge.may_still_take_money())
             && (charge.made_at() >= self.since || charge.finding.is_some());
         if !is_relevant {
@@ -259,7 +263,7 @@ impl ChargeComparer<'_> {
 
     fn compare_charges_of_purchase<'m>(
         &self,
-        purchase: &Purchase,
+        purchase: &ChargeableOrderOrPayment,
         mut members: Vec<ChargeWithMatchingRows<'m>>,
         rows: &[&'m ChargeRowMatch],
         at_hand: &BTreeSet<&ProviderRef>,
@@ -293,7 +297,7 @@ impl ChargeComparer<'_> {
             .iter()
             .map(|one| self.find_charge_mismatch(purchase, one, &members))
             .collect();
-        merge_replaced_charge_findings(&members, &mut disagreements);
+        merge_findings_of_wrong_stored_charge(&members, &mut disagreements);
         for (one, disagreement) in members.iter().zip(&mut disagreements) {
             if disagreement.is_none() {
                 *disagreement = holds::find_auth_hold_mismatch(one, &members, rows, self.now);
@@ -333,7 +337,7 @@ impl ChargeComparer<'_> {
 
     fn must_keep_tracking_charge(&self, one: &ChargeWithMatchingRows<'_>) -> bool {
         let charge = one.charge;
-        if charge.presence == PresenceAtProvider::UnknownId {
+        if charge.presence == ChargePresenceAtProvider::UnknownId {
             return false;
         }
         // A row without an id may have been paid by a second charge that has not been listed yet.
@@ -345,7 +349,10 @@ impl ChargeComparer<'_> {
             && one.recorded.is_none()
             && charge.made_at() < self.since;
         (charge.may_still_take_money() && !is_given_up)
-            || matches!(charge.charge.class, Class::Refunding | Class::Disputed)
+            || matches!(
+                charge.charge.class,
+                ChargeStatusClass::Refunding | ChargeStatusClass::Disputed
+            )
             || (charge.has_unrefunded_amount()
                 && charge.is_within_grace_period(self.now)
                 && one.recorded.is_none())
@@ -354,7 +361,7 @@ impl ChargeComparer<'_> {
 
     fn find_charge_mismatch(
         &self,
-        purchase: &Purchase,
+        purchase: &ChargeableOrderOrPayment,
         one: &ChargeWithMatchingRows<'_>,
         members: &[ChargeWithMatchingRows<'_>],
     ) -> Option<MismatchDetails> {
@@ -366,7 +373,7 @@ impl ChargeComparer<'_> {
         }
         let first = members.first().filter(|first| first.index != one.index);
         if let Some(first) = first
-            && matches!(purchase, Purchase::Order(..))
+            && matches!(purchase, ChargeableOrderOrPayment::Order(..))
             && is_duplicate_charge(first, one)
         {
             let detail = format!("the order is already paid by {}", first.charge.id());
@@ -389,7 +396,8 @@ impl ChargeComparer<'_> {
                 detail,
             ));
         };
-        if charge.presence == PresenceAtProvider::UnknownId && !(self.is_ours)(&recorded.row.method)
+        if charge.presence == ChargePresenceAtProvider::UnknownId
+            && !(self.is_ours)(&recorded.row.method)
         {
             return None;
         }
@@ -403,7 +411,7 @@ impl ChargeComparer<'_> {
                 && self
                     .listed_since
                     .is_some_and(|since| since <= recorded.row.created_at));
-        mismatch_with_recorded_row(charge, recorded).filter(|_| is_only_candidate)
+        compare_charge_with_its_payment(charge, recorded).filter(|_| is_only_candidate)
     }
 
     fn build_mismatch_finding(
@@ -411,8 +419,8 @@ impl ChargeComparer<'_> {
         charge: &TrackedCharge,
         row: Option<(usize, &PaymentRow)>,
         (kind, money, detail): MismatchDetails,
-    ) -> Finding {
-        Finding {
+    ) -> ReconciliationFinding {
+        ReconciliationFinding {
             kind,
             provider: self.provider.clone(),
             charge: charge.id().clone(),
@@ -425,7 +433,7 @@ impl ChargeComparer<'_> {
                 .or_else(|| charge.charge.order.clone()),
             money,
             at: match (charge.presence, row) {
-                (PresenceAtProvider::UnknownId, Some((_, row))) => row.created_at,
+                (ChargePresenceAtProvider::UnknownId, Some((_, row))) => row.created_at,
                 _ => charge.made_at(),
             },
             detail,
@@ -464,7 +472,7 @@ fn pair_idless_rows_with_charges<'m>(
             .min_by_key(|one| {
                 let names_row = one.best.tie >= RowMatchStrength::Payment
                     && one.best.row.payment == hit.row.payment;
-                let fits = mismatch_with_recorded_row(one.charge, hit).is_none();
+                let fits = compare_charge_with_its_payment(one.charge, hit).is_none();
                 (
                     !fits,
                     !one.charge.has_unrefunded_amount(),
@@ -504,7 +512,7 @@ fn is_duplicate_charge(
 
 /// Merges two reconciliation findings into one if a paid row's stored charge took no money and one unrecorded charge
 /// has the row's amount.
-fn merge_replaced_charge_findings(
+fn merge_findings_of_wrong_stored_charge(
     members: &[ChargeWithMatchingRows<'_>],
     disagreements: &mut [Option<MismatchDetails>],
 ) {
@@ -518,7 +526,7 @@ fn merge_replaced_charge_findings(
     let is_empty = !stored.charge.has_unrefunded_amount() && !stored.charge.may_still_take_money();
     if is_empty
         && of_stored.is_some()
-        && mismatch_with_recorded_row(paying.charge, recorded).is_none()
+        && compare_charge_with_its_payment(paying.charge, recorded).is_none()
     {
         let detail = format!(
             "this charge paid the order, but payment {} stores {}, which charged nothing",
@@ -531,8 +539,8 @@ fn merge_replaced_charge_findings(
     }
 }
 
-/// Compares a charge with the paid or refunded row that records it.
-fn mismatch_with_recorded_row(
+/// Compares a charge with the paid or refunded payment row that records it, and returns the mismatch if there is one.
+fn compare_charge_with_its_payment(
     charge: &TrackedCharge,
     recorded: &ChargeRowMatch,
 ) -> Option<MismatchDetails> {
@@ -547,14 +555,17 @@ fn mismatch_with_recorded_row(
         let detail = format!("payment {} is {state}, but {what}", row.payment);
         Some((kind, money, detail))
     };
-    if charge.presence == PresenceAtProvider::UnknownId {
+    if charge.presence == ChargePresenceAtProvider::UnknownId {
         let what = format!("the provider does not know {}", charge.id());
         return says(FindingKind::UnknownId, row.money.clone(), what);
     }
     let class = charge.charge.class;
     let refunded = Money::new(charge.refunded_amount(), taken.currency.code());
     if row.state == PaymentRowState::Refunded {
-        if !matches!(class, Class::Succeeded | Class::Refunding) {
+        if !matches!(
+            class,
+            ChargeStatusClass::Succeeded | ChargeStatusClass::Refunding
+        ) {
             return None;
         }
         if refunded.minor == 0 {
@@ -576,22 +587,26 @@ fn mismatch_with_recorded_row(
     }
     let is_recorded = |minor: i64| recorded.recorded_refunds >= minor;
     match class {
-        Class::Failed | Class::Open if is_recorded(taken.minor) => None,
-        Class::Failed | Class::Open => {
+        ChargeStatusClass::Failed | ChargeStatusClass::Open if is_recorded(taken.minor) => None,
+        ChargeStatusClass::Failed | ChargeStatusClass::Open => {
             let what = format!("its charge did not succeed ({})", charge.charge.raw);
             says(FindingKind::NotCharged, Some(taken), what)
         }
-        Class::Disputed => {
+        ChargeStatusClass::Disputed => {
             let what = "the customer has disputed its charge".to_owned();
             says(FindingKind::Disputed, Some(taken), what)
         }
-        Class::ChargedBack => {
+        ChargeStatusClass::ChargedBack => {
             let what = "its charge was charged back to the customer".to_owned();
             says(FindingKind::ChargedBack, Some(taken), what)
         }
         // Many applications call these paid. They are read again until they are final.
-        Class::Pending | Class::Authorised | Class::Unrecognised => None,
-        Class::Succeeded | Class::Refunding | Class::Reversed => {
+        ChargeStatusClass::Pending
+        | ChargeStatusClass::Authorised
+        | ChargeStatusClass::Unrecognised => None,
+        ChargeStatusClass::Succeeded
+        | ChargeStatusClass::Refunding
+        | ChargeStatusClass::Reversed => {
             let left = taken.minor.saturating_sub(refunded.minor);
             match &row.money {
                 Some(ours) if ours.currency == taken.currency && ours.minor == left => None,

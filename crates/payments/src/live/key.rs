@@ -6,14 +6,15 @@ use std::fmt::Display;
 /// the open findings that were stored under it would no longer be found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReconciliationStateKeyFormat {
-    /// The key format of release 0.2.0, which is only read. It includes the table mapping's line numbers.
+    /// The storage key format of release 0.2.0. State is still read under such keys but no longer written, and the key
+    /// includes the table mapping's line numbers.
     V1,
-    /// The key consists of the values of the settings, joined by [`join_length_prefixed`].
+    /// The storage key consists of the settings' values, joined by [`join_length_prefixed`].
     V2,
 }
 
-/// Joins values as `LENGTH:VALUE`, with the length in bytes, so that different lists never give
-/// the same text. The result may be a value of another list.
+/// Joins values as `LENGTH:VALUE`, with the length in bytes, so that different lists never give the same text. The
+/// result can itself be joined into another list.
 pub fn join_length_prefixed(values: impl IntoIterator<Item = impl Display>) -> String {
     let mut text = String::new();
     for value in values {

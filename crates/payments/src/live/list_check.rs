@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use super::coverage::CoveredTimeIntervals;
 use super::round::CHARGE_LISTING_OVERLAP;
-use crate::evidence::Observed;
+use crate::evidence::ObservedCharge;
 use crate::ids::ProviderRef;
-use crate::query::Window;
+use crate::query::TimeWindow;
 
 /// The maximum number of known charges that the provider's list is checked for. One missing charge is enough to
 /// distrust the list, so only a sample is kept.
-const MAX_CHARGES_EXPECTED_IN_LIST: usize = 100;
+const MAX_KNOWN_CHARGES_TO_VERIFY_LIST: usize = 100;
 
 /// The charge ids that one reconciliation round has listed. They are hashed, because there can be hundreds of
 /// thousands.
@@ -22,16 +22,17 @@ const MAX_CHARGES_EXPECTED_IN_LIST: usize = 100;
 pub(super) struct ListedChargeIds(BTreeSet<u64>);
 
 impl ListedChargeIds {
-    pub fn add_charge_ids(&mut self, charge: &Observed) {
-        self.0.extend(all_charge_ids(charge).map(hash_provider_ref));
+    pub fn add_charge_ids(&mut self, charge: &ObservedCharge) {
+        self.0
+            .extend(charge_id_and_aliases(charge).map(hash_provider_ref));
     }
 
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn contains_charge(&self, charge: &Observed) -> bool {
-        all_charge_ids(charge).any(|id| self.contains(id))
+    pub fn contains_charge(&self, charge: &ObservedCharge) -> bool {
+        charge_id_and_aliases(charge).any(|id| self.contains(id))
     }
 
     fn contains(&self, id: &ProviderRef) -> bool {
@@ -43,38 +44,39 @@ fn hash_provider_ref(id: &ProviderRef) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(id.as_str())
 }
 
-pub(super) fn all_charge_ids(charge: &Observed) -> impl Iterator<Item = &ProviderRef> {
+pub(super) fn charge_id_and_aliases(charge: &ObservedCharge) -> impl Iterator<Item = &ProviderRef> {
     std::iter::once(&charge.provider_ref).chain(&charge.aliases)
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct ChargeExpectedInList {
+struct ChargeExpectedInProviderList {
     ids: Vec<ProviderRef>,
-    /// The period in which the list has to show it.
-    period: Window,
+    /// The period whose list of charges at the provider must include this charge.
+    period: TimeWindow,
     is_missing: bool,
 }
 
-/// The charges of paid rows that were read by id, and that the list has not shown yet.
+/// Checks that the provider's list of charges is complete. It holds the charges of paid rows that were fetched by id
+/// and have not appeared in that list yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ListCompletenessCheck(Vec<ChargeExpectedInList>);
+pub(super) struct ListCompletenessCheck(Vec<ChargeExpectedInProviderList>);
 
 impl ListCompletenessCheck {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn add_expected_charge(&mut self, charge: &Observed, seen: &ListedChargeIds) {
+    pub fn add_expected_charge(&mut self, charge: &ObservedCharge, seen: &ListedChargeIds) {
         let Some(created) = charge.created_at else {
             return;
         };
-        if self.0.len() >= MAX_CHARGES_EXPECTED_IN_LIST || seen.contains_charge(charge) {
+        if self.0.len() >= MAX_KNOWN_CHARGES_TO_VERIFY_LIST || seen.contains_charge(charge) {
             return;
         }
         let paid = charge.details.paid_at.unwrap_or(created);
-        self.0.push(ChargeExpectedInList {
-            ids: all_charge_ids(charge).cloned().collect(),
-            period: Window {
+        self.0.push(ChargeExpectedInProviderList {
+            ids: charge_id_and_aliases(charge).cloned().collect(),
+            period: TimeWindow {
                 from: created.min(paid),
                 to: CHARGE_LISTING_OVERLAP.after(created.max(paid)),
             },
@@ -86,7 +88,7 @@ impl ListCompletenessCheck {
     /// it saw in them.
     pub fn check_against_listed_charges(
         &mut self,
-        window: Window,
+        window: TimeWindow,
         listed: &CoveredTimeIntervals,
         seen: &ListedChargeIds,
     ) {

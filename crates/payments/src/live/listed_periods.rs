@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::coverage::CoveredTimeIntervals;
-use crate::query::Window;
+use crate::query::TimeWindow;
 use crate::time::Instant;
 
 /// The maximum number of completely listed periods of charges that are kept. Beyond it, adjacent periods are merged.
@@ -12,7 +12,7 @@ const MAX_LISTED_PERIODS: usize = 64;
 /// Says whether a period's charges were listed by this process or loaded from the saved reconciliation state, which any
 /// operator can overwrite.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum EvidenceOrigin {
+pub enum ChargeListingOrigin {
     #[default]
     Saved,
     ThisProcess,
@@ -20,13 +20,13 @@ pub enum EvidenceOrigin {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ListedChargePeriod {
-    pub window: Window,
+    pub window: TimeWindow,
     pub listed_at: Instant,
     #[serde(skip)]
-    pub origin: EvidenceOrigin,
+    pub origin: ChargeListingOrigin,
 }
 
-/// Disjoint periods, oldest first.
+/// The periods whose charges were listed completely. They do not overlap, and the oldest comes first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ListedChargePeriods(Vec<ListedChargePeriod>);
 
@@ -41,12 +41,12 @@ impl ListedChargePeriods {
             return;
         }
         let outside = |known: &ListedChargePeriod| {
-            let Window { from, to } = known.window;
-            let before = Window {
+            let TimeWindow { from, to } = known.window;
+            let before = TimeWindow {
                 from,
                 to: to.min(added.window.from),
             };
-            let after = Window {
+            let after = TimeWindow {
                 from: from.max(added.window.to),
                 to,
             };
@@ -56,13 +56,13 @@ impl ListedChargePeriods {
         self.0.retain(|one| one.window.from < one.window.to);
         self.0.sort_by_key(|one| one.window.from);
         while self.0.len() > MAX_LISTED_PERIODS {
-            self.merge_or_drop_one_period();
+            self.merge_two_periods_or_drop_oldest();
         }
     }
 
     /// Merges the two adjacent periods whose listing times are closest, and keeps the earlier listing time. If no
     /// periods are adjacent, drops the oldest period.
-    fn merge_or_drop_one_period(&mut self) {
+    fn merge_two_periods_or_drop_oldest(&mut self) {
         let pairs = self.0.iter().zip(self.0.iter().skip(1)).enumerate();
         let closest = pairs
             .filter(|(_, (one, next))| one.window.to == next.window.from)
@@ -80,19 +80,20 @@ impl ListedChargePeriods {
     }
 
     /// Forgets all listed periods, or their parts, up to `time`.
-    pub fn forget_until(&mut self, time: Instant) {
+    pub fn forget_periods_up_to(&mut self, time: Instant) {
         self.0.retain_mut(|one| {
             one.window.from = one.window.from.max(time);
             one.window.from < one.window.to
         });
     }
 
-    /// Returns the parts of the time window `wanted` that no period passing `accepts` covers, newest first.
-    pub fn gaps(
+    /// Returns the parts of the time window `wanted` whose charges have not been listed, newest first. Only the listed
+    /// periods for which `accepts` returns true count.
+    pub fn uncovered_parts_of_window(
         &self,
-        wanted: Window,
+        wanted: TimeWindow,
         accepts: impl Fn(&ListedChargePeriod) -> bool,
-    ) -> Vec<Window> {
+    ) -> Vec<TimeWindow> {
         let mut covered = CoveredTimeIntervals::default();
         for one in self.0.iter().filter(|one| accepts(one)) {
             covered.add(one.window);
@@ -105,54 +106,72 @@ impl ListedChargePeriods {
 mod tests {
     use super::*;
 
-    fn at(second: i64) -> Instant {
+    fn instant_at_second(second: i64) -> Instant {
         Instant::from_timestamp(second, 0).unwrap()
     }
 
-    fn window(from: i64, to: i64) -> Window {
-        Window {
-            from: at(from),
-            to: at(to),
+    fn window_from_seconds(from: i64, to: i64) -> TimeWindow {
+        TimeWindow {
+            from: instant_at_second(from),
+            to: instant_at_second(to),
         }
     }
 
-    fn listed(from: i64, to: i64, listed_at: i64) -> ListedChargePeriod {
+    fn sample_listed_period(from: i64, to: i64, listed_at: i64) -> ListedChargePeriod {
         ListedChargePeriod {
-            window: window(from, to),
-            listed_at: at(listed_at),
-            origin: EvidenceOrigin::ThisProcess,
+            window: window_from_seconds(from, to),
+            listed_at: instant_at_second(listed_at),
+            origin: ChargeListingOrigin::ThisProcess,
         }
     }
 
     #[test]
-    fn a_later_listing_replaces_only_its_own_time() {
+    fn later_listing_replaces_only_the_period_it_covers() {
         let mut periods = ListedChargePeriods::default();
-        periods.add(listed(0, 100, 100));
-        periods.add(listed(40, 60, 500));
-        assert_eq!(periods.gaps(window(0, 120), |_| true), [window(100, 120)]);
-        let recent = periods.gaps(window(0, 100), |one| one.listed_at > at(200));
-        assert_eq!(recent, [window(60, 100), window(0, 40)]);
+        periods.add(sample_listed_period(0, 100, 100));
+        periods.add(sample_listed_period(40, 60, 500));
+        assert_eq!(
+            periods.uncovered_parts_of_window(window_from_seconds(0, 120), |_| true),
+            [window_from_seconds(100, 120)]
+        );
+        let recent = periods.uncovered_parts_of_window(window_from_seconds(0, 100), |one| {
+            one.listed_at > instant_at_second(200)
+        });
+        assert_eq!(
+            recent,
+            [window_from_seconds(60, 100), window_from_seconds(0, 40)]
+        );
     }
 
     #[test]
-    fn joining_keeps_the_coverage_and_never_makes_a_listing_newer() {
+    fn merged_periods_keep_their_coverage_and_the_oldest_listing_time() {
         let mut periods = ListedChargePeriods::default();
         for minute in 0..500 {
-            periods.add(listed(minute * 60, minute * 60 + 60, minute * 60 + 90));
+            periods.add(sample_listed_period(
+                minute * 60,
+                minute * 60 + 60,
+                minute * 60 + 90,
+            ));
         }
         assert_eq!(periods.iter().count(), MAX_LISTED_PERIODS);
-        assert_eq!(periods.gaps(window(0, 30_000), |_| true), []);
+        assert_eq!(
+            periods.uncovered_parts_of_window(window_from_seconds(0, 30_000), |_| true),
+            []
+        );
         for one in periods.iter() {
             assert_eq!((one.listed_at - one.window.from).num_seconds(), 90);
         }
     }
 
     #[test]
-    fn a_saved_period_does_not_come_from_this_process() {
+    fn deserialised_period_is_marked_as_saved_evidence() {
         let mut periods = ListedChargePeriods::default();
-        periods.add(listed(0, 100, 100));
+        periods.add(sample_listed_period(0, 100, 100));
         let saved = serde_json::to_string(&periods).unwrap();
         let read: ListedChargePeriods = serde_json::from_str(&saved).unwrap();
-        assert!(read.iter().all(|one| one.origin == EvidenceOrigin::Saved));
+        assert!(
+            read.iter()
+                .all(|one| one.origin == ChargeListingOrigin::Saved)
+        );
     }
 }

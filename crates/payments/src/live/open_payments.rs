@@ -11,12 +11,12 @@ use crate::time::Instant;
 
 /// The amount and time of a charge that took money or still may, and whose ids match no row.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct UnattributedChargeAmount {
+pub(super) struct UnmatchedChargeAmountAndTime {
     amount: i64,
     at: Instant,
 }
 
-impl UnattributedChargeAmount {
+impl UnmatchedChargeAmountAndTime {
     pub(super) fn from_charge(charge: &TrackedCharge) -> Self {
         Self {
             amount: charge.charge.money.amount,
@@ -32,34 +32,38 @@ impl UnattributedChargeAmount {
     }
 }
 
-/// Describes the open payments that raise no alarm. `queries/questions/parts/set_aside.sql` applies it with every poll, so no list of
-/// abandoned payments is kept, however many there are.
+/// The criteria for open payments that put no money at risk and so raise no alarm.
+/// `queries/questions/parts/set_aside.sql` applies them in every poll, so no list of abandoned payments has to be kept,
+/// however many there are.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct NoRiskPaymentCriteria {
-    /// Payments of these methods and accounts, made from `from` to `to`, are abandoned: all charges since then were compared.
+pub struct HarmlessOpenPaymentCriteria {
+    /// An open payment counts as abandoned if it has one of these payment methods and one of `accounts`, and was made
+    /// between `from` and `to`. All charges since that period have been reconciled.
     pub methods: BTreeSet<String>,
     pub accounts: BTreeSet<String>,
     pub from: Option<Instant>,
     pub to: Option<Instant>,
-    /// Provider ids that were fetched and took no money. Payments that store one are also
-    /// abandoned.
+    /// The provider ids whose charges were fetched and took no money. A payment that stores one of these ids also
+    /// counts as abandoned.
     pub unpaid_ids: BTreeSet<String>,
-    /// Payments that were looked up one by one and took no money. They are also abandoned.
+    /// The payments that were looked up individually at the provider and took no money. They also count as abandoned.
     pub unpaid_payments: BTreeSet<PaymentId>,
-    /// Payments that are never abandoned, because one of their charges took money or the provider
-    /// does not know their id.
+    /// The payments that must never count as abandoned, because one of their charges took money or the provider does
+    /// not know their stored id.
     pub except: BTreeSet<PaymentId>,
-    /// The `AMOUNT:DAY` keys of unattributed charges. A payment that matches one is not abandoned.
+    /// The amount and day, as `AMOUNT:DAY`, of each charge that could not be attributed to a payment. An open payment
+    /// with the same amount and day does not count as abandoned.
     pub unattributed: BTreeSet<String>,
-    /// Payments whose charge the provider is still processing, such as a direct debit, or holds for a
-    /// placed order.
+    /// The payments whose charge the provider is still processing, such as a direct debit, or for which it keeps an
+    /// authorisation hold for a placed order.
     pub processing: BTreeSet<PaymentId>,
-    /// Methods that involve no provider.
+    /// The payment methods that do not go through a payment provider.
     pub offline_methods: BTreeSet<String>,
 }
 
-impl NoRiskPaymentCriteria {
-    /// Merges in the criteria from another provider. Only the period that was reconciled at both providers counts.
+impl HarmlessOpenPaymentCriteria {
+    /// Adds another provider's criteria for open payments that put no money at risk. The merged criteria apply only to
+    /// the period that was reconciled at both providers.
     pub fn merge(&mut self, other: Self) {
         self.from = self.from.max(other.from);
         self.to = self.to.into_iter().chain(other.to).min();
@@ -74,20 +78,21 @@ impl NoRiskPaymentCriteria {
     }
 }
 
-/// The late open payments that no signal counts.
+/// The counts of overdue open payments that put no money at risk, and that the health signals therefore leave out.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NoRiskPaymentCounts {
-    /// Abandoned or declined: the provider shows no money.
+pub struct OpenPaymentCountsWithoutRisk {
+    /// The number of payments that were abandoned or declined, so that the provider shows no money for them.
     pub abandoned: u64,
     pub abandoned_money: Totals,
     pub processing: u64,
-    /// Awaiting a bank transfer, cash or the like.
+    /// The number of open payments that await an offline payment, such as a bank transfer or cash.
     pub offline: u64,
 }
 
-impl NoRiskPaymentCounts {
-    /// Returns the counts of open payments without risk that are not zero, each with its label.
-    pub fn nonzero_counts(&self) -> impl Iterator<Item = (u64, &'static str)> {
+impl OpenPaymentCountsWithoutRisk {
+    /// Returns the count and label of each category of open payments that put no money at risk, leaving out empty
+    /// categories.
+    pub fn nonzero_counts_with_labels(&self) -> impl Iterator<Item = (u64, &'static str)> {
         [
             (self.abandoned, "abandoned or declined"),
             (self.processing, "processing at the provider"),
@@ -97,11 +102,11 @@ impl NoRiskPaymentCounts {
         .filter(|(count, _)| *count > 0)
     }
 
-    /// Formats the counts of open payments without risk as a sentence without a full stop. Returns `None` if all are
-    /// zero.
-    pub fn summary_sentence(&self) -> Option<String> {
+    /// Formats the counts of the open payments that put no money at risk as a sentence without a full stop. Returns
+    /// `None` if all counts are zero.
+    pub fn describe_nonzero_counts(&self) -> Option<String> {
         let parts: Vec<String> = self
-            .nonzero_counts()
+            .nonzero_counts_with_labels()
             .map(|(count, name)| format!("{count} {name}"))
             .collect();
         (!parts.is_empty()).then(|| format!("Open and not at risk: {}", parts.join(", ")))

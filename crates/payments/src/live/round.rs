@@ -7,25 +7,27 @@ mod for_look_up;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::asked_rows::{PaymentRowSelection, PaymentRowToLookUp};
-use super::charge_evidence::{ChargeQueryMethod, stable_period_end};
+use super::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use super::coverage::{self, CoveredTimeIntervals};
-use super::judge::{ChargeAttribution, MatchedPurchase, attribute_charges_to_purchases};
-use super::list_check::{ListCompletenessCheck, ListedChargeIds, all_charge_ids};
+use super::judge::{ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments};
+use super::list_check::{ListCompletenessCheck, ListedChargeIds, charge_id_and_aliases};
 use super::rows::{
-    DatabaseRowMatches, OrderPlacedBeforeCapture, PaymentMethodGroup, PaymentRow, PaymentRowState,
-    RowMatchStrength,
+    DatabaseRowMatches, PaymentMethodGroup, PaymentRow, PaymentRowState, RowMatchStrength,
+    UncapturedOrderState,
 };
 use super::state::{
-    BUSY_SHOP_REQUEST_THRESHOLD, CachedChargeIdLookup, ChargeFilterCheck, FullReconciliationScan,
-    LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
-    ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
+    BUSY_SHOP_REQUEST_THRESHOLD, CachedChargeIdLookup, ChargeFilterValidity,
+    FullReconciliationScan, LiveReconciliationPhase, LiveReconciliationSettings,
+    MAX_TRACKED_CHARGES, ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
 };
-use super::tracked::{ChargeFetchMethod, ChargeId, PresenceAtProvider, Purchase, TrackedCharge};
-use crate::calibration::{Calibration, ProviderCalibrationReport};
-use crate::evidence::{Class, Observed};
+use super::tracked::{
+    ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge,
+};
+use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderAccount, ProviderRef};
 use crate::links::ChargeMetadataFields;
-use crate::query::Window;
+use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds};
 
 /// The length of the newest period whose charges are listed again, because a charge can appear in the provider's list
@@ -36,26 +38,26 @@ pub(super) const CHARGE_LISTING_OVERLAP: Seconds = Seconds(600);
 /// hundreds of pages in every reconciliation round.
 const HIGH_VOLUME_LISTING_OVERLAP: Seconds = Seconds(120);
 
-/// How often the charges of the whole reconciliation window are listed again. A window that needs no more requests per
-/// account than its newest minutes would is listed in full in every reconciliation round.
+/// How often all charges of the reconciliation window are listed again. If that takes no more requests per account than
+/// listing only the newest minutes would, it is done in every reconciliation round.
 const FULL_CHARGE_LISTING_INTERVAL: Seconds = Seconds(3_600);
-const CHEAP_FULL_LISTING_MAX_REQUESTS: usize = 2;
+const MAX_REQUESTS_TO_ALWAYS_LIST_ALL: usize = 2;
 
-/// The minimum average number of seconds per provider request. It limits how often a long listing of the whole
-/// reconciliation window is repeated.
+/// Limits how often all charges of the reconciliation window are listed again. Two such listings start at least this
+/// many seconds apart for each provider request that the first one needed.
 const MIN_SECONDS_PER_REQUEST: u64 = 2;
 
-/// The interval at which refunds and disputes are listed, if every reconciliation round already sees those of its time
-/// window in the list of charges.
+/// The interval between two listings of refunds and disputes. It applies only if the charge list that each
+/// reconciliation round reads already shows the refunds and disputes of the reconciliation window.
 const REFUND_DISPUTE_LIST_INTERVAL: Seconds = Seconds(3_600);
 
-/// The time for which the provider's response for a stored id is cached. The next constant is the maximum size of that
-/// cache.
-const FETCHED_ID_CACHE_TTL: Seconds = Seconds(86_400);
+/// The time for which the provider's response to a look-up by stored charge id is cached. `MAX_FETCHED_ID_CACHE_SIZE`
+/// limits the number of cached responses.
+const CHARGE_ID_LOOKUP_CACHE_TTL: Seconds = Seconds(86_400);
 const MAX_FETCHED_ID_CACHE_SIZE: usize = 10_000;
 
-/// The maximum number of tracked charges that are fetched again in one reconciliation round. The next constant is the
-/// limit for the ids of open payments.
+/// The maximum number of tracked charges that are fetched again in one reconciliation round.
+/// `MAX_OPEN_PAYMENT_FETCHES_PER_ROUND` is the limit for fetching the provider ids that open payments store.
 const MAX_CHARGE_REFETCHES_PER_ROUND: usize = 10;
 const MAX_OPEN_PAYMENT_FETCHES_PER_ROUND: usize = 8;
 
@@ -66,22 +68,23 @@ const PAYABLE_ATTEMPT_REFETCH_INTERVAL: Seconds = Seconds(86_400);
 /// A charge as the provider returned it.
 #[derive(Debug, Clone)]
 pub struct ListedCharge {
-    pub charge: Observed,
+    pub charge: ObservedCharge,
     pub fields: ChargeMetadataFields,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChargeListingPurpose {
-    /// The charges are listed to compare them with the paid rows, in both directions.
+    /// The charges are listed to check that each has a paid row, and that each paid row has a charge.
     Compare,
-    /// The charges are listed to find those of open payments that are older than the reconciliation window.
+    /// The provider's charges are listed to find the charges of open payments that are older than the reconciliation
+    /// window.
     History,
 }
 
 /// A time range whose charges are to be listed. The caller may list only its newest part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChargePeriodToList {
-    pub window: Window,
+    pub window: TimeWindow,
     pub purpose: ChargeListingPurpose,
 }
 
@@ -89,29 +92,33 @@ pub struct ChargePeriodToList {
 pub enum ReconciliationStep {
     /// The caller calibrates the provider, and passes the result to [`ReconciliationRound::apply_calibration`].
     Calibrate,
-    /// The caller reads the payment rows' groups by method and account, and passes them to [`ReconciliationRound::apply_payment_method_groups`].
+    /// The caller reads the payment rows grouped by payment method and provider account, and passes the groups to
+    /// [`ReconciliationRound::apply_payment_method_groups`].
     ReadGroups,
     /// The caller lists the charges of a period, passes each page to [`ReconciliationRound::process_charge_page`], and then calls
-    /// [`ReconciliationRound::finish_listed_period`].
+    /// [`ReconciliationRound::process_fully_listed_period`].
     List(ChargePeriodToList),
     /// The caller lists the refunds and disputes of a period, and passes the result to [`ReconciliationRound::queue_changed_charges`].
-    ListChanges(Window),
+    ListChanges(TimeWindow),
     /// The caller reads the unfinished payment rows of a period, and passes them to [`ReconciliationRound::queue_open_payment_fetches`].
-    ReadOpenRows(Window),
+    ReadOpenRows(TimeWindow),
     /// The caller fetches one charge by its id, and passes the result to [`ReconciliationRound::process_fetched_charge`].
     Read(ChargeId),
-    /// The caller reads the unpaid rows of both selections, and passes them to [`ReconciliationRound::queue_due_unpaid_row_lookups`].
+    /// The caller has to read the unpaid payment rows that match each of the two selections, and pass them to
+    /// [`ReconciliationRound::queue_lookups_for_unpaid_payments`].
     ReadUnpaidRows([PaymentRowSelection; 2]),
-    /// The caller looks these rows up at the provider, and passes the responses to [`ReconciliationRound::process_row_lookup_responses`].
+    /// The caller looks up the given payment rows at the provider, and passes the responses to
+    /// [`ReconciliationRound::process_row_lookup_responses`].
     AskRows(Vec<PaymentRowToLookUp>),
-    /// The caller looks up the selected paid rows of this range of ages at the provider, and then calls
-    /// [`ReconciliationRound::advance_paid_row_scan`].
+    /// The caller looks up the selected paid rows at the provider, and then calls
+    /// [`ReconciliationRound::advance_paid_row_scan`]. The number identifies the age band that the rows belong to.
     AskPaidRows(usize, PaymentRowSelection),
     /// The caller reads the payment rows of the tracked charges, and passes them to [`ReconciliationRound::compare_tracked_charges`].
     Judge,
 }
 
-/// The next stage of a reconciliation round. `Read` and `Judge` steps run between stages whenever they are needed.
+/// The stage that a round of live reconciliation will run next. Between stages, the round fetches single charges
+/// (`Read`) and compares charges with rows (`Judge`) whenever that is needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ReconciliationStage {
     Calibration,
@@ -119,8 +126,8 @@ enum ReconciliationStage {
     Newest,
     Changes,
     OpenRows,
-    /// Paid rows are looked up one by one, because the provider has no list of charges. The value is the index of the
-    /// next range of row ages.
+    /// Paid payment rows are looked up one by one, because the provider has no list of charges. The rows are grouped by
+    /// age, and the value is the index of the next age group.
     Paid(usize),
     Older,
 }
@@ -132,30 +139,32 @@ pub struct ReconciliationRound<'r> {
     now: Instant,
     stage: ReconciliationStage,
     needs_judging: bool,
-    /// Set when a database did not respond. Listing more charges would not advance the reconciliation's position.
+    /// Whether a database has failed to respond in this reconciliation round. If so, listing more charges would not
+    /// extend the reconciled period.
     is_stalled: bool,
-    /// Whether the charges of the whole time window had been listed before this reconciliation round, and are not
-    /// listed again in it.
+    /// Whether an earlier reconciliation round completed the full listing of charges for the time window, and this
+    /// round does not repeat it.
     is_pass_over: bool,
     listed: CoveredTimeIntervals,
-    /// The periods whose charges were listed, but that have not been added to the shared charge evidence yet.
-    periods: Vec<Window>,
+    /// The periods whose charges have been listed, but that are not yet recorded in the shared cache of provider
+    /// charges.
+    periods: Vec<TimeWindow>,
     listed_ids: ListedChargeIds,
-    /// The number of listed charges that belong to our rows. A single such charge is enough to show that the provider's
-    /// list works.
+    /// The number of charges in the provider's list that match rows of our database. A single match is enough to show
+    /// that the list works.
     listed_ours: usize,
     /// The ids on paid rows that matched no listed charge.
     unmatched: BTreeSet<ProviderRef>,
-    /// The paid rows that a charge has matched in this reconciliation round, with their times. A row is forgotten once
-    /// its time has been compared.
+    /// The paid payment rows that were matched to a charge in this reconciliation round, each with its time. A row is
+    /// removed once the period that contains its time has been reconciled.
     matched: BTreeMap<(usize, PaymentId), Instant>,
     /// Paid or authorised rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
     paid_with_declined_id: Vec<(usize, PaymentRow)>,
-    /// Charges that seem to pay a row that stores no provider id. A second one for the same purchase makes both a
-    /// reconciliation finding.
-    assumed: BTreeMap<Purchase, TrackedCharge>,
+    /// The charges that are assumed to pay a payment row that stores no provider id, by purchase. A second such charge
+    /// for the same purchase turns both into a reconciliation finding.
+    assumed: BTreeMap<ChargeableOrderOrPayment, TrackedCharge>,
     /// The purchases (orders or payments) of the charges that reconciliation tracks.
-    watched: BTreeSet<Purchase>,
+    watched: BTreeSet<ChargeableOrderOrPayment>,
     /// Charge ids that are fetched if time allows. The reconciliation is complete without them.
     optional: Vec<ChargeId>,
     /// The payment rows that are still to be looked up one by one, at a provider that has no list of charges.
@@ -179,9 +188,9 @@ impl<'r> ReconciliationRound<'r> {
             .newest_interval()
             .map_or(end, |newest| newest.to);
         let cheap =
-            CHEAP_FULL_LISTING_MAX_REQUESTS.saturating_mul(state.accounts_to_list(scope).len());
+            MAX_REQUESTS_TO_ALWAYS_LIST_ALL.saturating_mul(state.accounts_to_list(scope).len());
         let pass = &mut state.pass;
-        let window = Window {
+        let window = TimeWindow {
             from: scope.back.before(last),
             to: last,
         };
@@ -256,11 +265,12 @@ impl<'r> ReconciliationRound<'r> {
         }
     }
 
-    fn comparison_window(&self) -> Window {
+    fn comparison_window(&self) -> TimeWindow {
         self.scope.comparison_window(self.now)
     }
 
-    /// Returns the next reconciliation step, or `None` when the round is complete. The newest charges come first.
+    /// Returns the next step of this reconciliation run, or `None` when the run is complete. The newest charges are
+    /// handled first.
     pub fn next_step(&mut self) -> Option<ReconciliationStep> {
         if self.stage == ReconciliationStage::Calibration {
             return Some(ReconciliationStep::Calibrate);
@@ -269,7 +279,7 @@ impl<'r> ReconciliationRound<'r> {
             return Some(ReconciliationStep::ReadGroups);
         }
         if self.scope.capabilities.list.is_none() {
-            return self.next_step_for_per_row_lookups();
+            return self.next_step_without_charge_list();
         }
         let gap = self.state.pass.covered.newest_gap(self.comparison_window());
         let compare = gap.map(|window| ChargePeriodToList {
@@ -290,7 +300,7 @@ impl<'r> ReconciliationRound<'r> {
         }
         if self.stage == ReconciliationStage::Changes {
             self.stage = ReconciliationStage::OpenRows;
-            if let Some(window) = self.refund_dispute_period_to_list() {
+            if let Some(window) = self.next_refund_and_dispute_list_period() {
                 return Some(ReconciliationStep::ListChanges(window));
             }
         }
@@ -302,7 +312,9 @@ impl<'r> ReconciliationRound<'r> {
             return Some(ReconciliationStep::Read(id.clone()));
         }
         let history = || {
-            let window = self.state.newest_gap_before_window(self.scope, self.now)?;
+            let window = self
+                .state
+                .newest_unlisted_period_before_window(self.scope, self.now)?;
             let purpose = ChargeListingPurpose::History;
             Some(ChargePeriodToList { window, purpose })
         };
@@ -316,7 +328,7 @@ impl<'r> ReconciliationRound<'r> {
         self.listed.newest_gap(self.comparison_window()).is_none()
     }
 
-    fn refund_dispute_period_to_list(&self) -> Option<Window> {
+    fn next_refund_and_dispute_list_period(&self) -> Option<TimeWindow> {
         let window = self.comparison_window();
         let Some(last) = self.state.changes_listed_to else {
             return Some(window);
@@ -324,7 +336,7 @@ impl<'r> ReconciliationRound<'r> {
         let has_seen_changes =
             self.has_listed_whole_window() && !self.scope.capabilities.lists_partial_charge_data();
         let is_due = !has_seen_changes || REFUND_DISPUTE_LIST_INTERVAL.after(last) <= window.to;
-        is_due.then(|| Window {
+        is_due.then(|| TimeWindow {
             from: CHARGE_LISTING_OVERLAP
                 .before(last.min(window.to))
                 .max(window.from),
@@ -338,10 +350,10 @@ impl<'r> ReconciliationRound<'r> {
         &mut self,
         report: ProviderCalibrationReport,
     ) -> Result<(), ReconciliationFailure> {
-        if let Calibration::Failed { why } = report.calibration {
+        if let LookUpCalibrationResult::Failed { why } = report.calibration {
             return Err(ReconciliationFailure::Calibration { why });
         }
-        self.state.store_calibration(report);
+        self.state.store_calibration_unless_failed(report);
         self.stage = ReconciliationStage::Groups;
         Ok(())
     }
@@ -379,8 +391,8 @@ impl<'r> ReconciliationRound<'r> {
         }
     }
 
-    /// Processes a page of charges and their rows. A charge that agrees with the row that stores it
-    /// is not tracked.
+    /// Processes one page of the provider's charges together with their matching payment rows. A charge needs no
+    /// further tracking if it agrees with the payment row that stores its id.
     pub fn process_charge_page(
         &mut self,
         page: Vec<ListedCharge>,
@@ -389,22 +401,22 @@ impl<'r> ReconciliationRound<'r> {
         databases: &[Option<DatabaseRowMatches>],
     ) -> Result<(), ReconciliationFailure> {
         self.needs_judging = true;
-        let owners = attribute_charges_to_purchases(page.len(), databases);
+        let owners = match_charges_to_orders_or_payments(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add_charge_ids(&listed.charge);
             let mut charge = TrackedCharge::new(listed.charge, account.cloned(), self.now);
             let is_stored = matches!(&owner, ChargeAttribution::Purchase(owned) if owned.best.tie == RowMatchStrength::Stored);
             let is_accepted = self.scope.filter.accepts(&listed.fields);
             charge.is_filtered = !is_accepted;
-            self.state.evidence.record_charge(&charge, &owner);
+            self.state.evidence.keep_or_remove_charge(&charge, &owner);
             self.listed_ours += usize::from(matches!(
                 owner,
                 ChargeAttribution::Purchase(_) | ChargeAttribution::SomePaidRow
             ));
             if is_stored && is_accepted {
-                self.state.filter_check = ChargeFilterCheck::AcceptsSome;
-            } else if is_stored && self.state.filter_check == ChargeFilterCheck::NoneSeen {
-                self.state.filter_check = ChargeFilterCheck::RejectsAll(charge.id().clone());
+                self.state.filter_check = ChargeFilterValidity::AcceptsSome;
+            } else if is_stored && self.state.filter_check == ChargeFilterValidity::NoneSeen {
+                self.state.filter_check = ChargeFilterValidity::RejectsAll(charge.id().clone());
             }
             if !is_stored && !is_accepted {
                 self.state.tracked.remove(charge.id());
@@ -421,7 +433,7 @@ impl<'r> ReconciliationRound<'r> {
             }
             match (purpose, owner) {
                 (ChargeListingPurpose::History, owner) => {
-                    self.process_charge_before_window(charge, &owner);
+                    self.track_old_charge_of_unfinished_payment(charge, &owner);
                 }
                 (ChargeListingPurpose::Compare, owner) if charge.is_unpaid() => {
                     self.process_unpaid_charge(&charge, &owner);
@@ -454,7 +466,7 @@ impl<'r> ReconciliationRound<'r> {
             let row = (owned.purchase.database_index(), best.row.payment.clone());
             self.matched.insert(row, best.row.created_at);
         }
-        let is_settled = owned.agrees_with_charge(&charge)
+        let is_settled = owned.only_paid_row_matches_charge(&charge)
             && !self.watched.contains(&owned.purchase)
             && !self.state.tracked.contains_key(charge.id());
         if is_settled && best.tie == RowMatchStrength::Stored {
@@ -466,7 +478,7 @@ impl<'r> ReconciliationRound<'r> {
             && (best.row.method.is_empty()
                 || self
                     .state
-                    .is_method_of_this_provider(self.scope, &best.row.method));
+                    .is_payment_method_of_provider(self.scope, &best.row.method));
         if is_settled && is_assumable && earlier.is_none() {
             self.assumed.insert(owned.purchase.clone(), charge);
             return;
@@ -477,8 +489,8 @@ impl<'r> ReconciliationRound<'r> {
         }
     }
 
-    /// Processes a listed charge that is unpaid. A list can show a declined attempt under the same
-    /// id as a later successful one, so the state is confirmed with a request by id.
+    /// Processes a charge that the provider's list shows as unpaid. A list can show a declined attempt under the same
+    /// id as a later successful one, so the state is confirmed by fetching the charge by its id.
     fn process_unpaid_charge(&mut self, charge: &TrackedCharge, owner: &ChargeAttribution<'_>) {
         if let Some(kept) = self.state.tracked.get(charge.id()) {
             if kept.read_at < self.now && !kept.is_unpaid() {
@@ -487,15 +499,16 @@ impl<'r> ReconciliationRound<'r> {
         } else if let ChargeAttribution::Purchase(owned) = owner
             && owned.best.tie == RowMatchStrength::Stored
             && (owned.best.row.state == PaymentRowState::Paid
-                || owned.best.placement == OrderPlacedBeforeCapture::HoldRecorded)
+                || owned.best.placement == UncapturedOrderState::HoldRecorded)
         {
             let row = (owned.purchase.database_index(), owned.best.row.clone());
             self.paid_with_declined_id.push(row);
         }
     }
 
-    /// Tracks a charge from before the reconciliation window if it may have paid an unfinished payment.
-    fn process_charge_before_window(
+    /// Starts tracking a charge that is older than the period being reconciled, if it may belong to a payment that is
+    /// still unfinished in our database.
+    fn track_old_charge_of_unfinished_payment(
         &mut self,
         charge: TrackedCharge,
         owner: &ChargeAttribution<'_>,
@@ -516,16 +529,17 @@ impl<'r> ReconciliationRound<'r> {
     fn has_only_partial_charge_data(&self, charge: &TrackedCharge) -> bool {
         self.scope.capabilities.lists_partial_charge_data()
             && charge.source == ChargeFetchMethod::List
-            && charge.presence == PresenceAtProvider::Found
+            && charge.presence == ChargePresenceAtProvider::Found
     }
 
     fn track_charge(&mut self, mut charge: TrackedCharge) {
         if self.has_only_partial_charge_data(&charge) {
             // An abridged item never replaces the whole charge, which shows refunds and disputes.
             let mut kept =
-                all_charge_ids(&charge.charge).filter_map(|id| self.state.tracked.get(id));
+                charge_id_and_aliases(&charge.charge).filter_map(|id| self.state.tracked.get(id));
             if let Some(kept) = kept.find(|kept| {
-                kept.presence == PresenceAtProvider::Found && kept.source == ChargeFetchMethod::Id
+                kept.presence == ChargePresenceAtProvider::Found
+                    && kept.source == ChargeFetchMethod::Id
             }) {
                 if kept.charge.class.has_ever_moved_money()
                     != charge.charge.class.has_ever_moved_money()
@@ -534,8 +548,8 @@ impl<'r> ReconciliationRound<'r> {
                 }
                 return;
             }
-            let is_final = charge.charge.class == Class::Reversed
-                && self.cached_charge_state(charge.id()) == Some(Class::Reversed);
+            let is_final = charge.charge.class == ChargeStatusClass::Reversed
+                && self.cached_charge_state(charge.id()) == Some(ChargeStatusClass::Reversed);
             if !is_final {
                 self.state.unread.insert(charge.id_with_account());
             }
@@ -550,10 +564,10 @@ impl<'r> ReconciliationRound<'r> {
         self.needs_judging = true;
     }
 
-    /// Finishes a time range that was listed completely. `paid` has each database's paid rows of
-    /// that range, and those that matched no charge are queued to be fetched by id. The position
-    /// advances only if every database responded.
-    pub fn finish_listed_period(
+    /// Completes the reconciliation of a time range whose charges were all listed. `paid` has each database's paid rows
+    /// of that range, and the charges of rows that matched none are queued to be fetched by id; the range counts as
+    /// reconciled only if every database responded.
+    pub fn process_fully_listed_period(
         &mut self,
         stretch: ChargePeriodToList,
         paid: Vec<Option<Vec<PaymentRow>>>,
@@ -566,7 +580,7 @@ impl<'r> ReconciliationRound<'r> {
                 let ours = of_database.into_iter().flatten();
                 let ours = ours.filter(|row| {
                     self.state
-                        .is_method_of_this_provider(self.scope, &row.method)
+                        .is_payment_method_of_provider(self.scope, &row.method)
                 });
                 rows.extend(ours.map(|row| (database, row)));
             }
@@ -576,9 +590,10 @@ impl<'r> ReconciliationRound<'r> {
             let Some(id) = row.provider_ref.filter(|_| !is_free) else {
                 continue;
             };
-            let is_settled = |class: Class| {
+            let is_settled = |class: ChargeStatusClass| {
                 class.has_ever_moved_money()
-                    || (row.state == PaymentRowState::Refunded && class == Class::Failed)
+                    || (row.state == PaymentRowState::Refunded
+                        && class == ChargeStatusClass::Failed)
             };
             if !self.matched.contains_key(&(database, row.payment))
                 && !self.cached_charge_state(&id).is_some_and(is_settled)
@@ -602,24 +617,25 @@ impl<'r> ReconciliationRound<'r> {
         self.periods.push(stretch.window);
     }
 
-    /// Adds the periods whose charges were listed to the shared charge evidence, without the ends in which charges may
-    /// still appear. Nothing is added while a charge that was read by its id is missing from the provider's list.
-    pub fn cache_listed_charge_periods(&mut self) {
+    /// Records in the shared charge cache which periods were listed completely, leaving out the latest part of each, in
+    /// which charges may still appear. Nothing is recorded while the provider's list lacks a charge that was fetched by
+    /// its id.
+    pub fn cache_completely_listed_periods(&mut self) {
         self.check_list_completeness(self.comparison_window());
         let periods = std::mem::take(&mut self.periods);
         if self.state.list_check.first_missing_charge().is_some() {
-            return self.state.evidence.discard_listed_periods();
+            return self.state.evidence.forget_listed_time_ranges();
         }
         if self.listed_ours > 0 {
             self.state
                 .evidence
-                .record_calibration(ChargeQueryMethod::List, self.now);
+                .record_passed_query_test(ChargeQueryMethod::List, self.now);
         }
         let list = self.scope.capabilities.list;
         for account in self.state.accounts_to_list(self.scope) {
             for window in &periods {
-                let to = stable_period_end(*window, self.now, list);
-                let settled = Window { to, ..*window };
+                let to = listing_is_final_until(*window, self.now, list);
+                let settled = TimeWindow { to, ..*window };
                 let evidence = &mut self.state.evidence;
                 evidence.record_listed_period(account.as_ref(), settled, self.now);
             }
@@ -627,8 +643,9 @@ impl<'r> ReconciliationRound<'r> {
         self.state.evidence.evict_old_charges(self.now);
     }
 
-    /// Compares the charges that were read by id with those that this reconciliation round has listed.
-    fn check_list_completeness(&mut self, window: Window) {
+    /// Checks that the provider's charge lists in this reconciliation round include the charges that were fetched by
+    /// id.
+    fn check_list_completeness(&mut self, window: TimeWindow) {
         if self.scope.capabilities.lists_by_update_time() && !self.listed_ids.is_empty() {
             // An update moves a charge out of its period, so only an empty list is suspect.
             self.state.list_check = ListCompletenessCheck::default();
@@ -647,9 +664,9 @@ impl<'r> ReconciliationRound<'r> {
         })
     }
 
-    fn cached_charge_state(&self, id: &ProviderRef) -> Option<Class> {
+    fn cached_charge_state(&self, id: &ProviderRef) -> Option<ChargeStatusClass> {
         let resolved = self.state.resolved.get(id)?;
-        (FETCHED_ID_CACHE_TTL.after(resolved.at) > self.now).then_some(resolved.class)
+        (CHARGE_ID_LOOKUP_CACHE_TTL.after(resolved.at) > self.now).then_some(resolved.class)
     }
 
     fn is_charge_tracked(&self, id: &ProviderRef) -> bool {
@@ -660,7 +677,7 @@ impl<'r> ReconciliationRound<'r> {
     /// Queues the charges that were refunded or disputed in `window` to be fetched.
     pub fn queue_changed_charges(
         &mut self,
-        window: Window,
+        window: TimeWindow,
         changed: Vec<ChargeId>,
         refused: BTreeSet<String>,
     ) {
@@ -678,9 +695,8 @@ impl<'r> ReconciliationRound<'r> {
         self.state.refused_lists = refused;
     }
 
-    /// Queues a few ids of the newest unfinished rows to be fetched, because a list cannot show
-    /// that the provider does not know an id. Also queues the tracked charges that were fetched
-    /// longest ago.
+    /// Queues the charge ids of a few of the newest unfinished payment rows to be fetched, because a charge list cannot
+    /// show that the provider does not know an id. It also queues the tracked charges that were fetched longest ago.
     pub fn queue_open_payment_fetches(&mut self, rows: Vec<PaymentRow>) {
         // Only its id can tell about a row that is newer than the end of a list that lags.
         let end = self.comparison_window().to;
@@ -692,7 +708,7 @@ impl<'r> ReconciliationRound<'r> {
             .into_iter()
             .filter(|row| {
                 self.state
-                    .is_method_of_this_provider(self.scope, &row.method)
+                    .is_payment_method_of_provider(self.scope, &row.method)
             })
             .filter_map(|row| {
                 let id = row.provider_ref?;
@@ -718,11 +734,15 @@ impl<'r> ReconciliationRound<'r> {
         );
         // No pass lists an attempt from before the window again, and a bank transfer may still pay it.
         let is_due = |one: &&TrackedCharge| {
-            one.charge.class == Class::Open
+            one.charge.class == ChargeStatusClass::Open
                 && one.made_at() < self.comparison_window().from
                 && PAYABLE_ATTEMPT_REFETCH_INTERVAL.after(one.read_at) <= self.now
         };
-        let payable = self.state.evidence.unrecorded_charges().filter(is_due);
+        let payable = self
+            .state
+            .evidence
+            .charges_without_paid_row()
+            .filter(is_due);
         optional.extend(
             payable
                 .take(MAX_CHARGE_REFETCHES_PER_ROUND)
@@ -731,19 +751,22 @@ impl<'r> ReconciliationRound<'r> {
         self.optional = optional;
     }
 
-    /// Notes that the provider's list has to show a charge that was read by `id`, if a paid row stores that id.
-    pub fn expect_unmatched_charge_in_list(&mut self, id: &ProviderRef, charge: &Observed) {
+    /// Notes that a charge that was fetched by `id` must also appear in the provider's charge list, if a paid row
+    /// stores that id.
+    pub fn expect_paid_rows_charge_in_list(&mut self, id: &ProviderRef, charge: &ObservedCharge) {
         if self.unmatched.remove(id) {
-            self.expect_charge_in_list(charge);
+            self.note_charge_that_list_must_show(charge);
         }
     }
 
-    /// Handles an empty response from a provider that shows nothing for an unpaid checkout. For an open row, that
-    /// response does not suggest a wrong account, so the list of charges decides whether the row is abandoned.
-    pub fn process_unpaid_checkout_not_found(&mut self, asked: ChargeId) {
+    /// Handles a "not found" response from a provider that hides unpaid checkouts. For an open payment row, that
+    /// response does not suggest a wrong provider account, so the provider's list of charges decides whether the
+    /// payment was abandoned.
+    pub fn handle_empty_checkout_response(&mut self, asked: ChargeId) {
         let kept = self.state.tracked.get(&asked.id);
-        let is_expected = kept
-            .is_some_and(|one| one.presence == PresenceAtProvider::Found || one.finding.is_some());
+        let is_expected = kept.is_some_and(|one| {
+            one.presence == ChargePresenceAtProvider::Found || one.finding.is_some()
+        });
         if is_expected || self.state.unread.contains(&asked) {
             return self.process_fetched_charge(asked, None);
         }
@@ -752,13 +775,14 @@ impl<'r> ReconciliationRound<'r> {
         self.state.tracked.remove(&asked.id);
         let resolved = CachedChargeIdLookup {
             charge: asked.id.clone(),
-            class: Class::Unrecognised,
+            class: ChargeStatusClass::Unrecognised,
             at: self.now,
         };
         self.state.resolved.insert(asked.id, resolved);
     }
 
-    /// Processes the provider's response for one id. `None` means that the provider does not know the id.
+    /// Processes the provider's response to fetching one charge by its id. `found` is `None` if the provider does not
+    /// know the id.
     pub fn process_fetched_charge(&mut self, asked: ChargeId, found: Option<ListedCharge>) {
         self.state.unread.remove(&asked);
         self.optional.retain(|one| *one != asked);
@@ -783,7 +807,7 @@ impl<'r> ReconciliationRound<'r> {
         };
         if self.scope.capabilities.lists_partial_charge_data() {
             // The list and the row may each use another of the charge's ids.
-            for id in all_charge_ids(&listed.charge) {
+            for id in charge_id_and_aliases(&listed.charge) {
                 self.state.resolved.insert(id.clone(), resolved.clone());
             }
             self.state
@@ -798,7 +822,8 @@ impl<'r> ReconciliationRound<'r> {
         self.track_charge(charge);
     }
 
-    /// Compares the tracked charges with their rows, which are passed as for [`ReconciliationState::compare_tracked_charges`].
+    /// Compares the charges that live reconciliation is tracking with their payment rows. `databases` has the same form
+    /// as for [`ReconciliationState::compare_tracked_charges`].
     pub fn compare_tracked_charges(
         &mut self,
         databases: &[Option<DatabaseRowMatches>],
@@ -821,7 +846,7 @@ impl<'r> ReconciliationRound<'r> {
     /// Ends the reconciliation round, whether all steps were done, the time ran out, or a step failed.
     pub fn finish(mut self, problem: Option<ReconciliationFailure>) {
         let window = self.comparison_window();
-        self.cache_listed_charge_periods();
+        self.cache_completely_listed_periods();
         let wrong_list = self.incomplete_charge_list_error();
         let state = self.state;
         let is_complete = state.covered.newest_gap(window).is_none()
@@ -831,10 +856,10 @@ impl<'r> ReconciliationRound<'r> {
                 ReconciliationStage::Calibration | ReconciliationStage::Changes
             );
         let wrong_filter = match &state.filter_check {
-            ChargeFilterCheck::RejectsAll(id) => Some(ReconciliationFailure::FilterHidesOurs {
+            ChargeFilterValidity::RejectsAll(id) => Some(ReconciliationFailure::FilterHidesOurs {
                 example: id.clone(),
             }),
-            ChargeFilterCheck::NoneSeen | ChargeFilterCheck::AcceptsSome => None,
+            ChargeFilterValidity::NoneSeen | ChargeFilterValidity::AcceptsSome => None,
         };
         state.phase = match problem.or(self.row_failure).or(wrong_filter).or(wrong_list) {
             Some(problem) => LiveReconciliationPhase::Blocked(problem),

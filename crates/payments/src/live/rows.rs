@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::{Observed, OrderTimeSpan};
+use crate::evidence::{ObservedCharge, OrderTimeSpan};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
-use crate::links::Links;
+use crate::links::ChargeFieldLinks;
 use crate::money::Money;
 use crate::time::Instant;
 
@@ -16,7 +16,7 @@ pub enum PaymentRowState {
     Paid,
     Refunded,
     Unfinished,
-    /// Failed, cancelled, or in a state that the mapping does not name.
+    /// The payment has failed, was cancelled, or has a status that the table mapping does not list.
     Unpaid,
 }
 
@@ -25,7 +25,7 @@ pub struct PaymentRow {
     pub id: RecordId,
     pub payment: PaymentId,
     pub order: Option<OrderId>,
-    /// The row's provider or payment method in lower case; empty where it names none.
+    /// The payment row's provider or payment method, in lower case. It is empty if the row names neither.
     pub method: String,
     pub account: Option<ProviderAccount>,
     pub provider_ref: Option<ProviderRef>,
@@ -35,7 +35,7 @@ pub struct PaymentRow {
 }
 
 impl PaymentRow {
-    /// Whether the row says that money was taken at some time.
+    /// Whether the payment row is marked as paid or refunded, so that money was taken at some time.
     pub fn was_paid(&self) -> bool {
         matches!(
             self.state,
@@ -44,40 +44,42 @@ impl PaymentRow {
     }
 }
 
-/// The kind of id by which a row matches a charge, weakest first. Amount and time are never a
-/// match.
+/// The strength of the match between a payment row and a charge, according to the kind of id that they share, weakest
+/// first. An equal amount and time never count as a match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum RowMatchStrength {
-    /// Another row of the same order is tied to the charge.
+    /// The charge matches another payment row of the same order.
     Sibling,
     Order,
     Payment,
     PaymentAndOrder,
-    /// The row stores one of the charge's ids.
+    /// The payment row stores one of the charge's provider ids.
     Stored,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChargeRowMatch {
-    /// The index of the matched charge among those whose payment rows were queried.
+    /// The index of the matched charge in the list of charges whose payment rows were queried.
     pub charge: usize,
     pub tie: RowMatchStrength,
     pub row: PaymentRow,
-    /// What the row's refunds in our database add up to, in minor units. It is read for refunded charges only.
+    /// The total of the refunds that our database records for this payment row, in minor units. It is read only if the
+    /// charge was refunded.
     pub recorded_refunds: i64,
-    pub placement: OrderPlacedBeforeCapture,
+    pub placement: UncapturedOrderState,
 }
 
-/// Whether the application has gone on with an order whose payment is unfinished, as shops do that
-/// capture when they ship.
+/// Whether the application has placed an order although its payment is unfinished. Shops that capture the payment when
+/// they ship do this.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum OrderPlacedBeforeCapture {
-    /// The payment is finished, or nothing shows that its order was placed.
+pub enum UncapturedOrderState {
+    /// The payment is already finished, or there is no sign that its order was placed before the capture.
     None,
     OrderPlaced,
-    /// The payment's own status says that it is authorised, and its order is no cart.
+    /// The payment row's own status says that the payment is authorised, and its order is no longer just a shopping
+    /// cart.
     HoldRecorded,
 }
 
@@ -90,9 +92,13 @@ pub struct DatabaseRowMatches {
 }
 
 impl DatabaseRowMatches {
-    /// Removes the rows that a charge refers to only by a row number, if the charge is older than all of them. Row
-    /// numbers of different tables and applications can be equal by chance.
-    pub fn drop_row_number_collisions(&mut self, charges: &[Observed], links: &Links) {
+    /// Drops a charge's matches with payment rows if it refers to them only by a numeric row id and is older than all
+    /// of them. Numeric ids of different tables and applications can be equal by chance.
+    pub fn drop_coincidental_row_number_matches(
+        &mut self,
+        charges: &[ObservedCharge],
+        links: &ChargeFieldLinks,
+    ) {
         let mut collisions = BTreeSet::new();
         for hits in self.rows.chunk_by(|one, next| one.charge == next.charge) {
             let (Some(first), Some(began_at)) = (
@@ -106,7 +112,7 @@ impl DatabaseRowMatches {
                 changed_at: began_at,
             };
             let collides = charges.get(first.charge).is_some_and(|charge| {
-                charge.refers_only_by_row_numbers(links) && charge.predates_order(life)
+                charge.has_only_row_numbers_as_our_ids(links) && charge.predates_order(life)
             });
             if collides && hits.iter().all(|hit| hit.tie != RowMatchStrength::Stored) {
                 collisions.insert(first.charge);
@@ -116,12 +122,13 @@ impl DatabaseRowMatches {
     }
 }
 
-/// Rows of one payment method on one provider account: those of the window, and all unfinished ones.
+/// A summary of the payment rows that share one payment method and one provider account. It covers the rows in the
+/// reconciliation window and all unfinished rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentMethodGroup {
     pub method: String,
     pub account: Option<ProviderAccount>,
-    /// Whether the account is in use in the window.
+    /// Whether the provider account was used by a payment within the reconciliation window.
     pub is_recent: bool,
     pub oldest_unfinished: Option<Instant>,
 }

@@ -15,25 +15,25 @@ use super::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use super::charge_evidence::ProviderChargeCache;
 use super::coverage::CoveredTimeIntervals;
 use super::filter::ChargeFilter;
-use super::finding::{Finding, FindingAcknowledgementKey};
-use super::judge::{ChargeComparer, ChargeComparisonOutcome, attribute_charges_to_purchases};
+use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
+use super::judge::{ChargeComparer, ChargeComparisonOutcome, match_charges_to_orders_or_payments};
 use super::list_check::ListCompletenessCheck;
-use super::open_payments::{NoRiskPaymentCriteria, UnattributedChargeAmount};
+use super::open_payments::{HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime};
 use super::rows::{DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method};
 use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
-use super::tracked::{ChargeFetchMethod, ChargeId, PresenceAtProvider, TrackedCharge};
-use crate::calibration::{Calibration, ProviderCalibrationReport};
-use crate::evidence::{Class, Observed};
+use super::tracked::{ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, TrackedCharge};
+use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{ProviderAccount, ProviderName, ProviderRef};
-use crate::query::Window;
+use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds};
 
 /// The format version of the stored reconciliation state. A state of an earlier version contributes only its findings,
 /// and one of a later version is ignored.
 const STATE_FORMAT_VERSION: u32 = 2;
 
-/// A shop counts as busy if listing the charges of its reconciliation window takes more requests than this, which means
-/// more than a page of charges an hour.
+/// A shop counts as high-volume if listing all charges of its reconciliation window takes more provider requests than
+/// this. That means more than one page of charges an hour.
 pub(super) const BUSY_SHOP_REQUEST_THRESHOLD: usize = 300;
 
 /// The maximum number of tracked charges, which are those that disagree with our rows or are not final. Beyond it, no
@@ -47,7 +47,7 @@ const RECONCILIATION_START_TOLERANCE: Seconds = Seconds(15);
 /// The time after which a failed reconciliation round is tried again, unless rounds are more frequent anyway.
 const RECONCILIATION_RETRY_DELAY: Seconds = Seconds(60);
 
-/// The delay after which an overdue reconciliation's last result is too old to rely on.
+/// The longest time by which a reconciliation round may be overdue before the previous result is too old to rely on.
 const MAX_RECONCILIATION_DELAY: Seconds = Seconds(600);
 
 /// The settings of live reconciliation with one provider.
@@ -59,7 +59,7 @@ pub struct LiveReconciliationSettings {
     pub back: Seconds,
     pub every: Seconds,
     pub filter: ChargeFilter,
-    /// A hash of the provider's settings. When it changes, everything is compared again.
+    /// A hash of the provider's settings. When the hash changes, all charges are reconciled again.
     pub settings: String,
     pub capabilities: ListingCapabilities,
 }
@@ -77,9 +77,9 @@ impl LiveReconciliationSettings {
 
     /// Returns the period whose charges are reconciled. It ends at the newest time that the provider's list of charges
     /// can show.
-    pub fn comparison_window(&self, now: Instant) -> Window {
-        let to = self.capabilities.list_lag().before(now);
-        Window {
+    pub fn comparison_window(&self, now: Instant) -> TimeWindow {
+        let to = self.capabilities.charge_list_visibility_delay().before(now);
+        TimeWindow {
             from: self.back.before(to),
             to,
         }
@@ -91,22 +91,22 @@ impl LiveReconciliationSettings {
 pub enum LiveReconciliationPhase {
     #[default]
     NotStarted,
-    /// The last round ran out of time before the whole window was compared.
+    /// The last reconciliation round reached its time limit before it had compared the whole reconciliation window.
     CatchingUp,
-    /// The whole window was compared, up to the last round.
+    /// The whole reconciliation window has been compared with the provider, up to the time of the latest round.
     Current,
     Blocked(ReconciliationFailure),
 }
 
-/// The remaining work of live reconciliation. Values are ordered first by the time whose charges are not listed yet,
-/// then by the number of ids not fetched yet.
+/// The work that live reconciliation still has to do. Values are compared first by the length of the period whose
+/// charges are not listed yet, then by the number of charge ids not fetched yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RemainingReconciliationWork {
     unlisted: TimeDelta,
     unread_ids: usize,
 }
 
-/// Why a round could not be finished.
+/// The reason why a round of live reconciliation could not be finished.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum ReconciliationFailure {
@@ -137,28 +137,29 @@ pub enum ReconciliationFailure {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct CachedChargeIdLookup {
     pub charge: ProviderRef,
-    pub class: Class,
+    pub class: ChargeStatusClass,
     pub at: Instant,
 }
 
-/// Whether the filter accepts the charges that our rows store.
+/// Whether the configured charge filter of live reconciliation accepts the charges whose ids our payment rows store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum ChargeFilterCheck {
+pub(super) enum ChargeFilterValidity {
     #[default]
     NoneSeen,
-    /// The filter has rejected all of them so far. The value is one example.
+    /// The charge filter has so far rejected every charge that our payment rows store. The value is the id of one such
+    /// charge.
     RejectsAll(ProviderRef),
     AcceptsSome,
 }
 
-/// One pass over the whole window. It is repeated, because rows can change after their charges were
-/// compared.
+/// One scan of the whole reconciliation window. The scan is repeated, because payment rows can change after their
+/// charges were compared.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct FullReconciliationScan {
     pub started_at: Instant,
     pub covered: CoveredTimeIntervals,
-    /// The number of list requests made in this pass.
+    /// The number of requests for the provider's charge list that this full scan has made.
     pub requests: usize,
 }
 
@@ -167,32 +168,36 @@ pub struct ReconciliationState {
     version: u32,
     settings: String,
     pub(super) phase: LiveReconciliationPhase,
-    /// When the last round began, and how many requests it took.
+    /// The time at which the last reconciliation round began. `requests` is the number of requests that this round
+    /// took.
     pub(super) round_at: Option<Instant>,
     pub(super) requests: usize,
-    /// The last calibration that did not fail. A failure is stored in `phase` instead.
+    /// The report of the last calibration (a test search for known paid payments) that did not fail. A failure is
+    /// stored in `phase` instead.
     pub(super) calibration: Option<ProviderCalibrationReport>,
-    /// The times that were listed completely under a calibration, with every database answering.
+    /// The time intervals whose charges were listed completely while every database responded, and under a calibration
+    /// (a test that look-ups find known paid payments).
     pub(super) covered: CoveredTimeIntervals,
     pub(super) pass: FullReconciliationScan,
     pub(super) changes_listed_to: Option<Instant>,
     pub(super) newest_charge: Option<Instant>,
     pub(super) tracked: BTreeMap<ProviderRef, TrackedCharge>,
-    /// Ids that have to be read before the comparison is complete.
+    /// The ids of the charges that still have to be fetched from the provider before the reconciliation is complete.
     pub(super) unread: BTreeSet<ChargeId>,
     pub(super) resolved: BTreeMap<ProviderRef, CachedChargeIdLookup>,
-    /// Payment methods whose rows have stored this provider's charges, whatever they are called.
+    /// The payment methods that are known to use this provider, whatever their names, because their rows store ids of
+    /// its charges.
     pub(super) learned_methods: BTreeSet<String>,
     pub(super) groups: Vec<PaymentMethodGroup>,
-    pub(super) filter_check: ChargeFilterCheck,
+    pub(super) filter_check: ChargeFilterValidity,
     #[serde(default)]
     pub(super) evidence: ProviderChargeCache,
-    /// When a look-up last added to the evidence.
+    /// The time at which a provider look-up last added charge data to this state.
     #[serde(default)]
     added_at: Option<Instant>,
     #[serde(default, skip_serializing_if = "ListCompletenessCheck::is_empty")]
     pub(super) list_check: ListCompletenessCheck,
-    /// The names of the lists of refunds or disputes that could not be read last time.
+    /// The names of the provider's refund or dispute lists that could not be read at the last attempt.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) refused_lists: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "RowLookupHistory::is_empty")]
@@ -208,8 +213,8 @@ impl ReconciliationState {
         }
     }
 
-    /// Continues from a stored reconciliation state if it is usable and newer. After an upgrade or a change of settings
-    /// only its findings are taken.
+    /// Adopts a stored reconciliation state if it is usable and newer than the current one. After an upgrade or a
+    /// change of settings, only the stored findings are restored.
     pub fn restore_from_stored(
         &mut self,
         stored: Self,
@@ -229,7 +234,7 @@ impl ReconciliationState {
         }
     }
 
-    /// Returns a value that orders copies of the state from the oldest to the newest.
+    /// Returns a sort key by which a newer copy of the reconciliation state compares greater than an older one.
     pub fn revision(&self) -> (Option<Instant>, Option<Instant>) {
         (self.round_at, self.added_at)
     }
@@ -238,7 +243,8 @@ impl ReconciliationState {
         &self.evidence
     }
 
-    /// Adds the charges and listed periods that a provider look-up has gathered.
+    /// Adds the charges that a provider look-up has fetched, and the periods whose charges it has listed, to the
+    /// reconciliation state.
     pub fn merge_charges_from_lookup(
         &mut self,
         more: &ProviderChargeCache,
@@ -246,15 +252,15 @@ impl ReconciliationState {
         now: Instant,
     ) {
         self.evidence
-            .merge_stable_periods(more, scope.capabilities.list, now);
+            .merge_except_newest_period_ends(more, scope.capabilities.list, now);
         self.added_at = Some(now);
     }
 
     /// Stores the result of a calibration (a test search for known paid payments) unless it failed. If it found our ids
-    /// in other charge fields than the previous one did, everything is listed again, because the listed charges would
-    /// have been interpreted differently.
-    pub fn store_calibration(&mut self, report: ProviderCalibrationReport) {
-        if matches!(report.calibration, Calibration::Failed { .. }) {
+    /// in different charge fields than the previous calibration, all charges are listed again, because they would now
+    /// be matched differently.
+    pub fn store_calibration_unless_failed(&mut self, report: ProviderCalibrationReport) {
+        if matches!(report.calibration, LookUpCalibrationResult::Failed { .. }) {
             return;
         }
         let before = self.calibration.as_ref();
@@ -274,7 +280,7 @@ impl ReconciliationState {
     /// Returns an empty reconciliation state in which a provider look-up can list the charges of one account with
     /// [`super::ReconciliationRound`].
     #[must_use]
-    pub fn empty_state_for_listing(
+    pub fn empty_state_for_charge_listing(
         &self,
         scope: &LiveReconciliationSettings,
         account: Option<ProviderAccount>,
@@ -301,7 +307,7 @@ impl ReconciliationState {
         &self.phase
     }
 
-    pub fn calibration(&self) -> Option<&ProviderCalibrationReport> {
+    pub fn last_successful_calibration(&self) -> Option<&ProviderCalibrationReport> {
         self.calibration.as_ref()
     }
 
@@ -325,7 +331,9 @@ impl ReconciliationState {
                 return None;
             }
             LiveReconciliationPhase::Current
-                if self.newest_gap_before_window(scope, last).is_some() =>
+                if self
+                    .newest_unlisted_period_before_window(scope, last)
+                    .is_some() =>
             {
                 return None;
             }
@@ -345,7 +353,7 @@ impl ReconciliationState {
 
     /// Returns true if the rows of a payment method belong to this provider. A row without a method does, unless
     /// several providers are configured.
-    pub(super) fn is_method_of_this_provider(
+    pub(super) fn is_payment_method_of_provider(
         &self,
         scope: &LiveReconciliationSettings,
         method: &str,
@@ -369,7 +377,7 @@ impl ReconciliationState {
         scope: &LiveReconciliationSettings,
     ) -> BTreeSet<Option<ProviderAccount>> {
         let has_accounts = |group: &&PaymentMethodGroup| {
-            self.is_method_of_this_provider(scope, &group.method)
+            self.is_payment_method_of_provider(scope, &group.method)
                 || (group.account.is_some() && scope.others.is_empty())
         };
         let recent = self.groups.iter().filter(|group| group.is_recent);
@@ -383,15 +391,15 @@ impl ReconciliationState {
         accounts
     }
 
-    /// Returns the newest period before the reconciliation window whose charges have to be listed before an old open
-    /// payment can be called abandoned.
-    pub(super) fn newest_gap_before_window(
+    /// Returns the newest period before the reconciliation window whose charges have not been listed yet. They must be
+    /// listed before an open payment of that age can be treated as abandoned.
+    pub(super) fn newest_unlisted_period_before_window(
         &self,
         scope: &LiveReconciliationSettings,
         now: Instant,
-    ) -> Option<Window> {
+    ) -> Option<TimeWindow> {
         self.covered
-            .newest_gap(self.period_of_older_open_payments(scope, now)?)
+            .newest_gap(self.open_payment_period_before_window(scope, now)?)
     }
 
     /// Returns the work that is left until the reconciliation window and the history before it are compared.
@@ -409,7 +417,7 @@ impl ReconciliationState {
         }
         let window = scope.comparison_window(now);
         let wanted = self
-            .period_of_older_open_payments(scope, now)
+            .open_payment_period_before_window(scope, now)
             .into_iter()
             .chain([window]);
         RemainingReconciliationWork {
@@ -421,18 +429,18 @@ impl ReconciliationState {
     }
 
     /// Returns the period from the oldest open payment to the start of the reconciliation window.
-    fn period_of_older_open_payments(
+    fn open_payment_period_before_window(
         &self,
         scope: &LiveReconciliationSettings,
         now: Instant,
-    ) -> Option<Window> {
+    ) -> Option<TimeWindow> {
         let reach = scope.capabilities.list?.history;
         let accounts = self.accounts_to_list(scope);
         let oldest = self
             .groups
             .iter()
             .filter(|group| {
-                self.is_method_of_this_provider(scope, &group.method)
+                self.is_payment_method_of_provider(scope, &group.method)
                     && accounts.contains(&group.account)
             })
             .filter_map(|group| group.oldest_unfinished)
@@ -440,7 +448,7 @@ impl ReconciliationState {
             .filter(|_| {
                 self.is_calibration_confirmed() && self.evidence.charges_evicted_until().is_none()
             })?;
-        Some(Window {
+        Some(TimeWindow {
             from: super::round::CHARGE_LISTING_OVERLAP
                 .before(oldest)
                 .max(reach.map_or(Instant::UNIX_EPOCH, |reach| reach.before(now))),
@@ -451,11 +459,11 @@ impl ReconciliationState {
     fn is_calibration_confirmed(&self) -> bool {
         self.calibration
             .as_ref()
-            .is_some_and(|report| report.calibration == Calibration::Confirmed)
+            .is_some_and(|report| report.calibration == LookUpCalibrationResult::Confirmed)
     }
 
     /// Returns the tracked charges, in the order in which [`Self::compare_tracked_charges`] expects their rows.
-    pub fn tracked_charges(&self) -> Vec<Observed> {
+    pub fn tracked_charges(&self) -> Vec<ObservedCharge> {
         self.tracked
             .values()
             .map(|one| one.charge.clone())
@@ -482,7 +490,9 @@ impl ReconciliationState {
     ) {
         let judge = ChargeComparer {
             provider: &scope.provider,
-            is_ours: &|method| method.is_empty() || self.is_method_of_this_provider(scope, method),
+            is_ours: &|method| {
+                method.is_empty() || self.is_payment_method_of_provider(scope, method)
+            },
             now,
             since: scope.comparison_window(now).from,
             listed_since,
@@ -491,12 +501,12 @@ impl ReconciliationState {
         };
         let charges: Vec<&TrackedCharge> = self.tracked.values().collect();
         let mut judgement = judge.compare_charges_with_rows(&charges, databases);
-        for (charge, owner) in charges
-            .iter()
-            .zip(attribute_charges_to_purchases(charges.len(), databases))
-        {
-            if charge.presence == PresenceAtProvider::Found {
-                self.evidence.record_charge(charge, &owner);
+        for (charge, owner) in charges.iter().zip(match_charges_to_orders_or_payments(
+            charges.len(),
+            databases,
+        )) {
+            if charge.presence == ChargePresenceAtProvider::Found {
+                self.evidence.keep_or_remove_charge(charge, &owner);
             }
         }
         let mut indexes = 0..;
@@ -532,12 +542,13 @@ impl ReconciliationState {
     }
 
     /// Returns all mismatches that reconciliation has found, acknowledged or not.
-    pub fn findings(&self) -> impl Iterator<Item = &Finding> {
+    pub fn findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
         self.tracked.values().filter_map(|one| one.finding.as_ref())
     }
 
-    /// Stops comparing the acknowledged charges that have left the reconciliation window, unless an open payment
-    /// depends on them. They stay among the charges that no paid row records, where look-ups for tickets find them.
+    /// Stops tracking the charges whose findings were acknowledged and that are older than the period being reconciled,
+    /// unless an open payment depends on them. They stay in the cache of charges without a paid row, where look-ups for
+    /// support tickets find them.
     pub fn untrack_acknowledged_charges(
         &mut self,
         scope: &LiveReconciliationSettings,
@@ -551,7 +562,7 @@ impl ReconciliationState {
                 && has_acknowledged_finding(one, acknowledged)
         });
         for (_, charge) in retired {
-            self.evidence.upsert_unrecorded_charge(charge);
+            self.evidence.upsert_charge_without_paid_row(charge);
         }
     }
 
@@ -589,22 +600,22 @@ impl ReconciliationState {
             }
             (None, _) => LiveReconciliationStatus::NotStarted,
         };
-        let (known, open): (Vec<&Finding>, Vec<&Finding>) = self
+        let (known, open): (Vec<&ReconciliationFinding>, Vec<&ReconciliationFinding>) = self
             .findings()
             .filter(|finding| finding.database.is_none_or(|home| home == database))
             .partition(|finding| acknowledged.contains(&finding.acknowledgement_key()));
-        let mut findings: Vec<Finding> = open.into_iter().cloned().collect();
+        let mut findings: Vec<ReconciliationFinding> = open.into_iter().cloned().collect();
         findings.sort_by_key(|finding| finding.at);
         LiveReconciliationSummary {
             provider: scope.provider.clone(),
             status,
             calibration: match blocked {
                 Some(ReconciliationFailure::Calibration { why }) => {
-                    Some(Calibration::Failed { why: why.clone() })
+                    Some(LookUpCalibrationResult::Failed { why: why.clone() })
                 }
                 Some(_) | None => self.calibration.as_ref().map(|one| one.calibration.clone()),
             },
-            compared: self.covered.newest_interval().map(|newest| Window {
+            compared: self.covered.newest_interval().map(|newest| TimeWindow {
                 from: newest.from.max(scope.back.before(newest.to)),
                 to: newest.to,
             }),
@@ -623,7 +634,7 @@ impl ReconciliationState {
     ) -> Vec<ReconciliationBlindSpot> {
         let capabilities = scope.capabilities;
         let mut gaps = Vec::new();
-        let lag = capabilities.list_lag();
+        let lag = capabilities.charge_list_visibility_delay();
         if let Some(newest) = self.covered.newest_interval().filter(|_| lag > Seconds(0)) {
             gaps.push(ReconciliationBlindSpot::NewestCharges {
                 since: newest.to,
@@ -632,7 +643,9 @@ impl ReconciliationState {
         }
         if capabilities.list.is_none() {
             gaps.push(ReconciliationBlindSpot::NoList);
-            let count = self.asked_rows.count_inconclusive_lookups(database);
+            let count = self
+                .asked_rows
+                .count_rows_with_inconclusive_lookup(database);
             gaps.extend((count > 0).then_some(ReconciliationBlindSpot::UnknownRows { count }));
         } else if !capabilities.lists_changes && !capabilities.lists_by_update_time() {
             gaps.push(ReconciliationBlindSpot::LateChanges);
@@ -645,30 +658,35 @@ impl ReconciliationState {
     fn result_expires_at(&self, scope: &LiveReconciliationSettings) -> Option<Instant> {
         let asked_at = scope
             .capabilities
-            .list_lag()
+            .charge_list_visibility_delay()
             .after(self.covered.newest_interval()?.to);
         Some(MAX_RECONCILIATION_DELAY.after(scope.every.after(asked_at)))
     }
 
-    /// Returns the criteria for the open payments of one database that need no alarm, or `None` if there is no recent,
-    /// calibrated reconciliation.
-    pub fn no_risk_payment_criteria(
+    /// Returns the criteria that select the open payments of one database that put no money at risk and so need no
+    /// alarm. Returns `None` without a recent reconciliation whose test look-up of paid payments (calibration)
+    /// succeeded.
+    pub fn criteria_for_payments_not_at_risk(
         &self,
         scope: &LiveReconciliationSettings,
         database: usize,
         acknowledged: &BTreeSet<FindingAcknowledgementKey>,
         now: Instant,
-    ) -> Option<NoRiskPaymentCriteria> {
+    ) -> Option<HarmlessOpenPaymentCriteria> {
         let compared = self.covered.newest_interval()?;
         if self.result_expires_at(scope)? < now {
             return None;
         }
         let methods = || self.groups.iter().map(|group| group.method.clone());
         let is_offline = |method: &String| {
-            is_offline_payment_method(method) && !self.is_method_of_this_provider(scope, method)
+            is_offline_payment_method(method) && !self.is_payment_method_of_provider(scope, method)
         };
-        let is_unpaid =
-            |one: &CachedChargeIdLookup| matches!(one.class, Class::Failed | Class::Open);
+        let is_unpaid = |one: &CachedChargeIdLookup| {
+            matches!(
+                one.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Open
+            )
+        };
         let is_old_and_unattributed = |one: &TrackedCharge| {
             one.purchase.is_none()
                 && one.finding.is_none()
@@ -676,7 +694,7 @@ impl ReconciliationState {
                 && one.made_at() < scope.comparison_window(now).from
                 && !self.tracked.contains_key(one.id())
         };
-        let mut open = NoRiskPaymentCriteria {
+        let mut open = HarmlessOpenPaymentCriteria {
             accounts: self
                 .accounts_to_list(scope)
                 .iter()
@@ -697,12 +715,14 @@ impl ReconciliationState {
                 .collect(),
             unattributed: self
                 .evidence
-                .unrecorded_charges()
+                .charges_without_paid_row()
                 .filter(|one| is_old_and_unattributed(one))
-                .flat_map(|one| UnattributedChargeAmount::from_charge(one).amount_and_day_keys())
+                .flat_map(|one| {
+                    UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()
+                })
                 .collect(),
             offline_methods: methods().filter(is_offline).collect(),
-            ..NoRiskPaymentCriteria::default()
+            ..HarmlessOpenPaymentCriteria::default()
         };
         if scope.capabilities.list.is_none() {
             // No period was listed, so none may limit that of another provider.
@@ -713,22 +733,22 @@ impl ReconciliationState {
         {
             // An empty list is evidence only where the provider has been seen to find our payments.
             open.methods = methods()
-                .filter(|one| self.is_method_of_this_provider(scope, one))
+                .filter(|one| self.is_payment_method_of_provider(scope, one))
                 .collect();
         }
         for one in self.tracked.values() {
             let payments = one.may_pay.iter().cloned();
             match &one.purchase {
                 Some(purchase) if purchase.database_index() != database => {}
-                Some(_) if one.charge.class == Class::Pending || one.is_placed_hold => {
+                Some(_) if one.charge.class == ChargeStatusClass::Pending || one.is_placed_hold => {
                     open.processing.extend(payments);
                 }
                 Some(_) => open.except.extend(payments),
-                None if one.presence == PresenceAtProvider::UnknownId
+                None if one.presence == ChargePresenceAtProvider::UnknownId
                     || has_acknowledged_finding(one, acknowledged) => {}
                 None => open
                     .unattributed
-                    .extend(UnattributedChargeAmount::from_charge(one).amount_and_day_keys()),
+                    .extend(UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()),
             }
         }
         Some(open)

@@ -6,26 +6,26 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::capabilities::ReconciliationBlindSpot;
-use super::finding::Finding;
-use crate::calibration::Calibration;
+use super::finding::ReconciliationFinding;
+use crate::calibration::LookUpCalibrationResult;
 use crate::ids::ProviderName;
-use crate::query::Window;
-use crate::rule::{Rule, RuleCheckCoverage, RuleReport, RuleState, Severity};
+use crate::query::TimeWindow;
+use crate::rule::{RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, Severity};
 use crate::time::{Instant, Seconds, age, format_duration_for_prose};
 
 const UNFINISHED_RECONCILIATION_HINT: &str = "The next run continues. To finish now, run check --audit without \
     --wait, or shorten `compare_back` in [policy]";
 
-/// How complete a comparison is, and so whether a lack of findings can be trusted.
+/// How complete the live reconciliation with a provider is, and so whether a lack of findings can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum LiveReconciliationStatus {
     NotStarted,
-    /// The newest part of the window was compared.
+    /// Only the newest part of the reconciliation window has been compared so far.
     CatchingUp,
     Compared,
-    /// Some charges, or all, are left out on purpose.
+    /// Some or all of the provider's charges are deliberately left out of live reconciliation.
     Partial {
         why: String,
     },
@@ -34,20 +34,20 @@ pub enum LiveReconciliationStatus {
     },
 }
 
-/// One provider's comparison, as one database sees it.
+/// The result of comparing one provider's charges with the payment rows, as it is reported for one database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveReconciliationSummary {
     pub provider: ProviderName,
     pub status: LiveReconciliationStatus,
-    pub calibration: Option<Calibration>,
-    /// The time that was compared without a gap.
-    pub compared: Option<Window>,
-    /// When the comparison becomes too old to rely on.
+    pub calibration: Option<LookUpCalibrationResult>,
+    /// The period that has been reconciled with the provider without a gap.
+    pub compared: Option<TimeWindow>,
+    /// The time at which this reconciliation result becomes too old to rely on.
     pub expires_at: Option<Instant>,
-    /// How many lists and single charges the last round read.
+    /// The number of charge lists and single charges that the last reconciliation round read from the provider.
     pub requests: usize,
     /// The findings that nobody has acknowledged, oldest first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<ReconciliationFinding>,
     pub acknowledged: usize,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_covered: Vec<ReconciliationBlindSpot>,
@@ -85,7 +85,7 @@ impl LiveReconciliationSummary {
 
     /// Says how long a period was reconciled and how long ago, as in `72 h compared 2 min ago`.
     pub fn describe_compared_period(&self, now: Instant) -> Option<String> {
-        let Window { from, to } = self.compared?;
+        let TimeWindow { from, to } = self.compared?;
         let length = age(from, to);
         let length = match length.0 / 3_600 {
             0..2 => format_duration_for_prose(length),
@@ -97,7 +97,8 @@ impl LiveReconciliationSummary {
         ))
     }
 
-    /// Describes a live reconciliation that has run, in a sentence without a full stop. Returns `None` if none has.
+    /// Summarises the result of live reconciliation in a sentence without a full stop. Returns `None` if live
+    /// reconciliation has not run.
     pub fn summary_sentence(&self, now: Instant) -> Option<String> {
         if !matches!(
             self.status,
@@ -120,7 +121,7 @@ impl LiveReconciliationSummary {
         if self.acknowledged > 0 {
             sentence = format!("{sentence}, {} acknowledged", self.acknowledged);
         }
-        if let Some(calibration @ Calibration::NoPaidRows) = &self.calibration {
+        if let Some(calibration @ LookUpCalibrationResult::NoPaidRows) = &self.calibration {
             sentence = format!("{sentence}; {}", calibration.describe());
         }
         if !self.not_covered.is_empty() {
@@ -144,7 +145,8 @@ impl LiveReconciliationSummary {
             .filter(|_| is_unfinished)
     }
 
-    /// Returns the reason why a rule without findings is still NOT KNOWN, if there is one.
+    /// Returns the reason, if there is one, why a reconciliation rule is reported as NOT KNOWN although no mismatch was
+    /// found.
     fn not_known_reason(
         &self,
         unfinished: PartialReconciliationPolicy,
@@ -182,12 +184,14 @@ impl LiveReconciliationSummary {
     }
 }
 
-/// How to report a reconciliation window of which only the newest part has been compared.
+/// Selects how a reconciliation rule is reported when only the newest part of the reconciliation window has been
+/// compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PartialReconciliationPolicy {
-    /// The rule holds so far. The console uses this, because it shows how much was compared.
+    /// A rule with no violation in the compared part is reported as satisfied so far. The console uses this policy,
+    /// because it also shows how much of the window was compared.
     HoldsSoFar,
-    /// The rule is NOT KNOWN, because an exit code cannot express a partial result.
+    /// The reconciliation rule is reported as NOT KNOWN, because an exit code cannot express a partial result.
     IsNotKnown,
 }
 
@@ -235,7 +239,7 @@ const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 6] = [
     ),
 ];
 
-/// Whether a rule is one of live reconciliation's.
+/// Whether `id` names one of the rules that report the findings of live reconciliation.
 pub fn is_live_reconciliation_rule(id: &str) -> bool {
     LIVE_RECONCILIATION_RULES
         .iter()
@@ -253,7 +257,7 @@ pub fn reconciliation_rule_reports(
     }
     let requests: usize = summaries.iter().map(|summary| summary.requests).sum();
     let report = |(id, severity, sentence, next): (&str, Severity, &str, &str)| RuleReport {
-        rule: Rule {
+        rule: RuleMetadata {
             id: id.to_owned(),
             sentence: sentence.to_owned(),
             severity,
@@ -280,7 +284,7 @@ fn reconciliation_rule_state(
     let findings = summaries.iter().flat_map(|summary| &summary.findings);
     let breaches: Vec<_> = findings
         .filter(|finding| finding.kind.rule_id() == rule)
-        .map(Finding::to_rule_violation)
+        .map(ReconciliationFinding::to_rule_violation)
         .collect();
     if let Some(since) = breaches.iter().filter_map(|breach| breach.at).min() {
         return RuleState::Violated {

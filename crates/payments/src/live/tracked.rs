@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::finding::Finding;
-use crate::evidence::{ChargeAmounts, ChargeDetails, Class, Observed};
+use super::finding::ReconciliationFinding;
+use crate::evidence::{ChargeAmounts, ChargeDetails, ChargeStatusClass, ObservedCharge};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef};
 use crate::money::Money;
 use crate::time::{Instant, Seconds, age};
@@ -22,15 +22,16 @@ pub struct ChargeId {
     pub account: Option<ProviderAccount>,
 }
 
-/// What should be charged once: an order, or a payment where orders are paid several times or not mapped.
+/// The unit that should be charged exactly once. It is an order, or a single payment if orders can be paid several
+/// times or are not mapped.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Purchase {
+pub(super) enum ChargeableOrderOrPayment {
     Order(usize, OrderId),
     Payment(usize, PaymentId),
 }
 
-impl Purchase {
+impl ChargeableOrderOrPayment {
     pub fn database_index(&self) -> usize {
         let (Self::Order(database, _) | Self::Payment(database, _)) = self;
         *database
@@ -39,9 +40,9 @@ impl Purchase {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum PresenceAtProvider {
+pub(super) enum ChargePresenceAtProvider {
     Found,
-    /// A row stores the id, and the provider does not know it.
+    /// A payment row stores the charge's id, but the provider does not know that id.
     UnknownId,
 }
 
@@ -55,25 +56,27 @@ pub(super) enum ChargeFetchMethod {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TrackedCharge {
-    pub charge: Observed,
-    pub presence: PresenceAtProvider,
+    pub charge: ObservedCharge,
+    pub presence: ChargePresenceAtProvider,
     pub source: ChargeFetchMethod,
-    /// Whether the filter leaves it out. It is then judged only if a row stores it.
+    /// Whether the charge filter excludes this charge. An excluded charge is compared only if a payment row stores its
+    /// id.
     pub is_filtered: bool,
     pub account: Option<ProviderAccount>,
     pub read_at: Instant,
-    pub purchase: Option<Purchase>,
-    pub finding: Option<Finding>,
-    /// The unfinished payments that this charge may pay. They are not abandoned.
+    pub purchase: Option<ChargeableOrderOrPayment>,
+    pub finding: Option<ReconciliationFinding>,
+    /// The unfinished payments that this charge may belong to. They are therefore not counted as abandoned.
     pub may_pay: Vec<PaymentId>,
-    /// Whether it is the uncaptured hold of a placed order, which puts no money at risk.
+    /// Whether the charge is an uncaptured authorisation hold whose order was placed. Such a hold puts no money at
+    /// risk.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_placed_hold: bool,
 }
 
 impl TrackedCharge {
     /// Creates a tracked charge. It keeps nothing about the payer, because the reconciliation state is written to disk.
-    pub fn new(mut charge: Observed, account: Option<ProviderAccount>, now: Instant) -> Self {
+    pub fn new(mut charge: ObservedCharge, account: Option<ProviderAccount>, now: Instant) -> Self {
         charge.created_at = charge.details.paid_at.or(charge.created_at);
         charge.details = ChargeDetails {
             hold_expires_at: charge.details.hold_expires_at,
@@ -81,7 +84,7 @@ impl TrackedCharge {
         };
         Self {
             charge,
-            presence: PresenceAtProvider::Found,
+            presence: ChargePresenceAtProvider::Found,
             source: ChargeFetchMethod::List,
             is_filtered: false,
             account,
@@ -94,13 +97,13 @@ impl TrackedCharge {
     }
 
     pub fn for_unknown_id(asked: ChargeId, now: Instant) -> Self {
-        let charge = Observed {
+        let charge = ObservedCharge {
             provider_ref: asked.id,
             aliases: Vec::new(),
             reference: None,
             order: None,
             provider_key: None,
-            class: Class::Unrecognised,
+            class: ChargeStatusClass::Unrecognised,
             raw: String::new(),
             money: ChargeAmounts {
                 amount: 0,
@@ -113,7 +116,7 @@ impl TrackedCharge {
             details: ChargeDetails::default(),
         };
         Self {
-            presence: PresenceAtProvider::UnknownId,
+            presence: ChargePresenceAtProvider::UnknownId,
             ..Self::new(charge, asked.account, now)
         }
     }
@@ -129,7 +132,8 @@ impl TrackedCharge {
         }
         self.charge.order = self.charge.order.take().or(old.order);
         self.charge.reference = self.charge.reference.take().or(old.reference);
-        if self.presence == PresenceAtProvider::UnknownId || self.charge.created_at.is_none() {
+        if self.presence == ChargePresenceAtProvider::UnknownId || self.charge.created_at.is_none()
+        {
             self.charge.created_at = old.created_at;
         }
         self.purchase = earlier.purchase;
@@ -174,7 +178,12 @@ impl TrackedCharge {
     /// What was refunded or is being refunded, in minor units.
     pub fn refunded_amount(&self) -> i64 {
         let stated = self.charge.money.refunded.unwrap_or(0);
-        if stated == 0 && matches!(self.charge.class, Class::Reversed | Class::Refunding) {
+        if stated == 0
+            && matches!(
+                self.charge.class,
+                ChargeStatusClass::Reversed | ChargeStatusClass::Refunding
+            )
+        {
             self.captured_amount().minor
         } else {
             stated
@@ -185,7 +194,9 @@ impl TrackedCharge {
     pub fn has_unrefunded_amount(&self) -> bool {
         matches!(
             self.charge.class,
-            Class::Succeeded | Class::Disputed | Class::Refunding
+            ChargeStatusClass::Succeeded
+                | ChargeStatusClass::Disputed
+                | ChargeStatusClass::Refunding
         ) && self.refunded_amount() < self.captured_amount().minor
     }
 
@@ -193,11 +204,16 @@ impl TrackedCharge {
     pub fn may_still_take_money(&self) -> bool {
         matches!(
             self.charge.class,
-            Class::Pending | Class::Authorised | Class::Unrecognised
+            ChargeStatusClass::Pending
+                | ChargeStatusClass::Authorised
+                | ChargeStatusClass::Unrecognised
         )
     }
 
     pub fn is_unpaid(&self) -> bool {
-        matches!(self.charge.class, Class::Failed | Class::Open)
+        matches!(
+            self.charge.class,
+            ChargeStatusClass::Failed | ChargeStatusClass::Open
+        )
     }
 }

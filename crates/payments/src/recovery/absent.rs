@@ -7,7 +7,7 @@ use super::super::terms::OrderPaymentModel;
 use super::super::time;
 use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 use super::{
-    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, Step,
+    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep,
     refuse_if_calibration_failed,
 };
 
@@ -19,8 +19,8 @@ impl RecoveryInputs<'_> {
                     "Our database stores charge {stored}, but the provider does not know that id."
                 )
             };
-            let why = latest.unknown_id_reason();
-            let why = why.map_or_else(unexplained, UnknownIdReason::into_reason);
+            let why = latest.reason_stored_id_not_found();
+            let why = why.map_or_else(unexplained, UnknownIdReason::into_explanation);
             return Decision::refuse(14, why, ESCALATION_ADVICE);
         }
         if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
@@ -31,7 +31,7 @@ impl RecoveryInputs<'_> {
                 ESCALATION_ADVICE,
             );
         }
-        if let Some(gone) = self.describe_vanished_charge(&[], false) {
+        if let Some(gone) = self.describe_charge_no_longer_found(&[], false) {
             return Decision::refuse(14, gone, MANUAL_RECONCILIATION_ADVICE);
         }
         if let Some(why) = self
@@ -50,7 +50,8 @@ impl RecoveryInputs<'_> {
         {
             return refusal;
         }
-        let Some(last_attempt) = self.detail.last_possible_attempt(self.policy) else {
+        let Some(last_attempt) = self.detail.latest_possible_charge_request_time(self.policy)
+        else {
             return Decision::refuse(
                 16,
                 "NOT FOUND, but our database does not show the latest time at which the \
@@ -77,14 +78,14 @@ impl RecoveryInputs<'_> {
         let window_end = retention.after(first_use);
         let in_the_way = match self.describe_competing_payment() {
             None if self.policy.key_margin.after(self.now) < window_end => {
-                return Decision::new(16, Step::LetRetry);
+                return Decision::new(16, RecoveryStep::LetRetry);
             }
             None => "the provider may forget the key at any moment".to_owned(),
             Some(why) => why,
         };
         let over = self.policy.skew.after(self.terms.settle.after(window_end));
         if self.now > over {
-            return Decision::new(18, Step::FinishAsNotCharged);
+            return Decision::new(18, RecoveryStep::FinishAsNotCharged);
         }
         let why = format!(
             "There is no charge, but a retry is not safe: {in_the_way}. After {} the payment \

@@ -1,18 +1,18 @@
 //! Checks that a charge can decide a payment: its owner, mode and amount, and any refund or
 //! dispute.
 
-use super::super::evidence::{ChargeOwner, Class, Observed};
+use super::super::evidence::{ChargeOwner, ChargeStatusClass, ObservedCharge};
 use super::super::money::Money;
 use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, StepRefusal};
 
 impl RecoveryInputs<'_> {
-    /// Returns the reason why this charge cannot mark the payment as paid or failed (row 7 of the recovery table).
-    /// Charges that match only the order, or belong to another payment, are not checked here.
-    pub(super) fn refuse_unusable_charge(&self, hit: &Observed) -> Option<StepRefusal> {
+    /// Returns the reason why this charge cannot be used to mark the payment as paid or failed (row 7 of the recovery
+    /// decision table). Charges that match only the order, or belong to another payment, are not checked here.
+    pub(super) fn refuse_unusable_charge(&self, hit: &ObservedCharge) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
-        match hit.owning_payment_or_order(self.detail) {
+        match hit.determine_charge_owner(self.detail) {
             ChargeOwner::ThisPayment => self
-                .refuse_if_wrong_mode(hit)
+                .refuse_if_wrong_live_or_test_mode(hit)
                 .or_else(|| self.refuse_if_money_mismatch(hit)),
             ChargeOwner::Contested { ours, theirs } => Some(StepRefusal::new(
                 format!("{name} carries our {ours}, but belongs to {theirs}."),
@@ -32,7 +32,10 @@ impl RecoveryInputs<'_> {
     }
 
     /// Returns a refusal if the charge may be in the wrong mode (test or live).
-    pub(super) fn refuse_if_wrong_mode(&self, hit: &Observed) -> Option<StepRefusal> {
+    pub(super) fn refuse_if_wrong_live_or_test_mode(
+        &self,
+        hit: &ObservedCharge,
+    ) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
         let why = match (self.policy.mode, hit.mode) {
             (Some(wanted), Some(seen)) if wanted != seen => {
@@ -46,28 +49,32 @@ impl RecoveryInputs<'_> {
         Some(StepRefusal::new(why, ESCALATION_ADVICE))
     }
 
-    pub(super) fn refuse_if_money_mismatch(&self, hit: &Observed) -> Option<StepRefusal> {
+    pub(super) fn refuse_if_money_mismatch(&self, hit: &ObservedCharge) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
         let refuse = |why: String| Some(StepRefusal::new(why, ESCALATION_ADVICE));
         match hit.class {
             // A refund in progress leads to a wait, once the charge has passed the other checks.
-            Class::Failed | Class::Refunding => return None,
-            Class::Disputed => {
+            ChargeStatusClass::Failed | ChargeStatusClass::Refunding => return None,
+            ChargeStatusClass::Disputed => {
                 return refuse(format!("The customer has disputed {name} with the bank."));
             }
-            Class::ChargedBack => {
+            ChargeStatusClass::ChargedBack => {
                 return refuse(format!(
                     "{name} was charged back: the bank returned the money to the customer."
                 ));
             }
-            Class::Reversed => return refuse(format!("{name} was reversed or refunded.")),
+            ChargeStatusClass::Reversed => {
+                return refuse(format!("{name} was reversed or refunded."));
+            }
             // Some providers report no amount until the customer has paid.
-            Class::Pending | Class::Open if hit.money.amount == 0 => return None,
-            Class::Succeeded
-            | Class::Authorised
-            | Class::Pending
-            | Class::Open
-            | Class::Unrecognised => {}
+            ChargeStatusClass::Pending | ChargeStatusClass::Open if hit.money.amount == 0 => {
+                return None;
+            }
+            ChargeStatusClass::Succeeded
+            | ChargeStatusClass::Authorised
+            | ChargeStatusClass::Pending
+            | ChargeStatusClass::Open
+            | ChargeStatusClass::Unrecognised => {}
         }
         // Where our amount is not stored, a charge made with the record's own provider key supplies it.
         let has_own_key =
@@ -102,7 +109,9 @@ impl RecoveryInputs<'_> {
             });
         }
         match hit.money.captured {
-            Some(captured) if hit.class == Class::Succeeded && captured != ours.minor => {
+            Some(captured)
+                if hit.class == ChargeStatusClass::Succeeded && captured != ours.minor =>
+            {
                 let captured = Money {
                     minor: captured,
                     currency: ours.currency.clone(),
@@ -120,8 +129,8 @@ impl RecoveryInputs<'_> {
 
 /// Returns true if a charge was refunded in full. A reversed charge without a refunded amount counts as fully refunded,
 /// unless its adapter has added a caveat.
-pub fn is_fully_refunded(hit: &Observed) -> bool {
-    hit.class == Class::Reversed
+pub fn is_fully_refunded(hit: &ObservedCharge) -> bool {
+    hit.class == ChargeStatusClass::Reversed
         && hit
             .money
             .refunded

@@ -1,6 +1,6 @@
 //! Row 2: the record is done, but the provider contradicts it.
 
-use super::super::evidence::{ChargeOwner, Class, LookupOutcome, Observed};
+use super::super::evidence::{ChargeOwner, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use super::super::payment::PaymentStatus;
 use super::super::time::{self, Instant};
 use super::RecoveryInputs;
@@ -9,20 +9,24 @@ use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 impl RecoveryInputs<'_> {
     /// Describes how the provider contradicts our database, using the newest state of each charge.
     pub(super) fn describe_provider_contradiction(&self) -> Option<String> {
-        let mut reported: Vec<&Observed> = Vec::new();
+        let mut reported: Vec<&ObservedCharge> = Vec::new();
         for (hit, at) in self.observed_charges_newest_first(false) {
             if reported.iter().any(|newer| newer.is_same_charge(hit)) {
                 continue;
             }
             reported.push(hit);
-            if let Some(why) = self.describe_contradicting_charge(hit, at) {
+            if let Some(why) = self.describe_charge_contradicting_record(hit, at) {
                 return Some(why);
             }
         }
-        self.describe_paid_without_charge()
+        self.describe_paid_row_without_charge()
     }
 
-    fn describe_contradicting_charge(&self, hit: &Observed, at: Instant) -> Option<String> {
+    fn describe_charge_contradicting_record(
+        &self,
+        hit: &ObservedCharge,
+        at: Instant,
+    ) -> Option<String> {
         let record = &self.detail.record;
         let paid = record.payment_status == Some(PaymentStatus::Succeeded);
         let recorded = paid
@@ -31,7 +35,7 @@ impl RecoveryInputs<'_> {
                 .as_ref()
                 .is_some_and(|stored| hit.is_known_by_id(stored));
         let (name, money) = (&hit.provider_ref, hit.money());
-        match hit.owning_payment_or_order(self.detail) {
+        match hit.determine_charge_owner(self.detail) {
             ChargeOwner::ThisPayment => {}
             ChargeOwner::Contested { theirs, .. } if recorded => {
                 return Some(format!(
@@ -45,29 +49,31 @@ impl RecoveryInputs<'_> {
         }
         let refunded = hit.money.refunded.is_some_and(|back| back != 0);
         let message = match hit.class {
-            Class::Succeeded if recorded && refunded => "refunded in part",
-            Class::Succeeded if recorded => return None,
-            Class::Succeeded => {
+            ChargeStatusClass::Succeeded if recorded && refunded => "refunded in part",
+            ChargeStatusClass::Succeeded if recorded => return None,
+            ChargeStatusClass::Succeeded => {
                 return Some(format!(
                     "The record is done, but the provider charged {money} ({name}) and our \
                      database does not record that charge."
                 ));
             }
-            Class::Reversed if recorded => "refunded",
-            Class::Refunding => "being refunded",
-            Class::Disputed => "disputed by the customer",
-            Class::ChargedBack => "charged back by the bank",
+            ChargeStatusClass::Reversed if recorded => "refunded",
+            ChargeStatusClass::Refunding => "being refunded",
+            ChargeStatusClass::Disputed => "disputed by the customer",
+            ChargeStatusClass::ChargedBack => "charged back by the bank",
             // A charge that was not final when it was seen may since have ended as our database
             // says.
-            Class::Failed | Class::Authorised if recorded && at > record.changed_at => {
+            ChargeStatusClass::Failed | ChargeStatusClass::Authorised
+                if recorded && at > record.changed_at =>
+            {
                 "not captured"
             }
-            Class::Reversed
-            | Class::Failed
-            | Class::Authorised
-            | Class::Pending
-            | Class::Open
-            | Class::Unrecognised => return None,
+            ChargeStatusClass::Reversed
+            | ChargeStatusClass::Failed
+            | ChargeStatusClass::Authorised
+            | ChargeStatusClass::Pending
+            | ChargeStatusClass::Open
+            | ChargeStatusClass::Unrecognised => return None,
         };
         let status = record
             .payment_status
@@ -82,7 +88,7 @@ impl RecoveryInputs<'_> {
 
     /// Describes a payment that our database shows as succeeded and for which the provider has no
     /// charge.
-    fn describe_paid_without_charge(&self) -> Option<String> {
+    fn describe_paid_row_without_charge(&self) -> Option<String> {
         let record = &self.detail.record;
         if record.payment_status != Some(PaymentStatus::Succeeded) {
             return None;
@@ -91,16 +97,18 @@ impl RecoveryInputs<'_> {
             .evidence
             .iter()
             .max_by_key(|one| (one.started_at, one.id))?;
-        if let (Some(stored), LookupOutcome::NotFound { .. }, Some(_)) =
-            (&record.provider_ref, &latest.outcome, latest.calibration())
-        {
+        if let (Some(stored), LookupOutcome::NotFound { .. }, Some(_)) = (
+            &record.provider_ref,
+            &latest.outcome,
+            latest.provider_calibration_result(),
+        ) {
             return Some(format!(
                 "Our database says SUCCEEDED with charge {stored}, but the provider does not know that id."
             ));
         }
         let last_attempt = self
             .detail
-            .last_possible_attempt(self.policy)?
+            .latest_possible_charge_request_time(self.policy)?
             .max(record.changed_at);
         match evaluate_no_charge_proof(
             self.evidence,

@@ -1,6 +1,8 @@
 //! Rows 4 and 7 to 13: the provider reports charges.
 
-use super::super::evidence::{Absence, ChargeOwner, Class, Evidence, Observed};
+use super::super::evidence::{
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge,
+};
 use super::super::payment::PaymentStatus;
 use super::super::record::MAX_SIBLING_PAYMENTS;
 use super::super::terms::{
@@ -11,7 +13,7 @@ use super::super::time::{self, Instant, Seconds};
 use super::charge_match::is_fully_refunded;
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, Step, StepRefusal, refuse_if_calibration_failed,
+    RecoveryInputs, RecoveryStep, StepRefusal, refuse_if_calibration_failed,
 };
 
 /// An authorisation hold that expires within this time is escalated at once.
@@ -20,17 +22,17 @@ const HOLD_EXPIRY_ESCALATION_PERIOD: Seconds = Seconds(86_400);
 /// A provider look-up that found charges.
 pub(super) struct LookupWithCharges<'a> {
     pub case: &'a RecoveryInputs<'a>,
-    pub hits: &'a [Observed],
-    /// The provider requests of the look-up that failed, if any.
+    pub hits: &'a [ObservedCharge],
+    /// A description of the look-up's provider requests that failed, if any did.
     pub unanswered: Option<&'a str>,
     /// Whether the provider look-up could have missed another charge.
-    pub others: Absence,
+    pub others: AbsenceCertainty,
     pub latest: &'a Evidence,
 }
 
 impl LookupWithCharges<'_> {
-    pub(super) fn decide_next_step(&self) -> Decision {
-        if let Some(decision) = self.decide_if_order_already_paid() {
+    pub(super) fn decide_recovery_step(&self) -> Decision {
+        if let Some(decision) = self.decide_if_order_paid_by_other_payment() {
             return decision;
         }
         if let Some(refusal) = self
@@ -38,12 +40,12 @@ impl LookupWithCharges<'_> {
             .iter()
             .find_map(|hit| self.case.refuse_unusable_charge(hit))
         {
-            return Decision::new(7, Step::Refuse(refusal));
+            return Decision::new(7, RecoveryStep::Refuse(refusal));
         }
         if let Some(hit) = self
             .filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisPayment)
             .iter()
-            .find(|hit| hit.class == Class::Refunding)
+            .find(|hit| hit.class == ChargeStatusClass::Refunding)
         {
             let why = format!(
                 "A refund of {} ({}) is in progress. Do not refund it again.",
@@ -60,27 +62,31 @@ impl LookupWithCharges<'_> {
             );
         }
         let mut own = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisPayment);
-        let of_order = self.order_charges_for_this_payment(&own);
-        let unfit = |hit: &&Observed| {
-            let is_open = hit.class == Class::Open;
+        let of_order = self.charges_matched_only_by_order(&own);
+        let unfit = |hit: &&ObservedCharge| {
+            let is_open = hit.class == ChargeStatusClass::Open;
             let wrong_money = || self.case.refuse_if_money_mismatch(hit).filter(|_| !is_open);
-            self.case.refuse_if_wrong_mode(hit).or_else(wrong_money)
+            self.case
+                .refuse_if_wrong_live_or_test_mode(hit)
+                .or_else(wrong_money)
         };
         if let Some(refusal) = of_order.iter().find_map(unfit) {
-            return Decision::new(7, Step::Refuse(refusal));
+            return Decision::new(7, RecoveryStep::Refuse(refusal));
         }
         if of_order.is_empty()
             && let Some(refusal) = self.refuse_if_charged_twice(&own)
         {
-            return Decision::new(8, Step::Refuse(refusal));
+            return Decision::new(8, RecoveryStep::Refuse(refusal));
         }
         own.extend(of_order);
-        let find = |wanted: &[Class]| own.iter().find(|hit| wanted.contains(&hit.class)).copied();
-        let yes = find(&[Class::Succeeded]);
-        let moving = find(&[Class::Pending, Class::Unrecognised]);
-        let open = find(&[Class::Open]);
-        let hold = find(&[Class::Authorised]);
-        let not_final = |row, hit: &Observed| {
+        let find = |wanted: &[ChargeStatusClass]| {
+            own.iter().find(|hit| wanted.contains(&hit.class)).copied()
+        };
+        let yes = find(&[ChargeStatusClass::Succeeded]);
+        let moving = find(&[ChargeStatusClass::Pending, ChargeStatusClass::Unrecognised]);
+        let open = find(&[ChargeStatusClass::Open]);
+        let hold = find(&[ChargeStatusClass::Authorised]);
+        let not_final = |row, hit: &ObservedCharge| {
             let why = format!(
                 "{} is {} ({}), which is not final.",
                 hit.provider_ref, hit.class, hit.raw
@@ -97,7 +103,7 @@ impl LookupWithCharges<'_> {
             }
             (Some(yes), None, _) => self
                 .wait_or_refuse_if_inconclusive(yes)
-                .unwrap_or_else(|| self.decide_to_mark_as_paid(yes)),
+                .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(yes)),
             (None, Some(open), None) if moving.is_none() && self.is_checkout_abandoned() => {
                 let name = &open.provider_ref;
                 Decision::refuse(
@@ -114,7 +120,7 @@ impl LookupWithCharges<'_> {
             }
             (None, Some(other), _) => not_final(12, other),
             (None, None, Some(hold)) => self
-                .decide_on_expiring_hold(hold)
+                .decide_for_expiring_authorisation(hold)
                 .unwrap_or_else(|| not_final(12, hold)),
             (None, None, None) => self.decide_when_all_declined(&own),
         }
@@ -123,11 +129,16 @@ impl LookupWithCharges<'_> {
     /// The charges that are tied only to the order and stand in for this payment's own.
     ///
     /// That is either the order's only charge, where no other payment can claim it, or charges that the customer never finished.
-    fn order_charges_for_this_payment(&self, own: &[&Observed]) -> Vec<&Observed> {
+    fn charges_matched_only_by_order(&self, own: &[&ObservedCharge]) -> Vec<&ObservedCharge> {
         let detail = self.case.detail;
         let mut hits = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisOrder);
-        hits.retain(|hit| hit.class != Class::Failed);
-        let is_unpaid = |hit: &&Observed| matches!(hit.class, Class::Open | Class::Failed);
+        hits.retain(|hit| hit.class != ChargeStatusClass::Failed);
+        let is_unpaid = |hit: &&ObservedCharge| {
+            matches!(
+                hit.class,
+                ChargeStatusClass::Open | ChargeStatusClass::Failed
+            )
+        };
         let is_only_claim = detail.terms.orders == OrderPaymentModel::PaidOnce
             && self.case.policy.unique_orders != Some(false)
             && detail.record.provider_ref.is_none()
@@ -136,8 +147,8 @@ impl LookupWithCharges<'_> {
                 .siblings
                 .iter()
                 .all(|one| one.status == PaymentStatus::Failed)
-            && own.iter().all(|hit| hit.class == Class::Failed)
-            && matches!(hits.as_slice(), [only] if only.class != Class::Refunding);
+            && own.iter().all(|hit| hit.class == ChargeStatusClass::Failed)
+            && matches!(hits.as_slice(), [only] if only.class != ChargeStatusClass::Refunding);
         let stands_in = hits
             .iter()
             .all(|hit| hit.is_linked_only_by_order_id(detail))
@@ -145,9 +156,9 @@ impl LookupWithCharges<'_> {
         if stands_in { hits } else { Vec::new() }
     }
 
-    /// Refuses to recover the payment if an authorisation hold is about to expire, and otherwise waits and names its
-    /// expiry (row 11a of the recovery table).
-    fn decide_on_expiring_hold(&self, hold: &Observed) -> Option<Decision> {
+    /// Decides the recovery step for an uncaptured authorisation hold with a known expiry (row 11a of the recovery
+    /// table). It refuses if the hold is about to expire, and otherwise waits and names the expiry time.
+    fn decide_for_expiring_authorisation(&self, hold: &ObservedCharge) -> Option<Decision> {
         let expires_at = hold.details.hold_expires_at?;
         let why = format!(
             "{} is an authorisation hold of {} that is not captured. The hold expires on {}.",
@@ -182,10 +193,13 @@ impl LookupWithCharges<'_> {
         self.latest.started_at > since
     }
 
-    fn filter_charges_by_owner(&self, wanted: impl Fn(&ChargeOwner) -> bool) -> Vec<&Observed> {
+    fn filter_charges_by_owner(
+        &self,
+        wanted: impl Fn(&ChargeOwner) -> bool,
+    ) -> Vec<&ObservedCharge> {
         self.hits
             .iter()
-            .filter(|hit| wanted(&hit.owning_payment_or_order(self.case.detail)))
+            .filter(|hit| wanted(&hit.determine_charge_owner(self.case.detail)))
             .collect()
     }
 
@@ -201,12 +215,12 @@ impl LookupWithCharges<'_> {
     /// known.
     fn last_attempt_visible_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
-        let mut last_attempt = detail.last_possible_attempt(self.case.policy)?;
+        let mut last_attempt = detail.latest_possible_charge_request_time(self.case.policy)?;
         if detail.is_lease_held_by_operator() {
             // An operator sends no charges, and the previous lease had expired when the hold began.
             last_attempt = last_attempt.min(
                 detail
-                    .last_possible_worker_write()
+                    .latest_time_worker_may_overwrite()
                     .unwrap_or(record.changed_at),
             );
         }
@@ -220,7 +234,7 @@ impl LookupWithCharges<'_> {
 
     /// Decides the recovery step if another payment paid the order and this payment was charged as well (row 4 of the
     /// recovery table). Charges in the wrong mode, and charges that are not final, are left to later rows.
-    fn decide_if_order_already_paid(&self) -> Option<Decision> {
+    fn decide_if_order_paid_by_other_payment(&self) -> Option<Decision> {
         let case = self.case;
         if case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
             return None;
@@ -232,17 +246,21 @@ impl LookupWithCharges<'_> {
         let ours = self.filter_charges_by_owner(|owner| {
             !matches!(owner, ChargeOwner::ThisOrder | ChargeOwner::Another { .. })
         });
-        let held = ours.iter().any(|hit| hit.class == Class::Authorised);
-        let settled = |hit: &&Observed| {
-            matches!(hit.class, Class::Failed | Class::Authorised)
-                || (hit.class.has_ever_moved_money()
-                    && hit.owning_payment_or_order(case.detail) == ChargeOwner::ThisPayment
-                    && case.refuse_if_wrong_mode(hit).is_none())
+        let held = ours
+            .iter()
+            .any(|hit| hit.class == ChargeStatusClass::Authorised);
+        let settled = |hit: &&ObservedCharge| {
+            matches!(
+                hit.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Authorised
+            ) || (hit.class.has_ever_moved_money()
+                && hit.determine_charge_owner(case.detail) == ChargeOwner::ThisPayment
+                && case.refuse_if_wrong_live_or_test_mode(hit).is_none())
         };
         if !ours.iter().all(settled) {
             return None;
         }
-        let moved: Vec<&Observed> = ours
+        let moved: Vec<&ObservedCharge> = ours
             .into_iter()
             .filter(|hit| hit.class.has_ever_moved_money())
             .collect();
@@ -258,11 +276,15 @@ impl LookupWithCharges<'_> {
                 4,
             ));
         }
-        let is_back = |hit: &&Observed| hit.class == Class::Refunding || is_fully_refunded(hit);
+        let is_back = |hit: &&ObservedCharge| {
+            hit.class == ChargeStatusClass::Refunding || is_fully_refunded(hit)
+        };
         if held && moved.iter().all(is_back) {
             return None;
         }
-        if let Some(on_its_way) = moved.iter().find(|hit| hit.class == Class::Refunding)
+        if let Some(on_its_way) = moved
+            .iter()
+            .find(|hit| hit.class == ChargeStatusClass::Refunding)
             && moved.iter().all(is_back)
         {
             let (payment, name) = (&paid.payment, &on_its_way.provider_ref);
@@ -281,7 +303,7 @@ impl LookupWithCharges<'_> {
             let finish = || {
                 Decision::new(
                     4,
-                    Step::FinishAsReversed {
+                    RecoveryStep::FinishAsReversed {
                         charge: (*only).clone(),
                     },
                 )
@@ -305,11 +327,11 @@ impl LookupWithCharges<'_> {
         Some(Decision::refuse(4, why, MANUAL_RECONCILIATION_ADVICE))
     }
 
-    /// Refuses to recover the payment if several charges of it and its order moved money or still may, or if the only
-    /// charge matches just the order (row 8 of the recovery table).
-    fn refuse_if_charged_twice(&self, own: &[&Observed]) -> Option<StepRefusal> {
+    /// Refuses to recover the payment if it and its order have several charges that moved money or still may, or if the
+    /// only charge is linked to the order but not to the payment (row 8 of the recovery decision table).
+    fn refuse_if_charged_twice(&self, own: &[&ObservedCharge]) -> Option<StepRefusal> {
         let mut orders = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisOrder);
-        orders.retain(|hit| hit.class != Class::Failed);
+        orders.retain(|hit| hit.class != ChargeStatusClass::Failed);
         if self.case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
             // A charge that another payment of the order stores is that payment's.
             let stored = self
@@ -320,14 +342,14 @@ impl LookupWithCharges<'_> {
                 .filter_map(|sibling| sibling.provider_ref.as_ref());
             orders.retain(|hit| !stored.clone().any(|stored| hit.is_known_by_id(stored)));
         }
-        let moved: Vec<&Observed> = own
+        let moved: Vec<&ObservedCharge> = own
             .iter()
             .copied()
             .filter(|hit| hit.class.has_ever_moved_money())
             .chain(orders.iter().copied())
             .collect();
         let describe =
-            |hit: &Observed| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
+            |hit: &ObservedCharge| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
         match (moved.as_slice(), orders.first()) {
             ([first, second, ..], _) => Some(StepRefusal::new(
                 format!(
@@ -350,7 +372,7 @@ impl LookupWithCharges<'_> {
 
     /// Returns a decision to wait or to refuse if no conclusion is safe, because a provider request failed or a charge
     /// that was found earlier is missing.
-    fn wait_or_refuse_if_inconclusive(&self, hit: &Observed) -> Option<Decision> {
+    fn wait_or_refuse_if_inconclusive(&self, hit: &ObservedCharge) -> Option<Decision> {
         let (name, class) = (&hit.provider_ref, hit.class);
         if let Some(why) = self.unanswered {
             let why = format!(
@@ -365,7 +387,7 @@ impl LookupWithCharges<'_> {
         }
         if let Some(gone) = self
             .case
-            .describe_vanished_charge(self.hits, hit.class == Class::Succeeded)
+            .describe_charge_no_longer_found(self.hits, hit.class == ChargeStatusClass::Succeeded)
         {
             return Some(Decision::refuse(8, gone, MANUAL_RECONCILIATION_ADVICE));
         }
@@ -380,9 +402,9 @@ impl LookupWithCharges<'_> {
         ))
     }
 
-    /// Decides to mark the payment as paid with its one successful charge, unless another payment row already stores
-    /// that charge (row 10 of the recovery table).
-    fn decide_to_mark_as_paid(&self, yes: &Observed) -> Decision {
+    /// Returns the decision to mark the payment as paid with its only successful charge (row 10 of the recovery
+    /// decision table), unless another payment row already stores that charge.
+    fn mark_paid_unless_stored_elsewhere(&self, yes: &ObservedCharge) -> Decision {
         let holds = |stored: &Option<_>| {
             stored
                 .as_ref()
@@ -404,7 +426,7 @@ impl LookupWithCharges<'_> {
                 .unwrap_or_else(|| {
                     Decision::new(
                         10,
-                        Step::Adopt {
+                        RecoveryStep::Adopt {
                             charge: yes.clone(),
                         },
                     )
@@ -412,9 +434,13 @@ impl LookupWithCharges<'_> {
         }
     }
 
-    /// Refuses to finish an operation that has no payment row, if the service writes that row before calling the
-    /// provider, or if the order is needed and not known (row 9a of the recovery table).
-    fn refuse_if_no_payment_row(&self, hit: &Observed, needs_order: bool) -> Option<Decision> {
+    /// Refuses to resume an idempotency record that has no payment row, if the service writes that row before it calls
+    /// the provider, or if the order is needed but not known. This is row 9a of the recovery decision table.
+    fn refuse_if_no_payment_row(
+        &self,
+        hit: &ObservedCharge,
+        needs_order: bool,
+    ) -> Option<Decision> {
         let detail = self.case.detail;
         let name = &hit.provider_ref;
         if detail.record.payment.is_some() {
@@ -443,7 +469,7 @@ impl LookupWithCharges<'_> {
     }
 
     /// Decides the recovery step when every charge of this payment was declined (row 13 of the recovery table).
-    fn decide_when_all_declined(&self, own: &[&Observed]) -> Decision {
+    fn decide_when_all_declined(&self, own: &[&ObservedCharge]) -> Decision {
         let Some(declined) = own.first() else {
             let names: Vec<&str> = self
                 .hits
@@ -483,7 +509,7 @@ impl LookupWithCharges<'_> {
         {
             return refusal;
         }
-        if self.others == Absence::MayHaveMissed {
+        if self.others == AbsenceCertainty::MayHaveMissed {
             let why =
                 format!("{name} was declined, but this look-up may have missed another charge.");
             return Decision::wait(
@@ -507,7 +533,7 @@ impl LookupWithCharges<'_> {
         let reason = declined.raw.clone();
         Decision::new(
             13,
-            Step::FinishAsFailed {
+            RecoveryStep::FinishAsFailed {
                 charge: (*declined).clone(),
                 reason,
             },
@@ -516,7 +542,7 @@ impl LookupWithCharges<'_> {
 }
 
 /// Refuses to recover the payment, because another payment already stores the charge's id.
-fn refuse_charge_stored_elsewhere(hit: &Observed, payment: &str, row: u8) -> Decision {
+fn refuse_charge_stored_elsewhere(hit: &ObservedCharge, payment: &str, row: u8) -> Decision {
     Decision::refuse(
         row,
         format!(

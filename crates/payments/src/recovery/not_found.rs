@@ -1,21 +1,21 @@
 //! Decides when "not found" proves that nothing was charged. The same rule covers records, deleted
 //! records and payments marked failed.
 
-use super::super::evidence::{Absence, Evidence, LookupOutcome};
+use super::super::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::{self, Instant};
 
 /// Whether the provider look-ups of a payment prove that it has no charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NoChargeVerdict<'e> {
-    /// Nothing was charged. These two look-ups prove it together.
+    /// Two provider look-ups that both found nothing prove together that nothing was charged.
     Proven {
         first: &'e Evidence,
-        /// The later of two empty provider look-ups, which confirms the first.
+        /// The later of the two provider look-ups that found no charge. It confirms the earlier one.
         latest: &'e Evidence,
     },
     NotYet {
-        /// A sentence that says what is missing to prove that there is no charge.
+        /// A sentence that says which evidence is still needed to prove that the customer was not charged.
         why: String,
         /// The earliest time at which another provider look-up is useful.
         look_again: Instant,
@@ -74,7 +74,7 @@ pub fn evaluate_no_charge_proof<'e>(
     {
         return not_yet(format!("{why} A person has to decide."), next);
     }
-    if !is_reliably_empty_lookup(latest) {
+    if !is_strongly_consistent_not_found(latest) {
         return not_yet(
             "NOT FOUND, but this kind of look-up can miss a charge, so it does not prove \
              that there is none."
@@ -90,7 +90,7 @@ pub fn evaluate_no_charge_proof<'e>(
         let apart = time::age(earlier.started_at, latest.started_at);
         earlier.started_at > settled
             && (gap..=policy.not_found_gap_max).contains(&apart)
-            && is_reliably_empty_lookup(earlier)
+            && is_strongly_consistent_not_found(earlier)
     };
     let Some(first) = known
         .filter(agrees)
@@ -108,11 +108,11 @@ pub fn evaluate_no_charge_proof<'e>(
     NoChargeVerdict::Proven { first, latest }
 }
 
-fn is_reliably_empty_lookup(evidence: &Evidence) -> bool {
+fn is_strongly_consistent_not_found(evidence: &Evidence) -> bool {
     matches!(
         evidence.outcome,
         LookupOutcome::NotFound {
-            absence: Absence::Consistent,
+            absence: AbsenceCertainty::Consistent,
             ..
         }
     )

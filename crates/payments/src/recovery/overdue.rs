@@ -1,24 +1,25 @@
 //! Limits how long a payment may wait, for a provider whose terms have `escalate_after`.
 
-use super::super::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome};
+use super::super::evidence::{
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome,
+};
 use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::Instant;
-use super::{Decision, RecoveryInputs, Step};
+use super::{Decision, RecoveryInputs, RecoveryStep};
 
 const CHECK_DASHBOARD_ADVICE: &str =
     "Check the payment in the provider's dashboard, and escalate the record.";
 
 /// The rows of the recovery table that wait for a charge to become final.
-const RECOVERY_ROWS_AWAITING_CHARGE: [u8; 3] = [9, 12, 13];
+const DECISION_ROWS_AWAITING_FINAL_CHARGE: [u8; 3] = [9, 12, 13];
 
-/// The rows of the recovery table that wait for a refund. The next constant is the row that waits for the provider to
-/// respond.
+/// The numbers of the rows in the recovery decision table whose step is to wait for a refund.
 const RECOVERY_ROWS_AWAITING_REFUND: [u8; 2] = [4, 7];
 const PROVIDER_UNREACHABLE_RECOVERY_ROW: u8 = 6;
 
 /// Returns advice on when to escalate, for a wait that has no deadline because its start is not
 /// known.
-fn advice_for_open_ended_wait(row: u8) -> Option<&'static str> {
+fn escalation_advice_without_deadline(row: u8) -> Option<&'static str> {
     if RECOVERY_ROWS_AWAITING_REFUND.contains(&row) {
         Some(
             "If the refund was requested more than 14 days ago, check it in the provider's dashboard and escalate it.",
@@ -34,7 +35,7 @@ fn advice_for_open_ended_wait(row: u8) -> Option<&'static str> {
 
 /// Explains why an empty provider look-up will never prove that there is no charge. Returns `None` while a charge may
 /// still appear, and if the look-up could not have missed one.
-pub fn explain_why_no_charge_unprovable(
+pub fn explain_unprovable_charge_absence(
     latest: &Evidence,
     last_attempt: Instant,
     policy: &Policy,
@@ -51,11 +52,12 @@ pub fn explain_why_no_charge_unprovable(
     })
 }
 
-/// Returns the details of a look-up that found nothing and could have missed a charge.
+/// Returns the explanation that is stored with a provider look-up which found nothing but could have missed a charge.
+/// Returns `None` for any other look-up.
 fn inconclusive_lookup_details(evidence: &Evidence) -> Option<&str> {
     match &evidence.outcome {
         LookupOutcome::NotFound { absence, why } => {
-            (*absence == Absence::MayHaveMissed).then_some(why)
+            (*absence == AbsenceCertainty::MayHaveMissed).then_some(why)
         }
         LookupOutcome::Found { .. } | LookupOutcome::Unreachable { .. } => None,
     }
@@ -66,21 +68,21 @@ fn format_date_and_time(at: Instant) -> String {
 }
 
 impl RecoveryInputs<'_> {
-    /// Replaces a recovery decision to wait with a refusal once more time cannot help. Until then, it adds to the
-    /// decision when that point will be reached.
+    /// Replaces a recovery decision to wait with a refusal once waiting longer cannot help. Before that point, it adds
+    /// the time at which waiting ends to the decision's text.
     pub(super) fn refuse_if_wait_is_overdue(
         &self,
         decision: Decision,
         latest: &Evidence,
     ) -> Decision {
-        let (Some(limit), Step::Wait { why, look_again }) =
+        let (Some(limit), RecoveryStep::Wait { why, look_again }) =
             (self.terms.escalate_after, &decision.step)
         else {
             return decision;
         };
-        let last_attempt = self.detail.last_possible_attempt(self.policy);
+        let last_attempt = self.detail.latest_possible_charge_request_time(self.policy);
         let since = last_attempt.unwrap_or(self.detail.record.changed_at);
-        if let Some(why) = explain_why_no_charge_unprovable(latest, since, self.policy, self.terms)
+        if let Some(why) = explain_unprovable_charge_absence(latest, since, self.policy, self.terms)
         {
             return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
         }
@@ -92,19 +94,19 @@ impl RecoveryInputs<'_> {
             );
             return Decision::wait(decision.row, why, *look_again);
         }
-        if let Some(limit) = advice_for_open_ended_wait(decision.row) {
+        if let Some(limit) = escalation_advice_without_deadline(decision.row) {
             return Decision::wait(decision.row, format!("{why} {limit}"), *look_again);
         }
-        if !RECOVERY_ROWS_AWAITING_CHARGE.contains(&decision.row) {
+        if !DECISION_ROWS_AWAITING_FINAL_CHARGE.contains(&decision.row) {
             return decision;
         }
         let unrecognised = latest
             .charges_for_recovery_decision()
             .into_iter()
             .find(|hit| {
-                hit.class == Class::Unrecognised
+                hit.class == ChargeStatusClass::Unrecognised
                     && !matches!(
-                        hit.owning_payment_or_order(self.detail),
+                        hit.determine_charge_owner(self.detail),
                         ChargeOwner::Another { .. }
                     )
             });

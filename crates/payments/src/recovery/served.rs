@@ -3,40 +3,42 @@
 //! The installed function makes the same checks under its locks, and undoes a change that fails
 //! them. They are made here too, so that no plan promises such a change.
 
-use super::super::evidence::Observed;
+use super::super::evidence::ObservedCharge;
 use super::super::payment::PaymentStatus;
 use super::super::terms::{
-    ColumnWriteOnResume, IdempotencyRecordWrite, OrderPaymentModel, OrderStatusCategory,
+    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OrderPaymentModel, OrderStatusCategory,
     PaymentRowWriteOnResume, ResumeExecutor, RowWritesOnResume,
 };
 use super::{
-    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, Step, StepRefusal,
+    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep,
+    StepRefusal,
 };
 
 impl RecoveryInputs<'_> {
-    /// Turns a recovery step into a refusal if the state of our own database rows rules it out. The decision keeps its
-    /// row number in the recovery table.
-    pub(super) fn refuse_if_our_data_forbids_step(&self, decision: Decision) -> Decision {
+    /// Replaces the decided recovery step with a refusal if the state of our own database rows rules the step out. The
+    /// result still cites the same row of the recovery decision table.
+    pub(super) fn refuse_if_database_rows_conflict(&self, decision: Decision) -> Decision {
         let terms = &self.detail.terms;
         let refusal = match &decision.step {
-            Step::Adopt { charge } => self
+            RecoveryStep::Adopt { charge } => self
                 .refuse_if_final_status_differs(&PaymentStatus::Succeeded)
                 .or_else(|| self.refuse_if_order_cannot_be_paid(charge))
-                .or_else(|| self.refuse_if_finish_config_incomplete(terms.adopt, "adopt"))
+                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt"))
                 .or_else(|| self.refuse_if_app_action_had_no_effect(charge)),
-            Step::FinishAsFailed { .. }
-            | Step::FinishAsReversed { .. }
-            | Step::FinishAsNotCharged => self
+            RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => self
                 .refuse_if_final_status_differs(&PaymentStatus::Failed)
-                .or_else(|| self.refuse_if_finish_config_incomplete(terms.fail, "fail")),
-            Step::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
-            Step::Refuse(_) | Step::NothingToDo | Step::LookUpFirst { .. } | Step::Wait { .. } => {
-                None
-            }
+                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
+            RecoveryStep::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. } => None,
         };
         let row = decision.row;
         refusal.map_or(decision, |refusal| {
-            Decision::new(row, Step::Refuse(refusal))
+            Decision::new(row, RecoveryStep::Refuse(refusal))
         })
     }
 
@@ -56,7 +58,7 @@ impl RecoveryInputs<'_> {
         })
     }
 
-    fn refuse_if_order_cannot_be_paid(&self, charge: &Observed) -> Option<StepRefusal> {
+    fn refuse_if_order_cannot_be_paid(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
         let terms = &self.detail.terms;
         let (id, order) = self
             .detail
@@ -108,7 +110,7 @@ impl RecoveryInputs<'_> {
         }
     }
 
-    fn refuse_if_finish_config_incomplete(
+    fn refuse_if_resume_writes_incomplete(
         &self,
         finisher: ResumeExecutor,
         step: &str,
@@ -136,7 +138,7 @@ impl RecoveryInputs<'_> {
         // A column that is also the lease ends with an operator's hold.
         let ends = self.detail.terms.rows.expires_at?;
         let expires = ends <= self.now || Some(ends) == own.lease.until;
-        (expires && record != IdempotencyRecordWrite::None && expiry == ColumnWriteOnResume::None).then(|| {
+        (expires && record != IdempotencyRecordWriteOnResume::None && expiry == ColumnWriteOnResume::None).then(|| {
             StepRefusal::new(
                 format!(
                     "[finish.{step}] would leave the record expired, so the client's retry would run \
@@ -150,7 +152,7 @@ impl RecoveryInputs<'_> {
 
     /// Refuses to ask the team's application to record the payment again if that was already tried once and had no
     /// effect.
-    fn refuse_if_app_action_had_no_effect(&self, charge: &Observed) -> Option<StepRefusal> {
+    fn refuse_if_app_action_had_no_effect(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
         let terms = &self.detail.terms;
         terms.application.as_ref()?;
         terms.rows.fruitless_decision.map(|decision| {

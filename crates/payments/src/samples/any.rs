@@ -3,23 +3,23 @@
 use proptest::prelude::*;
 use strum::VariantArray as _;
 
-use super::super::evidence::{Class, Evidence, LookupOutcome, Observed};
+use super::super::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use super::super::ids::{Holder, PaymentId, ProviderRef};
 use super::super::payment::PaymentStatus;
 use super::super::record::{RecordDetail, RecordStatus, SiblingPayment};
 use super::{
-    charge_matching_order_only, charge_of_another_order, charge_of_sample_payment, empty_lookup,
-    lookup_with_charges, lookup_with_outcome, paid_sibling_payment, sample_now,
-    seconds_before_sample_now, stuck_record_detail,
+    charge_matching_order_only, charge_of_sample_payment, empty_lookup, paid_sibling_payment,
+    sample_lookup_with_charges, sample_lookup_with_outcome, sample_now, seconds_before_sample_now,
+    stuck_record_detail, with_different_order_id,
 };
 
-fn any_charge_state() -> impl Strategy<Value = Class> {
-    prop::sample::select(Class::VARIANTS)
+fn any_charge_state() -> impl Strategy<Value = ChargeStatusClass> {
+    prop::sample::select(ChargeStatusClass::VARIANTS)
 }
 
-/// Generates a charge that belongs to the sample payment, only to its order, to both the payment and another order, or
-/// to nobody.
-fn any_observed_charge() -> impl Strategy<Value = Observed> {
+/// Generates a random charge for property tests. The charge belongs to the sample payment, only to that payment's
+/// order, to both the payment and another order, or to nobody.
+fn any_observed_charge() -> impl Strategy<Value = ObservedCharge> {
     (
         any_charge_state(),
         0_u8..4,
@@ -31,12 +31,12 @@ fn any_observed_charge() -> impl Strategy<Value = Observed> {
             let name = format!("ch_{number}");
             let mut hit = match owner {
                 0 => charge_matching_order_only(&name, class),
-                1 => charge_of_another_order(charge_of_sample_payment(&name, class)),
-                2 => Observed {
+                1 => with_different_order_id(charge_of_sample_payment(&name, class)),
+                2 => ObservedCharge {
                     reference: Some(PaymentId::new("pay_9")),
                     ..charge_of_sample_payment(&name, class)
                 },
-                3 => Observed {
+                3 => ObservedCharge {
                     reference: None,
                     order: None,
                     provider_key: None,
@@ -53,16 +53,16 @@ fn any_observed_charge() -> impl Strategy<Value = Observed> {
 }
 
 /// Generates up to three provider look-ups with arbitrary charges.
-pub fn any_lookup_history() -> impl Strategy<Value = Vec<Evidence>> {
+pub fn arbitrary_provider_lookups() -> impl Strategy<Value = Vec<Evidence>> {
     let one = (
         0_u64..3_000,
         prop::option::of(prop::collection::vec(any_observed_charge(), 0..4)),
         any::<bool>(),
     )
         .prop_map(|(age, hits, reachable)| match (hits, reachable) {
-            (Some(hits), _) => lookup_with_charges(age, hits),
+            (Some(hits), _) => sample_lookup_with_charges(age, hits),
             (None, true) => empty_lookup(age),
-            (None, false) => lookup_with_outcome(
+            (None, false) => sample_lookup_with_outcome(
                 age,
                 LookupOutcome::Unreachable {
                     why: "down".to_owned(),

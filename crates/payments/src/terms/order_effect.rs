@@ -8,23 +8,26 @@ use super::{
 };
 use crate::ids::Version;
 
-/// Each effect with a version writes the order, and only at that version.
+/// What a resume does to the payment's order. A variant with a `version` updates the order row, and only if the row
+/// still has that version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ResumeEffectOnOrder {
     MarkedPaid {
         version: Version,
     },
-    /// The order is paid or further on. Its status stays, and its other columns are written.
+    /// The order is already paid or at a later stage, so its status is kept and only its other columns are updated.
     KeepsStatus {
         version: Version,
     },
-    /// The order is paid afterwards without a write of ours: it already is, or a trigger pays it.
+    /// The order ends up paid although the resume does not write to it, because it is already paid or a trigger marks
+    /// it as paid.
     EndsPaid,
     MarkedFailed {
         version: Version,
     },
-    /// `[finish.fail]` names the order, but this one is paid or still may be.
+    /// `[finish.fail]` is configured to update orders, but this order is left unchanged because it is paid or may still
+    /// be paid.
     LeftAlone,
 }
 
@@ -53,8 +56,8 @@ impl ResumeEffectOnOrder {
         }
     }
 
-    /// Returns the effect on the order of marking its payment as failed, reversed or not charged.
-    pub fn for_marking_failed(
+    /// Returns what happens to an order when its payment is marked as failed, reversed or not charged.
+    pub fn when_payment_is_marked_failed(
         terms: &PaymentMappingDetails,
         writes: RowWritesOnResume,
     ) -> Option<Self> {

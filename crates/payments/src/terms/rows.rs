@@ -6,24 +6,28 @@ use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Version};
 use crate::payment::PaymentStatus;
 use crate::time::Instant;
 
-/// The column `row_facts` of `get_record`.
+/// The facts about a payment operation's rows that are checked before a resume. They come from the column `row_facts`
+/// of the query `get_record`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RowDataForResumeChecks {
-    /// `None` if the operation has no order, or the orders are not mapped.
+    /// The state of the payment's order row. It is `None` if the payment has no order, or the orders table is not
+    /// mapped.
     pub order: Option<OrderRowState>,
-    /// Whether the record's own row is finished. A payment of its key may still be open.
+    /// Whether the idempotency record's own row is finished. A payment with the same idempotency key may still be open.
     pub is_record_done: bool,
-    /// The end of the time in which the record's response is replayed.
+    /// The time at which the idempotency record expires, after which its stored response is no longer replayed.
     pub expires_at: Option<Instant>,
-    /// Whether the operation's charge is known only from our decision, and no row of the team stores it.
+    /// Whether the payment operation's charge is recorded only in an operator's resume decision, and in none of the
+    /// service's own rows.
     pub is_charge_only_decided: bool,
-    /// `None` if schema `unstuck` is not installed.
+    /// The approval limit that is stored in the database, or `None` if schema `unstuck` is not installed.
     pub approval_limit: Option<DatabaseApprovalLimit>,
-    /// The newest decision to mark the payment as paid, if it expired although its step was taken.
+    /// The id of the newest decision to mark the payment as paid, if that decision expired without effect although the
+    /// team's application was asked to record the payment.
     pub fruitless_decision: Option<ResumeId>,
     /// The other payment rows with the same idempotency key. Some services insert one for each retry.
-    pub key_payments: Vec<PaymentWithSameKey>,
+    pub key_payments: Vec<PaymentWithSameIdempotencyKey>,
 }
 
 impl RowDataForResumeChecks {
@@ -35,33 +39,34 @@ impl RowDataForResumeChecks {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderRowState {
     pub standing: OrderStatusCategory,
-    /// The status in the team's own words.
+    /// The order's status, as the team's application writes it.
     pub status: Option<String>,
-    /// The version of the row, if `[finish]` writes orders.
+    /// The version of the order's row. It is set only if the `[finish]` section writes to orders.
     pub version: Option<Version>,
     /// Whether a paid payment must have a paid order.
     pub must_be_paid: bool,
-    /// Whether another payment has paid the order or still may.
+    /// Whether another payment has paid the order, or may still pay it.
     pub has_other_payment: bool,
 }
 
-/// The meaning of an order's status for a resume.
+/// The category of an order's status, such as paid or cancelled, which is checked before a payment of that order is
+/// resumed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum OrderStatusCategory {
     Unpaid,
     Paid,
-    /// A status that follows payment, such as `shipped`.
+    /// The order has a status that it reaches only after it is paid, such as `shipped`.
     Later,
-    /// The order has moved on, but its status does not say whether it is paid.
+    /// The order has progressed to a later status, which does not show whether it is paid.
     Advanced,
-    /// Cancelled or refunded.
+    /// The order was cancelled or refunded.
     Cancelled,
     Expired,
-    /// It has no row, or the mapping's `only` leaves its row out.
+    /// The order has no row, or the `only` filter of the table mapping excludes its row.
     Missing,
-    /// Both paid and unpaid orders have its status.
+    /// The order's status occurs on both paid and unpaid orders.
     Unclear,
 }
 
@@ -84,13 +89,14 @@ impl OrderRowState {
 /// The amount from which the database requires approval in production, for the operation's currency.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DatabaseApprovalLimit {
-    /// `None` if it has no limit for the currency, so that every amount needs approval.
+    /// The approval limit in minor units. It is `None` if the database has no limit for the currency, in which case
+    /// every amount needs approval.
     pub minor: Option<i64>,
 }
 
-/// Another payment row with the operation's idempotency key.
+/// Another payment row that has the same idempotency key as this payment operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PaymentWithSameKey {
+pub struct PaymentWithSameIdempotencyKey {
     pub payment: PaymentId,
     pub status: PaymentStatus,
     pub provider_ref: Option<ProviderRef>,

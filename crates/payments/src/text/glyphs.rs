@@ -16,7 +16,7 @@ pub enum Charset {
 #[derive(Debug)]
 pub struct Glyphs {
     pub charset: Charset,
-    /// Horizontal and vertical line.
+    /// The characters for a horizontal line and a vertical line.
     pub line: (&'static str, &'static str),
     /// Corners: top left, top right, bottom left, bottom right.
     pub corners: (&'static str, &'static str, &'static str, &'static str),

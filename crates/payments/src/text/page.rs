@@ -81,7 +81,7 @@ impl ExportDocument {
         self.0.push(ExportDocumentElement::Drawing(rows));
     }
 
-    /// Renders the page as plain text, without colours.
+    /// Renders the export document as plain text, without colours.
     pub fn to_plain_text(&self) -> String {
         self.terminal_lines()
             .into_iter()

@@ -28,7 +28,7 @@ pub fn escaped_text_width(text: &str, charset: Charset) -> usize {
     safe_text_for_charset(text, charset).width()
 }
 
-/// Truncates to at most `width` columns, with a marker where text was removed.
+/// Truncates a text to at most `width` terminal columns, and puts a marker where text was removed.
 pub fn truncate_to_width(
     text: &str,
     width: usize,

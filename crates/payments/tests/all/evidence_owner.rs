@@ -1,22 +1,22 @@
 //! Whose charge it is. One id that agrees is not enough: a charge that also names somebody else's payment is not ours.
 
 use payments::evidence::*;
-use payments::evidence::{ChargeAmounts, Class, Observed};
+use payments::evidence::{ChargeAmounts, ChargeStatusClass, ObservedCharge};
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, Scope};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, SiblingPayment};
 use payments::samples::stuck_record_detail;
 
 /// A charge with these ids: reference, order, provider key, ref.
-fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> Observed {
+fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> ObservedCharge {
     let reported = |text: &str| (text != "-").then(|| text.to_owned());
-    Observed {
+    ObservedCharge {
         provider_ref: ProviderRef::new(provider_ref),
         aliases: vec![ProviderRef::new(format!("{provider_ref}_alias"))],
         reference: reported(reference).map(PaymentId::new),
         order: reported(order).map(OrderId::new),
         provider_key: reported(key).map(ProviderKey::new),
-        class: Class::Succeeded,
+        class: ChargeStatusClass::Succeeded,
         raw: "succeeded".to_owned(),
         money: ChargeAmounts {
             amount: 1,
@@ -111,7 +111,7 @@ fn every_id_on_a_charge_has_a_say() {
         (["", " ", "-", "ch_9"], "unnamed"),
     ];
     for ([reference, order, key, provider_ref], expected) in table {
-        let owner = charge(reference, order, key, provider_ref).owning_payment_or_order(&ours());
+        let owner = charge(reference, order, key, provider_ref).determine_charge_owner(&ours());
         assert_eq!(
             word(&owner),
             expected,
@@ -125,20 +125,20 @@ fn an_alias_is_the_charge() {
     let mut detail = ours();
     detail.record.provider_ref = Some(ProviderRef::new("ch_9_alias"));
     assert_eq!(
-        charge("-", "-", "-", "ch_9").owning_payment_or_order(&detail),
+        charge("-", "-", "-", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::ThisPayment
     );
     assert!(matches!(
-        charge("-", "B-9", "-", "ch_9").owning_payment_or_order(&detail),
+        charge("-", "B-9", "-", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::Contested { .. }
     ));
     detail.ref_owner = Some(PaymentId::new("pay_50"));
     assert_eq!(
-        word(&charge("-", "-", "-", "ch_9").owning_payment_or_order(&detail)),
+        word(&charge("-", "-", "-", "ch_9").determine_charge_owner(&detail)),
         "stored provider id ch_9_alias against payment pay_50"
     );
     assert_eq!(
-        word(&charge("-", "-", "k-1", "ch_8").owning_payment_or_order(&detail)),
+        word(&charge("-", "-", "k-1", "ch_8").determine_charge_owner(&detail)),
         "own",
         "another charge than the stored one"
     );
@@ -150,16 +150,16 @@ fn what_we_do_not_know_of_ourselves_makes_nothing_foreign() {
     detail.record.order = None;
     detail.siblings.clear();
     assert_eq!(
-        charge("-", "B-9", "-", "ch_9").owning_payment_or_order(&detail),
+        charge("-", "B-9", "-", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::Unnamed
     );
     detail.record.payment = None;
     assert_eq!(
-        charge("pay_77", "B-9", "-", "ch_9").owning_payment_or_order(&detail),
+        charge("pay_77", "B-9", "-", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::Unnamed
     );
     assert_eq!(
-        charge("pay_77", "B-9", "k-1", "ch_9").owning_payment_or_order(&detail),
+        charge("pay_77", "B-9", "k-1", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::ThisPayment
     );
 }
@@ -171,18 +171,20 @@ fn a_record_that_was_never_sent_is_not_escalated_for_the_charge_of_another_recor
     use payments::samples;
 
     let listed = |key: &str| {
-        let mut charge =
-            samples::charge_of_sample_payment("ch_9", payments::evidence::Class::Succeeded);
+        let mut charge = samples::charge_of_sample_payment(
+            "ch_9",
+            payments::evidence::ChargeStatusClass::Succeeded,
+        );
         (charge.order, charge.reference) = (None, None);
         charge.provider_key = Some(ProviderKey::new(key));
         charge.details.found_by = ChargeMatchBasis::AmountAndTime;
-        samples::lookup_with_charges(1, vec![charge])
+        samples::sample_lookup_with_charges(1, vec![charge])
     };
     let mut detail = samples::stuck_record_detail();
     detail
         .terms
         .key_owners
-        .push(payments::terms::ProviderKeyOwner {
+        .push(payments::terms::ProviderIdempotencyKeyOwner {
             provider_key: ProviderKey::new("theirs"),
             id: RecordId::new("shop-eu", "other"),
             order: None,

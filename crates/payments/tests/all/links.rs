@@ -1,5 +1,6 @@
 use payments::links::{
-    ChargeLinkColumn, ChargeMetadataFields, detect_field_holding_our_id, is_plausible_id_field,
+    ChargeLinkColumn, ChargeMetadataFields, find_charge_field_matching_column,
+    is_plausible_id_field,
 };
 
 /// Learns from samples of the form `(metadata.order, metadata.event, the column)`.
@@ -12,7 +13,7 @@ fn learned(samples: &[(&str, &str, &str)]) -> Option<String> {
     };
     let fields: Vec<ChargeMetadataFields> = samples.iter().map(fields).collect();
     let columns = samples.iter().map(|(_, _, column)| *column);
-    detect_field_holding_our_id(&fields.iter().zip(columns).collect::<Vec<_>>())
+    find_charge_field_matching_column(&fields.iter().zip(columns).collect::<Vec<_>>())
 }
 
 #[test]

@@ -69,7 +69,9 @@ fn the_same_text_gets_the_same_mask_and_another_text_another() {
 #[test]
 fn an_id_keeps_its_digits_and_a_number_that_was_given_is_not_given_again() {
     let mut masks = SensitiveDataMasker::default();
-    masks.reserve_existing_mask_numbers("asked by <customer 7>, <e-mail 2>, <b 90>, <customer x>");
+    masks.reserve_mask_numbers_used_in_text(
+        "asked by <customer 7>, <e-mail 2>, <b 90>, <customer x>",
+    );
     assert_eq!(
         masks.mask_personal_data_in_id("user:a@b.org/4111111111111111"),
         "user:<e-mail 8>/4111111111111111"

@@ -1,4 +1,7 @@
-use payments::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome, Mode, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
+    ObservedCharge,
+};
 use payments::ids::{Holder, PaymentId, ProviderRef};
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
@@ -6,11 +9,11 @@ use payments::record::{
     Lease, MAX_SIBLING_PAYMENTS, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment,
 };
 use payments::recovery::*;
-use payments::samples::any::{any_lookup_history, any_record_detail};
+use payments::samples::any::{any_record_detail, arbitrary_provider_lookups};
 use payments::samples::{
-    charge_matching_order_only, charge_of_another_order, charge_of_sample_payment, empty_lookup,
-    lookup_with_charges, lookup_with_outcome, paid_sibling_payment, sample_now,
-    sample_provider_guarantees, seconds_before_sample_now, stuck_record_detail,
+    charge_matching_order_only, charge_of_sample_payment, empty_lookup, paid_sibling_payment,
+    sample_lookup_with_charges, sample_lookup_with_outcome, sample_now, sample_provider_guarantees,
+    seconds_before_sample_now, stuck_record_detail, with_different_order_id,
 };
 use payments::time::{self, Seconds};
 use proptest::prelude::*;
@@ -33,7 +36,7 @@ fn decide(detail: &RecordDetail, evidence: &[Evidence]) -> Decision {
 
 fn row(detail: &RecordDetail, evidence: &[Evidence]) -> u8 {
     let decision = decide(detail, evidence);
-    if let Step::Refuse(refusal) = &decision.step {
+    if let RecoveryStep::Refuse(refusal) = &decision.step {
         assert!(
             refusal.why.ends_with('.') && refusal.way_out.ends_with('.'),
             "{refusal:?}"
@@ -44,21 +47,24 @@ fn row(detail: &RecordDetail, evidence: &[Evidence]) -> u8 {
 
 fn refused(detail: &RecordDetail, evidence: &[Evidence]) -> String {
     let decision = decide(detail, evidence);
-    let Step::Refuse(refusal) = decision.step else {
+    let RecoveryStep::Refuse(refusal) = decision.step else {
         panic!("must refuse: {decision:?}")
     };
     refusal.why
 }
 
-fn hits(hits: Vec<Observed>) -> [Evidence; 1] {
-    [lookup_with_charges(5, hits)]
+fn hits(hits: Vec<ObservedCharge>) -> [Evidence; 1] {
+    [sample_lookup_with_charges(5, hits)]
 }
 
 #[test]
 fn row_1_a_live_lease_of_another_is_left_alone() {
     let mut detail = stuck_record_detail();
     detail.record.lease.until = Some(Seconds(10).after(sample_now()));
-    let took = hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
+    let took = hits(vec![charge_of_sample_payment(
+        "ch_1",
+        ChargeStatusClass::Succeeded,
+    )]);
     assert_eq!(row(&detail, &took), 1);
     detail.record.lease.holder = Some(me());
     assert_eq!(row(&detail, &took), 10, "one's own hold goes on");
@@ -77,16 +83,16 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         done(PaymentStatus::Succeeded, Some("ch_1")),
         done(PaymentStatus::Failed, None),
     );
-    assert_eq!(decide(&failed, &[]).step, Step::NothingToDo);
+    assert_eq!(decide(&failed, &[]).step, RecoveryStep::NothingToDo);
     let table = [
-        (Class::Succeeded, 3, 2),
-        (Class::Failed, 2, 3),
-        (Class::Authorised, 2, 3),
-        (Class::Reversed, 2, 3),
-        (Class::Refunding, 2, 2),
-        (Class::Disputed, 2, 2),
-        (Class::ChargedBack, 2, 2),
-        (Class::Pending, 3, 3),
+        (ChargeStatusClass::Succeeded, 3, 2),
+        (ChargeStatusClass::Failed, 2, 3),
+        (ChargeStatusClass::Authorised, 2, 3),
+        (ChargeStatusClass::Reversed, 2, 3),
+        (ChargeStatusClass::Refunding, 2, 2),
+        (ChargeStatusClass::Disputed, 2, 2),
+        (ChargeStatusClass::ChargedBack, 2, 2),
+        (ChargeStatusClass::Pending, 3, 3),
     ];
     for (class, when_paid, when_failed) in table {
         let reported = hits(vec![charge_of_sample_payment("ch_1", class)]);
@@ -97,8 +103,8 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         );
     }
     let second = hits(vec![
-        charge_of_sample_payment("ch_1", Class::Succeeded),
-        charge_of_sample_payment("ch_2", Class::Succeeded),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
+        charge_of_sample_payment("ch_2", ChargeStatusClass::Succeeded),
     ]);
     assert_eq!(
         row(&paid, &second),
@@ -106,13 +112,25 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         "a charge that our books do not know"
     );
     let newest_counts = [
-        lookup_with_charges(60, vec![charge_of_sample_payment("ch_1", Class::Disputed)]),
-        lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]),
+        sample_lookup_with_charges(
+            60,
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Disputed,
+            )],
+        ),
+        sample_lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded,
+            )],
+        ),
     ];
     assert_eq!(row(&paid, &newest_counts), 3);
-    let of_another_order = hits(vec![charge_of_another_order(charge_of_sample_payment(
+    let of_another_order = hits(vec![with_different_order_id(charge_of_sample_payment(
         "ch_1",
-        Class::Succeeded,
+        ChargeStatusClass::Succeeded,
     ))]);
     assert!(
         refused(&paid, &of_another_order).contains("ord_1"),
@@ -132,47 +150,59 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
     detail.siblings = vec![paid_sibling_payment("pay_2", "ch_2")];
     let why = refused(
         &detail,
-        &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)]),
+        &hits(vec![charge_of_sample_payment(
+            "ch_1",
+            ChargeStatusClass::Succeeded,
+        )]),
     );
     assert!(why.contains("pay_2") && why.contains("ch_1"), "{why}");
     assert_eq!(
         row(
             &detail,
-            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+            &hits(vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded
+            )])
         ),
         4
     );
     let beside_a_hold = hits(vec![
-        charge_of_sample_payment("ch_1", Class::Succeeded),
-        charge_of_sample_payment("ah_3", Class::Authorised),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
+        charge_of_sample_payment("ah_3", ChargeStatusClass::Authorised),
     ]);
     assert_eq!(row(&detail, &beside_a_hold), 4);
     let on_its_way = decide(
         &detail,
-        &hits(vec![charge_of_sample_payment("ch_1", Class::Refunding)]),
+        &hits(vec![charge_of_sample_payment(
+            "ch_1",
+            ChargeStatusClass::Refunding,
+        )]),
     );
     assert!(
-        on_its_way.row == 4 && matches!(on_its_way.step, Step::Wait { .. }),
+        on_its_way.row == 4 && matches!(on_its_way.step, RecoveryStep::Wait { .. }),
         "{on_its_way:?}"
     );
-    let back = charge_of_sample_payment("ch_1", Class::Reversed);
+    let back = charge_of_sample_payment("ch_1", ChargeStatusClass::Reversed);
     for beside in [
         vec![],
-        vec![charge_of_sample_payment("ch_3", Class::Failed)],
-        vec![charge_matching_order_only("ch_2", Class::Succeeded)],
+        vec![charge_of_sample_payment("ch_3", ChargeStatusClass::Failed)],
+        vec![charge_matching_order_only(
+            "ch_2",
+            ChargeStatusClass::Succeeded,
+        )],
     ] {
         let decision = decide(&detail, &hits([vec![back.clone()], beside].concat()));
         assert!(
-            decision.row == 4 && matches!(decision.step, Step::FinishAsReversed { .. }),
+            decision.row == 4 && matches!(decision.step, RecoveryStep::FinishAsReversed { .. }),
             "{decision:?}"
         );
     }
     // What can still take money beside it, or a charge of the other mode, ends nothing.
     for class in [
-        Class::Pending,
-        Class::Open,
-        Class::Unrecognised,
-        Class::Authorised,
+        ChargeStatusClass::Pending,
+        ChargeStatusClass::Open,
+        ChargeStatusClass::Unrecognised,
+        ChargeStatusClass::Authorised,
     ] {
         assert_eq!(
             row(
@@ -184,11 +214,11 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
         );
     }
     let live = Policy {
-        mode: Some(Mode::Live),
+        mode: Some(LiveOrTestMode::Live),
         ..Policy::default()
     };
-    let test = hits(vec![Observed {
-        mode: Some(Mode::Test),
+    let test = hits(vec![ObservedCharge {
+        mode: Some(LiveOrTestMode::Test),
         ..back
     }]);
     assert_eq!(
@@ -212,9 +242,12 @@ fn row_5_without_fresh_evidence_look_up_first() {
     assert_eq!(
         row(
             &stuck_record_detail(),
-            &[lookup_with_charges(
+            &[sample_lookup_with_charges(
                 301,
-                vec![charge_of_sample_payment("ch_1", Class::Succeeded)]
+                vec![charge_of_sample_payment(
+                    "ch_1",
+                    ChargeStatusClass::Succeeded
+                )]
             )]
         ),
         5
@@ -224,7 +257,10 @@ fn row_5_without_fresh_evidence_look_up_first() {
     assert_eq!(
         row(
             &called_again,
-            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+            &hits(vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded
+            )])
         ),
         5
     );
@@ -244,9 +280,9 @@ fn row_6_no_answer_concludes_nothing() {
         why: "time-out".to_owned(),
         retry_after_s: Some(7),
     };
-    let Step::Wait { look_again, .. } = decide(
+    let RecoveryStep::Wait { look_again, .. } = decide(
         &stuck_record_detail(),
-        &[lookup_with_outcome(5, unanswered)],
+        &[sample_lookup_with_outcome(5, unanswered)],
     )
     .step
     else {
@@ -259,21 +295,21 @@ fn row_6_no_answer_concludes_nothing() {
 fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() {
     let half = |observed| {
         let unanswered = Some("by order: time-out".to_owned());
-        [lookup_with_outcome(
+        [sample_lookup_with_outcome(
             5,
             LookupOutcome::Found {
                 observed,
                 unanswered,
-                others: Absence::MayHaveMissed,
+                others: AbsenceCertainty::MayHaveMissed,
             },
         )]
     };
-    for class in [Class::Succeeded, Class::Failed] {
+    for class in [ChargeStatusClass::Succeeded, ChargeStatusClass::Failed] {
         let decision = decide(
             &stuck_record_detail(),
             &half(vec![charge_of_sample_payment("ch_1", class)]),
         );
-        let Step::Wait { why, .. } = &decision.step else {
+        let RecoveryStep::Wait { why, .. } = &decision.step else {
             panic!("{class}: {decision:?}")
         };
         assert!(
@@ -284,7 +320,10 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
     assert_eq!(
         row(
             &stuck_record_detail(),
-            &half(vec![charge_of_sample_payment("ch_1", Class::Disputed)])
+            &half(vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Disputed
+            )])
         ),
         7,
         "a refusal stands on what was found"
@@ -293,8 +332,8 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
         row(
             &stuck_record_detail(),
             &half(vec![
-                charge_of_sample_payment("ch_1", Class::Succeeded),
-                charge_of_sample_payment("ch_2", Class::Succeeded)
+                charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
+                charge_of_sample_payment("ch_2", ChargeStatusClass::Succeeded)
             ])
         ),
         8
@@ -303,8 +342,8 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
 
 #[test]
 fn row_7_what_does_not_fit_is_refused() {
-    let odd = |change: fn(&mut Observed)| {
-        let mut charge = charge_of_sample_payment("ch_1", Class::Succeeded);
+    let odd = |change: fn(&mut ObservedCharge)| {
+        let mut charge = charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded);
         change(&mut charge);
         charge
     };
@@ -313,10 +352,10 @@ fn row_7_what_does_not_fit_is_refused() {
         odd(|charge| charge.money.captured = Some(1)),
         odd(|charge| charge.money.refunded = Some(1)),
         odd(|charge| charge.money.currency = "USD".to_owned()),
-        charge_of_sample_payment("ch_1", Class::Reversed),
-        charge_of_sample_payment("ch_1", Class::Refunding),
-        charge_of_sample_payment("ch_1", Class::Disputed),
-        charge_of_sample_payment("ch_1", Class::ChargedBack),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Reversed),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Refunding),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Disputed),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::ChargedBack),
     ];
     for charge in charges {
         assert_eq!(
@@ -326,12 +365,12 @@ fn row_7_what_does_not_fit_is_refused() {
         );
     }
     let live = Policy {
-        mode: Some(Mode::Live),
+        mode: Some(LiveOrTestMode::Live),
         ..Policy::default()
     };
-    let test = hits(vec![Observed {
-        mode: Some(Mode::Test),
-        ..charge_of_sample_payment("ch_1", Class::Succeeded)
+    let test = hits(vec![ObservedCharge {
+        mode: Some(LiveOrTestMode::Test),
+        ..charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded)
     }]);
     assert_eq!(
         next_step(
@@ -352,9 +391,9 @@ fn row_7_what_does_not_fit_is_refused() {
 fn row_7_a_charge_that_names_somebody_else_is_never_adopted() {
     let why = refused(
         &stuck_record_detail(),
-        &hits(vec![charge_of_another_order(charge_of_sample_payment(
+        &hits(vec![with_different_order_id(charge_of_sample_payment(
             "ch_1",
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
         ))]),
     );
     assert!(
@@ -369,7 +408,10 @@ fn row_7_a_charge_that_names_somebody_else_is_never_adopted() {
     assert!(
         refused(
             &detail,
-            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+            &hits(vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded
+            )])
         )
         .contains("pay_2")
     );
@@ -379,15 +421,18 @@ fn row_7_a_charge_that_names_somebody_else_is_never_adopted() {
     assert!(
         refused(
             &owned,
-            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+            &hits(vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded
+            )])
         )
         .contains("pay_9")
     );
-    let unnamed = Observed {
+    let unnamed = ObservedCharge {
         reference: None,
         order: None,
         provider_key: None,
-        ..charge_of_sample_payment("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded)
     };
     assert!(
         refused(&stuck_record_detail(), &hits(vec![unnamed])).contains("may belong to this one")
@@ -406,21 +451,24 @@ fn another_row_of_the_same_key_is_the_same_intent() {
         provider_ref: None,
         ..row_before.clone()
     }];
-    let of_the_first_row = Observed {
+    let of_the_first_row = ObservedCharge {
         reference: Some(PaymentId::new("pay_0")),
-        ..charge_of_sample_payment("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded)
     };
     assert_eq!(row(&detail, &hits(vec![of_the_first_row])), 10);
     assert_eq!(
         decide(&detail, &[empty_lookup(400), empty_lookup(5)]).step,
-        Step::LetRetry,
+        RecoveryStep::LetRetry,
         "one key charges once"
     );
     detail.siblings = vec![row_before];
     assert!(
         refused(
             &detail,
-            &hits(vec![charge_of_sample_payment("ch_0", Class::Succeeded)])
+            &hits(vec![charge_of_sample_payment(
+                "ch_0",
+                ChargeStatusClass::Succeeded
+            )])
         )
         .contains("stored on payment pay_0")
     );
@@ -428,24 +476,24 @@ fn another_row_of_the_same_key_is_the_same_intent() {
 
 #[test]
 fn row_8_two_charges_are_never_take_the_newest() {
-    let own = charge_of_sample_payment("ch_1", Class::Succeeded);
+    let own = charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded);
     assert_eq!(
         row(
             &stuck_record_detail(),
             &hits(vec![
                 own.clone(),
-                charge_of_sample_payment("ch_2", Class::Succeeded)
+                charge_of_sample_payment("ch_2", ChargeStatusClass::Succeeded)
             ])
         ),
         8
     );
     for class in [
-        Class::Succeeded,
-        Class::Reversed,
-        Class::Disputed,
-        Class::Pending,
-        Class::Open,
-        Class::Authorised,
+        ChargeStatusClass::Succeeded,
+        ChargeStatusClass::Reversed,
+        ChargeStatusClass::Disputed,
+        ChargeStatusClass::Pending,
+        ChargeStatusClass::Open,
+        ChargeStatusClass::Authorised,
     ] {
         let other = charge_matching_order_only("ch_2", class);
         assert_eq!(
@@ -465,26 +513,38 @@ fn row_8_two_charges_are_never_take_the_newest() {
     assert_eq!(
         row(
             &stuck_record_detail(),
-            &hits(vec![own, charge_matching_order_only("ch_2", Class::Failed)])
+            &hits(vec![
+                own,
+                charge_matching_order_only("ch_2", ChargeStatusClass::Failed)
+            ])
         ),
         10
     );
     assert!(matches!(
         decide(
             &stuck_record_detail(),
-            &hits(vec![charge_matching_order_only("ch_2", Class::Failed)])
+            &hits(vec![charge_matching_order_only(
+                "ch_2",
+                ChargeStatusClass::Failed
+            )])
         )
         .step,
-        Step::Refuse(_)
+        RecoveryStep::Refuse(_)
     ));
 }
 
 #[test]
 fn a_charge_that_took_money_and_vanished_decides_nothing() {
-    let earlier = lookup_with_charges(60, vec![charge_of_sample_payment("ch_9", Class::Succeeded)]);
-    for latest in [Class::Failed, Class::Succeeded] {
+    let earlier = sample_lookup_with_charges(
+        60,
+        vec![charge_of_sample_payment(
+            "ch_9",
+            ChargeStatusClass::Succeeded,
+        )],
+    );
+    for latest in [ChargeStatusClass::Failed, ChargeStatusClass::Succeeded] {
         let evidence = [
-            lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", latest)]),
+            sample_lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", latest)]),
             earlier.clone(),
         ];
         assert!(
@@ -497,20 +557,26 @@ fn a_charge_that_took_money_and_vanished_decides_nothing() {
         row(
             &stuck_record_detail(),
             &[
-                lookup_with_charges(5, vec![charge_of_sample_payment("ch_9", Class::Failed)]),
+                sample_lookup_with_charges(
+                    5,
+                    vec![charge_of_sample_payment("ch_9", ChargeStatusClass::Failed)]
+                ),
                 earlier.clone()
             ]
         ),
         13
     );
-    let renamed = Observed {
+    let renamed = ObservedCharge {
         aliases: vec![ProviderRef::new("ch_9")],
-        ..charge_of_sample_payment("pi_9", Class::Succeeded)
+        ..charge_of_sample_payment("pi_9", ChargeStatusClass::Succeeded)
     };
     assert_eq!(
         row(
             &stuck_record_detail(),
-            &[lookup_with_charges(5, vec![renamed]), earlier.clone()]
+            &[
+                sample_lookup_with_charges(5, vec![renamed]),
+                earlier.clone()
+            ]
         ),
         10
     );
@@ -527,10 +593,14 @@ fn a_charge_that_took_money_and_vanished_decides_nothing() {
 #[test]
 fn rows_9_to_12_only_a_final_status_is_final() {
     let of = |charges| row(&stuck_record_detail(), &hits(charges));
-    for class in [Class::Pending, Class::Open, Class::Unrecognised] {
+    for class in [
+        ChargeStatusClass::Pending,
+        ChargeStatusClass::Open,
+        ChargeStatusClass::Unrecognised,
+    ] {
         assert_eq!(
             of(vec![
-                charge_of_sample_payment("ch_1", Class::Succeeded),
+                charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
                 charge_of_sample_payment("ch_2", class)
             ]),
             9,
@@ -538,22 +608,29 @@ fn rows_9_to_12_only_a_final_status_is_final() {
         );
     }
     assert_eq!(
-        of(vec![charge_of_sample_payment("ch_1", Class::Succeeded)]),
+        of(vec![charge_of_sample_payment(
+            "ch_1",
+            ChargeStatusClass::Succeeded
+        )]),
         10
     );
     assert_eq!(
         of(vec![
-            charge_of_sample_payment("ch_1", Class::Succeeded),
-            charge_of_sample_payment("ah_2", Class::Authorised),
-            charge_of_sample_payment("ch_3", Class::Failed)
+            charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
+            charge_of_sample_payment("ah_2", ChargeStatusClass::Authorised),
+            charge_of_sample_payment("ch_3", ChargeStatusClass::Failed)
         ]),
         10
     );
-    for class in [Class::Authorised, Class::Pending, Class::Unrecognised] {
+    for class in [
+        ChargeStatusClass::Authorised,
+        ChargeStatusClass::Pending,
+        ChargeStatusClass::Unrecognised,
+    ] {
         assert_eq!(
             of(vec![
                 charge_of_sample_payment("ch_1", class),
-                charge_of_sample_payment("ch_2", Class::Failed)
+                charge_of_sample_payment("ch_2", ChargeStatusClass::Failed)
             ]),
             12,
             "{class}"
@@ -568,13 +645,16 @@ fn row_10_a_ref_we_stored_has_to_be_among_the_charges() {
     assert_eq!(
         row(
             &detail,
-            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+            &hits(vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Succeeded
+            )])
         ),
         14
     );
-    let named = Observed {
+    let named = ObservedCharge {
         aliases: vec![ProviderRef::new("ch_9")],
-        ..charge_of_sample_payment("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded)
     };
     assert_eq!(row(&detail, &hits(vec![named])), 10);
 }
@@ -582,10 +662,10 @@ fn row_10_a_ref_we_stored_has_to_be_among_the_charges() {
 #[test]
 fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
     let open = hits(vec![
-        charge_of_sample_payment("ch_1", Class::Open),
-        charge_of_sample_payment("ch_2", Class::Failed),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Open),
+        charge_of_sample_payment("ch_2", ChargeStatusClass::Failed),
     ]);
-    let Step::Refuse(refusal) = decide(&stuck_record_detail(), &open).step else {
+    let RecoveryStep::Refuse(refusal) = decide(&stuck_record_detail(), &open).step else {
         panic!("must refuse")
     };
     assert!(refusal.way_out.contains("cancel ch_1"), "{refusal:?}");
@@ -597,8 +677,8 @@ fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
         row(
             &stuck_record_detail(),
             &hits(vec![
-                charge_of_sample_payment("ch_1", Class::Open),
-                charge_of_sample_payment("ch_2", Class::Pending)
+                charge_of_sample_payment("ch_1", ChargeStatusClass::Open),
+                charge_of_sample_payment("ch_2", ChargeStatusClass::Pending)
             ])
         ),
         12
@@ -608,12 +688,12 @@ fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
 #[test]
 fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
     let declined = vec![
-        charge_of_sample_payment("ch_1", Class::Failed),
-        charge_of_sample_payment("ch_2", Class::Failed),
+        charge_of_sample_payment("ch_1", ChargeStatusClass::Failed),
+        charge_of_sample_payment("ch_2", ChargeStatusClass::Failed),
     ];
     let decision = decide(&stuck_record_detail(), &hits(declined.clone()));
     assert!(
-        decision.row == 13 && matches!(decision.step, Step::FinishAsFailed { .. }),
+        decision.row == 13 && matches!(decision.step, RecoveryStep::FinishAsFailed { .. }),
         "{decision:?}"
     );
     let mut recent = stuck_record_detail();
@@ -621,15 +701,18 @@ fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
     let may_miss = LookupOutcome::Found {
         observed: declined.clone(),
         unanswered: None,
-        others: Absence::MayHaveMissed,
+        others: AbsenceCertainty::MayHaveMissed,
     };
     for (detail, evidence) in [
         (recent, hits(declined)),
-        (stuck_record_detail(), [lookup_with_outcome(5, may_miss)]),
+        (
+            stuck_record_detail(),
+            [sample_lookup_with_outcome(5, may_miss)],
+        ),
     ] {
         let decision = decide(&detail, &evidence);
         assert!(
-            decision.row == 13 && matches!(decision.step, Step::Wait { .. }),
+            decision.row == 13 && matches!(decision.step, RecoveryStep::Wait { .. }),
             "{decision:?}"
         );
     }
@@ -661,7 +744,7 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
         decide(&stuck_record_detail(), &proof),
         Decision {
             row: 16,
-            step: Step::LetRetry
+            step: RecoveryStep::LetRetry
         }
     );
     let with = |status| {
@@ -672,7 +755,7 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
         }];
         decide(&detail, &proof)
     };
-    assert_eq!(with(PaymentStatus::Failed).step, Step::LetRetry);
+    assert_eq!(with(PaymentStatus::Failed).step, RecoveryStep::LetRetry);
     let mut timed_out = stuck_record_detail();
     timed_out.siblings = vec![SiblingPayment {
         status: PaymentStatus::Failed,
@@ -693,7 +776,7 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
         unknown,
     ] {
         let decision = with(status.clone());
-        let Step::Wait { why, .. } = &decision.step else {
+        let RecoveryStep::Wait { why, .. } = &decision.step else {
             panic!("{status}: {decision:?}")
         };
         assert!(
@@ -736,10 +819,10 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
         by(&bare, None),
         Decision {
             row: 16,
-            step: Step::Refuse(_)
+            step: RecoveryStep::Refuse(_)
         }
     ));
-    assert_eq!(by(&bare, Some(Seconds(600))).step, Step::LetRetry);
+    assert_eq!(by(&bare, Some(Seconds(600))).step, RecoveryStep::LetRetry);
     assert_eq!(
         by(&bare, Some(Seconds(900))).row,
         15,
@@ -748,7 +831,7 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
     bare.provider_key = None;
     assert!(matches!(
         by(&bare, Some(Seconds(600))).step,
-        Step::Refuse(_)
+        RecoveryStep::Refuse(_)
     ));
 }
 
@@ -758,7 +841,13 @@ fn a_disputed_look_up_proves_nothing_and_keeps_no_charge_from_being_adopted() {
         disputed: Some("lee (INC-1): wrong account".to_owned()),
         ..evidence
     };
-    let took = lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
+    let took = sample_lookup_with_charges(
+        5,
+        vec![charge_of_sample_payment(
+            "ch_1",
+            ChargeStatusClass::Succeeded,
+        )],
+    );
     assert_eq!(
         row(&stuck_record_detail(), &[disputed(took.clone())]),
         5,
@@ -768,9 +857,12 @@ fn a_disputed_look_up_proves_nothing_and_keeps_no_charge_from_being_adopted() {
         row(
             &stuck_record_detail(),
             &[
-                disputed(lookup_with_charges(
+                disputed(sample_lookup_with_charges(
                     60,
-                    vec![charge_of_sample_payment("ch_9", Class::Succeeded)]
+                    vec![charge_of_sample_payment(
+                        "ch_9",
+                        ChargeStatusClass::Succeeded
+                    )]
                 )),
                 took
             ]
@@ -815,20 +907,20 @@ fn rows_17_and_18_the_key_decides() {
         decide(&old, &proof),
         Decision {
             row: 18,
-            step: Step::FinishAsNotCharged
+            step: RecoveryStep::FinishAsNotCharged
         }
     );
     old.siblings = vec![paid_sibling_payment("pay_2", "ch_2")];
     assert_eq!(
         decide(&old, &proof).step,
-        Step::FinishAsNotCharged,
+        RecoveryStep::FinishAsNotCharged,
         "paid by another payment, and never charged"
     );
     let mut nearly = stuck_record_detail();
     nearly.record.first_key_use = Some(seconds_before_sample_now(86_400 - 1_800));
     let decision = decide(&nearly, &proof);
     assert!(
-        decision.row == 18 && matches!(decision.step, Step::Wait { .. }),
+        decision.row == 18 && matches!(decision.step, RecoveryStep::Wait { .. }),
         "the key may be forgotten at any moment"
     );
 }
@@ -837,22 +929,22 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 4_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_input_leads_to_a_step_that_can_hurt(detail in any_record_detail(), evidence in any_lookup_history()) {
+    fn no_input_leads_to_a_step_that_can_hurt(detail in any_record_detail(), evidence in arbitrary_provider_lookups()) {
         let decision = decide(&detail, &evidence);
         let latest = evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id));
         let fresh = latest.is_some_and(|latest| time::age(latest.started_at, sample_now()) <= Seconds(300));
         let live_for_another = detail.record.lease.is_live(sample_now()) && detail.record.lease.holder != Some(me());
-        let hits: Vec<&Observed> = latest.into_iter().flat_map(|latest| match &latest.outcome {
+        let hits: Vec<&ObservedCharge> = latest.into_iter().flat_map(|latest| match &latest.outcome {
             LookupOutcome::Found { observed, .. } => observed.iter().collect(),
             LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Vec::new(),
         }).collect();
         let paid_otherwise = detail.siblings.iter().any(|sibling| sibling.status == PaymentStatus::Succeeded);
-        let own = |charge: &Observed| charge.owning_payment_or_order(&detail) == ChargeOwner::ThisPayment;
+        let own = |charge: &ObservedCharge| charge.determine_charge_owner(&detail) == ChargeOwner::ThisPayment;
         let ever_found = || evidence.iter().any(|evidence| !evidence.charges().is_empty());
         match &decision.step {
-            Step::Adopt { charge } => {
+            RecoveryStep::Adopt { charge } => {
                 prop_assert!(fresh && !live_for_another && detail.record.status == RecordStatus::Processing);
-                prop_assert_eq!(charge.class, Class::Succeeded);
+                prop_assert_eq!(charge.class, ChargeStatusClass::Succeeded);
                 prop_assert_eq!(Some(charge.money()), detail.record.money.clone());
                 prop_assert!(own(charge), "never a charge that names another order or payment");
                 prop_assert!(detail.siblings.iter().all(|sibling| sibling.provider_ref.as_ref() != Some(&charge.provider_ref)));
@@ -860,21 +952,21 @@ proptest! {
                 let moved = hits.iter().filter(|hit| hit.class.has_ever_moved_money()).count();
                 prop_assert_eq!(moved, 1, "never take one of several");
             }
-            Step::FinishAsFailed { charge, .. } => {
+            RecoveryStep::FinishAsFailed { charge, .. } => {
                 prop_assert!(fresh && !live_for_another && own(charge));
-                prop_assert!(hits.iter().all(|hit| hit.class == Class::Failed));
+                prop_assert!(hits.iter().all(|hit| hit.class == ChargeStatusClass::Failed));
             }
-            Step::LetRetry => {
+            RecoveryStep::LetRetry => {
                 prop_assert!(fresh && !live_for_another && !ever_found() && !paid_otherwise);
                 prop_assert!(detail.record.provider_ref.is_none());
             }
-            Step::FinishAsNotCharged => prop_assert!(fresh && !live_for_another && !ever_found()),
-            Step::FinishAsReversed { charge } => {
-                prop_assert!(charge.class == Class::Reversed && paid_otherwise && own(charge));
+            RecoveryStep::FinishAsNotCharged => prop_assert!(fresh && !live_for_another && !ever_found()),
+            RecoveryStep::FinishAsReversed { charge } => {
+                prop_assert!(charge.class == ChargeStatusClass::Reversed && paid_otherwise && own(charge));
             }
-            Step::Refuse(refusal) => prop_assert!(!refusal.why.is_empty() && !refusal.way_out.is_empty()),
-            Step::Wait { why, .. } | Step::LookUpFirst { why } => prop_assert!(!why.is_empty()),
-            Step::NothingToDo => prop_assert_eq!(&detail.record.status, &RecordStatus::Done),
+            RecoveryStep::Refuse(refusal) => prop_assert!(!refusal.why.is_empty() && !refusal.way_out.is_empty()),
+            RecoveryStep::Wait { why, .. } | RecoveryStep::LookUpFirst { why } => prop_assert!(!why.is_empty()),
+            RecoveryStep::NothingToDo => prop_assert_eq!(&detail.record.status, &RecordStatus::Done),
         }
     }
 }

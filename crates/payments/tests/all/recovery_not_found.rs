@@ -1,11 +1,11 @@
 //! When "not found" is proof that nothing was charged. One rule for records, lost records and payments marked failed.
 
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
 use payments::policy::Policy;
 use payments::recovery::*;
 use payments::samples::{
-    charge_of_sample_payment, empty_lookup, lookup_with_charges, lookup_with_outcome, sample_now,
-    sample_provider_guarantees, seconds_before_sample_now,
+    charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
+    sample_now, sample_provider_guarantees, seconds_before_sample_now,
 };
 use payments::time::Seconds;
 
@@ -36,7 +36,7 @@ fn proven(look_ups: &[Evidence], last_attempt: u64) -> bool {
 #[test]
 fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
     let search = LookupOutcome::NotFound {
-        absence: Absence::MayHaveMissed,
+        absence: AbsenceCertainty::MayHaveMissed,
         why: "index".to_owned(),
     };
     let silence = LookupOutcome::Unreachable {
@@ -64,7 +64,7 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
             vec![
                 empty_lookup(400),
                 empty_lookup(50),
-                lookup_with_outcome(5, silence.clone()),
+                sample_lookup_with_outcome(5, silence.clone()),
             ],
             true,
         ),
@@ -72,8 +72,8 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
         (
             "silence only",
             vec![
-                lookup_with_outcome(400, silence.clone()),
-                lookup_with_outcome(5, silence),
+                sample_lookup_with_outcome(400, silence.clone()),
+                sample_lookup_with_outcome(5, silence),
             ],
             false,
         ),
@@ -90,18 +90,24 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
         ),
         (
             "a search index now",
-            vec![empty_lookup(400), lookup_with_outcome(5, search.clone())],
+            vec![
+                empty_lookup(400),
+                sample_lookup_with_outcome(5, search.clone()),
+            ],
             false,
         ),
         (
             "a search index before",
-            vec![lookup_with_outcome(400, search), empty_lookup(5)],
+            vec![sample_lookup_with_outcome(400, search), empty_lookup(5)],
             false,
         ),
         (
             "it was seen long ago",
             vec![
-                lookup_with_charges(9_000, vec![charge_of_sample_payment("c", Class::Succeeded)]),
+                sample_lookup_with_charges(
+                    9_000,
+                    vec![charge_of_sample_payment("c", ChargeStatusClass::Succeeded)],
+                ),
                 empty_lookup(400),
                 empty_lookup(5),
             ],
@@ -110,7 +116,10 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
         (
             "it was seen on its way",
             vec![
-                lookup_with_charges(9_000, vec![charge_of_sample_payment("c", Class::Pending)]),
+                sample_lookup_with_charges(
+                    9_000,
+                    vec![charge_of_sample_payment("c", ChargeStatusClass::Pending)],
+                ),
                 empty_lookup(400),
                 empty_lookup(5),
             ],
@@ -119,7 +128,10 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
         (
             "declined long ago",
             vec![
-                lookup_with_charges(9_000, vec![charge_of_sample_payment("c", Class::Failed)]),
+                sample_lookup_with_charges(
+                    9_000,
+                    vec![charge_of_sample_payment("c", ChargeStatusClass::Failed)],
+                ),
                 empty_lookup(400),
                 empty_lookup(5),
             ],
@@ -129,7 +141,10 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
             "declined in between",
             vec![
                 empty_lookup(400),
-                lookup_with_charges(200, vec![charge_of_sample_payment("c", Class::Failed)]),
+                sample_lookup_with_charges(
+                    200,
+                    vec![charge_of_sample_payment("c", ChargeStatusClass::Failed)],
+                ),
                 empty_lookup(5),
             ],
             false,
@@ -148,7 +163,10 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
             "declined last",
             vec![
                 empty_lookup(400),
-                lookup_with_charges(5, vec![charge_of_sample_payment("c", Class::Failed)]),
+                sample_lookup_with_charges(
+                    5,
+                    vec![charge_of_sample_payment("c", ChargeStatusClass::Failed)],
+                ),
             ],
             false,
         ),

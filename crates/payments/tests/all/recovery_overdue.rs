@@ -1,12 +1,12 @@
 //! With `escalate_after`, every wait for the provider has an end.
 
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
 use payments::ids::Holder;
 use payments::policy::{Policy, ProviderGuarantees};
-use payments::recovery::{Step, next_step};
+use payments::recovery::{RecoveryStep, next_step};
 use payments::samples::{
-    charge_of_sample_payment, empty_lookup, lookup_with_charges, lookup_with_outcome, sample_now,
-    sample_provider_guarantees, stuck_record_detail,
+    charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
+    sample_now, sample_provider_guarantees, stuck_record_detail,
 };
 use payments::time::Seconds;
 
@@ -28,9 +28,9 @@ fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String 
         sample_now(),
     );
     let row = decision.row;
-    if let Step::Wait { why, .. } = &decision.step {
+    if let RecoveryStep::Wait { why, .. } = &decision.step {
         format!("{row} wait: {why}")
-    } else if let Step::Refuse(refusal) = &decision.step {
+    } else if let RecoveryStep::Refuse(refusal) = &decision.step {
         format!("{row} refuse: {}", refusal.why)
     } else {
         format!("{row} other")
@@ -39,51 +39,67 @@ fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String 
 
 #[test]
 fn waiting_ends_when_time_cannot_help() {
-    let charge = |class| lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", class)]);
+    let charge =
+        |class| sample_lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", class)]);
     let unproven = || {
-        let (absence, why) = (Absence::MayHaveMissed, "the date may be wrong".to_owned());
-        lookup_with_outcome(5, LookupOutcome::NotFound { absence, why })
+        let (absence, why) = (
+            AbsenceCertainty::MayHaveMissed,
+            "the date may be wrong".to_owned(),
+        );
+        sample_lookup_with_outcome(5, LookupOutcome::NotFound { absence, why })
     };
-    let mut without_amount = charge_of_sample_payment("ch_1", Class::Pending);
+    let mut without_amount = charge_of_sample_payment("ch_1", ChargeStatusClass::Pending);
     without_amount.money.amount = 0;
     for (evidence, settle, limit, start, part) in [
         (
-            charge(Class::Pending),
+            charge(ChargeStatusClass::Pending),
             60,
             Some(3_600),
             "12 wait",
             "escalate it",
         ),
         (
-            charge(Class::Pending),
+            charge(ChargeStatusClass::Pending),
             60,
             Some(600),
             "12 refuse",
             "should have been final",
         ),
-        (charge(Class::Pending), 60, None, "12 wait", "not final"),
         (
-            lookup_with_charges(5, vec![without_amount]),
+            charge(ChargeStatusClass::Pending),
+            60,
+            None,
+            "12 wait",
+            "not final",
+        ),
+        (
+            sample_lookup_with_charges(5, vec![without_amount]),
             60,
             Some(3_600),
             "12 wait",
             "not final",
         ),
         (
-            charge(Class::Unrecognised),
+            charge(ChargeStatusClass::Unrecognised),
             60,
             Some(3_600),
             "12 refuse",
             "NOT KNOWN",
         ),
         (
-            charge(Class::Failed),
+            charge(ChargeStatusClass::Failed),
             3_600,
             Some(600),
             "13 wait",
             "was declined",
         ),
-        (charge(Class::Succeeded), 60, Some(600), "10 other", ""),
+        (
+            charge(ChargeStatusClass::Succeeded),
+            60,
+            Some(600),
+            "10 other",
+            "",
+        ),
         (
             unproven(),
             60,
@@ -118,7 +134,13 @@ fn waiting_ends_when_time_cannot_help() {
 #[test]
 fn a_wait_for_a_refund_or_for_the_provider_says_when_to_escalate() {
     let refunding = step(
-        lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Refunding)]),
+        sample_lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment(
+                "ch_1",
+                ChargeStatusClass::Refunding,
+            )],
+        ),
         60,
         Some(600),
     );
@@ -130,7 +152,7 @@ fn a_wait_for_a_refund_or_for_the_provider_says_when_to_escalate() {
         why: "HTTP 503".to_owned(),
         retry_after_s: None,
     };
-    let unreachable = step(lookup_with_outcome(5, outcome), 60, Some(600));
+    let unreachable = step(sample_lookup_with_outcome(5, outcome), 60, Some(600));
     assert!(
         unreachable.starts_with("6 wait") && unreachable.contains("lasts for 15 minutes"),
         "{unreachable}"

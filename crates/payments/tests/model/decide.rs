@@ -1,7 +1,7 @@
 //! The product's own `next_step`, asked once for every situation the model can be in.
 
 use chrono::DateTime;
-use payments::evidence::{self, Absence, ChargeAmounts, LookupOutcome, Observed};
+use payments::evidence::{self, AbsenceCertainty, ChargeAmounts, LookupOutcome, ObservedCharge};
 use payments::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
@@ -10,7 +10,7 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{self, RecordDetail, RecordStatus, RecoveryPoint};
-use payments::recovery::{Step, next_step};
+use payments::recovery::{RecoveryStep, next_step};
 use payments::terms::{OperatorHoldKind, PaymentMappingDetails, ResumeExecutor};
 use payments::time::{Instant, Seconds};
 
@@ -19,7 +19,7 @@ use super::state::{KeyAge, LookUpResult, Point};
 
 /// The model's tick: longer than settle time, skew and gap, so that one of it is "long enough" for each.
 const TICK: u64 = 100;
-/// How many values [`AssessedSnapshot::quiet`] can have.
+/// How many values [`SnapshotWithAlarms::quiet`] can have.
 const QUIET: u8 = Fence::WorkerLife.longest_quiet() + 1;
 const OWN: [&str; 2] = ["ch_1", "ch_2"];
 
@@ -184,16 +184,16 @@ fn ask(fence: Fence, situation: Situation) -> Next {
     )
     .step
     {
-        Step::Adopt { charge } => Next::Adopt {
+        RecoveryStep::Adopt { charge } => Next::Adopt {
             own: OWN.contains(&charge.provider_ref.as_str()),
         },
-        Step::FinishAsFailed { .. } => Next::Fail,
-        Step::LetRetry => Next::LetRetry,
-        Step::FinishAsNotCharged => Next::NotCharged,
-        Step::NothingToDo => Next::Nothing,
-        Step::LookUpFirst { .. } => Next::LookUp,
-        Step::Wait { .. } => Next::Wait,
-        Step::Refuse(_) | Step::FinishAsReversed { .. } => Next::Refuse(
+        RecoveryStep::FinishAsFailed { .. } => Next::Fail,
+        RecoveryStep::LetRetry => Next::LetRetry,
+        RecoveryStep::FinishAsNotCharged => Next::NotCharged,
+        RecoveryStep::NothingToDo => Next::Nothing,
+        RecoveryStep::LookUpFirst { .. } => Next::LookUp,
+        RecoveryStep::Wait { .. } => Next::Wait,
+        RecoveryStep::Refuse(_) | RecoveryStep::FinishAsReversed { .. } => Next::Refuse(
             next_step(
                 &detail(fence, situation),
                 &stored(situation),
@@ -313,7 +313,7 @@ fn stored(s: Situation) -> Vec<evidence::Evidence> {
     let found = |observed| LookupOutcome::Found {
         observed,
         unanswered: None,
-        others: Absence::Consistent,
+        others: AbsenceCertainty::Consistent,
     };
     let outcome = |seen| match seen {
         LookUpResult::None => None,
@@ -321,24 +321,25 @@ fn stored(s: Situation) -> Vec<evidence::Evidence> {
             why: "time-out".to_owned(),
             retry_after_s: None,
         }),
-        LookUpResult::Nothing => Some(nothing(Absence::Consistent)),
-        LookUpResult::MaybeNothing => Some(nothing(Absence::MayHaveMissed)),
-        LookUpResult::Yes => Some(found(vec![own(0, evidence::Class::Succeeded)])),
-        LookUpResult::No => Some(found(vec![own(0, evidence::Class::Failed)])),
-        LookUpResult::Pending => Some(found(vec![own(0, evidence::Class::Pending)])),
-        LookUpResult::Open => Some(found(vec![own(0, evidence::Class::Open)])),
+        LookUpResult::Nothing => Some(nothing(AbsenceCertainty::Consistent)),
+        LookUpResult::MaybeNothing => Some(nothing(AbsenceCertainty::MayHaveMissed)),
+        LookUpResult::Yes => Some(found(vec![own(0, evidence::ChargeStatusClass::Succeeded)])),
+        LookUpResult::No => Some(found(vec![own(0, evidence::ChargeStatusClass::Failed)])),
+        LookUpResult::Pending => Some(found(vec![own(0, evidence::ChargeStatusClass::Pending)])),
+        LookUpResult::Open => Some(found(vec![own(0, evidence::ChargeStatusClass::Open)])),
         LookUpResult::YesAndPending => Some(found(vec![
-            own(0, evidence::Class::Succeeded),
-            own(1, evidence::Class::Pending),
+            own(0, evidence::ChargeStatusClass::Succeeded),
+            own(1, evidence::ChargeStatusClass::Pending),
         ])),
         LookUpResult::TwoYes => Some(found(vec![
-            own(0, evidence::Class::Succeeded),
-            own(1, evidence::Class::Succeeded),
+            own(0, evidence::ChargeStatusClass::Succeeded),
+            own(1, evidence::ChargeStatusClass::Succeeded),
         ])),
         LookUpResult::OthersOnly => Some(found(vec![others()])),
-        LookUpResult::YesAndOthers => {
-            Some(found(vec![own(0, evidence::Class::Succeeded), others()]))
-        }
+        LookUpResult::YesAndOthers => Some(found(vec![
+            own(0, evidence::ChargeStatusClass::Succeeded),
+            others(),
+        ])),
     };
     let before = outcome(s.before).map(|outcome| asked(TICK + 1, outcome));
     before
@@ -359,18 +360,18 @@ fn asked(seconds: u64, outcome: LookupOutcome) -> evidence::Evidence {
     }
 }
 
-fn own(number: usize, class: evidence::Class) -> Observed {
-    Observed {
+fn own(number: usize, class: evidence::ChargeStatusClass) -> ObservedCharge {
+    ObservedCharge {
         provider_ref: ProviderRef::new(OWN[number]),
         aliases: Vec::new(),
         reference: Some(PaymentId::new("pay_5521")),
         order: Some(OrderId::new("ord_88213")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
         class,
-        raw: class.as_str().to_lowercase(),
+        raw: class.display_label().to_lowercase(),
         money: ChargeAmounts {
             amount: 12_840,
-            captured: Some(if class == evidence::Class::Succeeded {
+            captured: Some(if class == evidence::ChargeStatusClass::Succeeded {
                 12_840
             } else {
                 0
@@ -397,11 +398,11 @@ fn sibling() -> record::SiblingPayment {
 }
 
 /// Its charge, of the same amount.
-fn others() -> Observed {
-    Observed {
+fn others() -> ObservedCharge {
+    ObservedCharge {
         provider_ref: ProviderRef::new("ch_other"),
         reference: Some(PaymentId::new("pay_other")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:other")),
-        ..own(0, evidence::Class::Succeeded)
+        ..own(0, evidence::ChargeStatusClass::Succeeded)
     }
 }

@@ -1,15 +1,15 @@
 //! A resume against everything that can happen to the order and to the record's expiry between its plan and its write.
 //!
-//! The plan is the product's own `next_step` and `OrderEffect`. [`Shop::act`] repeats `unstuck.check_order`, `service_objection` and
+//! The plan is the product's own `next_step` and `ResumeEffectOnOrder`. [`Shop::act`] repeats `unstuck.check_order`, `service_objection` and
 //! `unstuck.require_served` as one atomic step, because they run under the locks. Each of them is also taken away once.
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::Version;
 use payments::payment::PaymentStatus;
 use payments::record::SiblingPayment;
-use payments::recovery::{Step, next_step};
+use payments::recovery::{RecoveryStep, next_step};
 use payments::samples::{
-    charge_of_sample_payment, lookup_with_charges, paid_sibling_payment, sample_now,
+    charge_of_sample_payment, paid_sibling_payment, sample_lookup_with_charges, sample_now,
     sample_operator_context, sample_provider_guarantees, seconds_before_sample_now,
     stuck_record_detail,
 };
@@ -59,7 +59,7 @@ struct Finish {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct State {
     finish: Finish,
-    charge: Class,
+    charge: ChargeStatusClass,
     order: Order,
     other: OtherCard,
     is_expired: bool,
@@ -137,7 +137,7 @@ fn plan(state: State) -> Option<Plan> {
     };
     let (context, evidence) = (
         sample_operator_context(),
-        [lookup_with_charges(
+        [sample_lookup_with_charges(
             1,
             vec![charge_of_sample_payment("ch_1", state.charge)],
         )],
@@ -152,13 +152,13 @@ fn plan(state: State) -> Option<Plan> {
         sample_now(),
     )
     .step;
-    let adopts = matches!(step, Step::Adopt { .. });
+    let adopts = matches!(step, RecoveryStep::Adopt { .. });
     let effect = if adopts {
         ResumeEffectOnOrder::for_marking_paid(&detail.terms, writes)
     } else {
-        ResumeEffectOnOrder::for_marking_failed(&detail.terms, writes)
+        ResumeEffectOnOrder::when_payment_is_marked_failed(&detail.terms, writes)
     };
-    (adopts || matches!(step, Step::FinishAsFailed { .. })).then(|| Plan {
+    (adopts || matches!(step, RecoveryStep::FinishAsFailed { .. })).then(|| Plan {
         adopts,
         writes_order: effect.is_some_and(|effect| effect.order_version_to_write().is_some()),
         has_order_changed: false,
@@ -219,7 +219,7 @@ impl Model for Shop {
 
     fn init_states(&self) -> Vec<State> {
         let mut states = Vec::new();
-        for charge in [Class::Succeeded, Class::Failed] {
+        for charge in [ChargeStatusClass::Succeeded, ChargeStatusClass::Failed] {
             for (writes_order, renews_expiry) in
                 [(true, true), (true, false), (false, true), (false, false)]
             {
@@ -319,7 +319,9 @@ impl Model for Shop {
             Property::sometimes(
                 "a decline is finished beside a paid order",
                 |_, state: &State| {
-                    state.is_done && state.charge == Class::Failed && is_paid(state.order)
+                    state.is_done
+                        && state.charge == ChargeStatusClass::Failed
+                        && is_paid(state.order)
                 },
             ),
         ]

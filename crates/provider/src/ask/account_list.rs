@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
-use payments::evidence::LookupStep;
+use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
 
 use super::super::adapter::{NotFoundPattern, Paging};
@@ -17,7 +17,8 @@ use super::super::page::{self, ParsedChargePage, request_path_with_cursor};
 use super::together::ListCacheKey;
 use super::{LookUpRunner, ProviderRequestOptions};
 
-/// The most pages that are read, because an operator is waiting for the result.
+/// The maximum number of pages that are read from an account's list of refunds or disputes. There is a limit because an
+/// operator is waiting for the result.
 pub const MAX_REFUND_OR_DISPUTE_LIST_PAGES: usize = 10;
 
 pub(super) type RefundOrDisputeListCache =
@@ -36,7 +37,7 @@ pub(super) struct AccountRefundOrDisputeList {
     pub items: Vec<Json>,
     /// The reason why the list may lack some refunds or disputes.
     gap: Option<String>,
-    steps: Vec<LookupStep>,
+    steps: Vec<LookupTraceEntry>,
 }
 
 impl AccountRefundOrDisputeList {
@@ -64,12 +65,12 @@ impl AccountRefundOrDisputeList {
 }
 
 impl LookUpRunner<'_> {
-    /// Returns the account's list of refunds or disputes, and adds its requests to `steps` unless they are there
-    /// already.
+    /// Returns the refunds or disputes of the whole provider account, fetching the list only if it is not cached. The
+    /// requests that fetched it are added to the request trace `steps`, unless they are there already.
     pub(super) async fn cached_account_refunds_or_disputes(
         &self,
         request: &RefundOrDisputeListRequest<'_>,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Arc<AccountRefundOrDisputeList> {
         let key = (self.account.clone(), request.target.to_owned());
         // The lock is held during the requests, so that parallel look-ups wait for them.

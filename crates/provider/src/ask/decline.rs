@@ -2,51 +2,54 @@
 //!
 //! Stripe keeps such an intent open, because it can be confirmed again with another card.
 
-use payments::evidence::{Class, LookupStep};
+use payments::evidence::{ChargeStatusClass, LookupTraceEntry};
 
-use super::super::adapter::DeclinedIntentConfirmer;
+use super::super::adapter::WhoRetriesDeclinedIntent;
 use super::super::object::ProviderObjectRole;
-use super::super::read::Charge;
+use super::super::read::ParsedProviderCharge;
 use super::LookUpRunner;
 
 /// The status of a Stripe payment intent after a decline. An intent that waits for 3-D Secure has a different status.
 const STATUS_AFTER_DECLINE: &str = "requires_payment_method";
 
 impl LookUpRunner<'_> {
-    /// Makes a declined intent failed, unless a Checkout Session or an invoice can still confirm
-    /// it. It also stays open if its sessions cannot be read.
+    /// Treats a declined Stripe payment intent as failed, unless a Checkout Session or an invoice can still confirm it.
+    /// The intent also stays open if its Checkout Sessions cannot be read.
     pub(super) async fn mark_final_decline_failed(
         &mut self,
-        mut charge: Charge,
-        steps: &mut Vec<LookupStep>,
-    ) -> Charge {
+        mut charge: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
         let adapter = self.adapter;
         let is_wrapped = adapter.objects.iter().any(|object| {
             object.role == ProviderObjectRole::Wrapper
-                && charge.refs.iter().any(|id| object.matches_id_prefix(id))
+                && charge
+                    .refs
+                    .iter()
+                    .any(|id| object.is_identified_by_id_prefix(id))
         });
-        let reason = charge
-            .whole
-            .as_ref()
-            .ok()
-            .filter(|hit| hit.class == Class::Open && hit.raw == STATUS_AFTER_DECLINE);
+        let reason =
+            charge.whole.as_ref().ok().filter(|hit| {
+                hit.class == ChargeStatusClass::Open && hit.raw == STATUS_AFTER_DECLINE
+            });
         let reason = reason.and_then(|hit| hit.details.declined_because.clone());
         let Some(reason) =
-            reason.filter(|_| adapter.confirms == DeclinedIntentConfirmer::Server && !is_wrapped)
+            reason.filter(|_| adapter.confirms == WhoRetriesDeclinedIntent::Server && !is_wrapped)
         else {
             return charge;
         };
         for object in adapter.objects.iter().filter(|one| one.of_charge.is_some()) {
             if !matches!(
-                self.fetch_wrapper_of_charge(&charge, object, steps).await,
+                self.fetch_checkout_or_invoice_of_charge(&charge, object, steps)
+                    .await,
                 Ok(None)
             ) {
                 return charge;
             }
         }
-        charge.class = Class::Failed;
+        charge.class = ChargeStatusClass::Failed;
         if let Ok(hit) = &mut charge.whole {
-            hit.class = Class::Failed;
+            hit.class = ChargeStatusClass::Failed;
             hit.raw = reason;
             hit.details.caveats.push(format!(
                 "{} stays open at the provider until it is cancelled. It counts as declined because of confirms = \"server\".",

@@ -1,15 +1,15 @@
 //! Completes a charge with further requests: the object that it refers to, the wrapper that refers to it, and its disputes.
 
-use payments::evidence::{Class, DisputeState, LookupStep};
+use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
 
-use super::super::adapter::{LookUp, LookUpResponseShape};
+use super::super::adapter::{LookUpDefinition, LookUpResponseShape};
 use super::super::json::Json;
 use super::super::object::{
     DISPUTE_OBJECT_NAME, ProviderObjectKind, ProviderObjectRole, RelatedObjectsRequest,
 };
 use super::super::page::ParsedChargePage;
-use super::super::read::{self, Charge};
+use super::super::read::{self, ParsedProviderCharge};
 use super::super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
 use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
 
@@ -18,12 +18,13 @@ use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_respons
 const MAX_REFERENCE_HOPS: usize = 3;
 
 impl LookUpRunner<'_> {
-    /// Reads one object by its id. `None`: the provider says that there is no such object.
+    /// Fetches one object from the provider by its id. Returns `None` if the provider says that there is no such
+    /// object.
     pub async fn fetch_object_by_provider_id(
         &self,
         id: &ProviderRef,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
         let mut outcome = Err(no_response_outcome(
             "this provider has no look-up by charge id",
         ));
@@ -36,7 +37,7 @@ impl LookUpRunner<'_> {
             {
                 continue;
             }
-            match self.fetch_by_id_using_look_up(look_up, id, steps).await {
+            match self.fetch_charge_by_provider_id(look_up, id, steps).await {
                 Ok(None) => outcome = Ok(None),
                 Err(
                     unfit @ (LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)),
@@ -49,12 +50,12 @@ impl LookUpRunner<'_> {
         outcome
     }
 
-    async fn fetch_by_id_using_look_up(
+    async fn fetch_charge_by_provider_id(
         &self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         id: &ProviderRef,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
         let target = request_path_for_provider_id(&look_up.path, id, look_up.values)?;
         let Some(json) = self.send_request(look_up.into(), &target, steps).await? else {
             return Ok(None);
@@ -63,7 +64,7 @@ impl LookUpRunner<'_> {
             LookUpResponseShape::One => {
                 let object = self.adapter.object_kind_by_name(&look_up.object);
                 let item = look_up
-                    .charge_in_response(&json)
+                    .extract_charge_from_response(&json)
                     .map_err(no_response_outcome)?;
                 vec![read::parse_charge(self.adapter, object, item)]
             }
@@ -84,13 +85,13 @@ impl LookUpRunner<'_> {
         }
     }
 
-    /// Replaces a provider object by the object that it refers to, keeping the first one's ids and its links to our
-    /// payment.
+    /// Follows a provider object's reference to another object, and returns that object in its place. The result keeps
+    /// the first object's ids and its links to our payment.
     pub async fn resolve_referenced_object(
         &mut self,
-        mut charge: Charge,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Charge, LookUpCompleteness> {
+        mut charge: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<ParsedProviderCharge, LookUpCompleteness> {
         for _ in 0..MAX_REFERENCE_HOPS {
             let Some(id) = charge.referenced_object_id().cloned() else {
                 break;
@@ -102,7 +103,7 @@ impl LookUpRunner<'_> {
             charge = match (next, self.adapter.object_kind_by_name(&charge.object).role) {
                 (Ok(Some(next)), _) => {
                     self.known.insert(id, next.clone());
-                    next.merge_provider_and_merchant_ids(&charge)
+                    next.merge_ids_from_related_object(&charge)
                 }
                 // A charge that was found is not lost because its payment intent could not be read.
                 (Ok(None) | Err(_), ProviderObjectRole::Charge) => break,
@@ -117,13 +118,13 @@ impl LookUpRunner<'_> {
         Ok(charge)
     }
 
-    /// Asks for the wrapper of one kind that refers to a charge, such as its Checkout Session.
-    pub async fn fetch_wrapper_of_charge(
+    /// Fetches the provider's object of the given kind that refers to a charge, such as the charge's Checkout Session.
+    pub async fn fetch_checkout_or_invoice_of_charge(
         &mut self,
-        charge: &Charge,
+        charge: &ParsedProviderCharge,
         object: &ProviderObjectKind,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
         let (Some(list), Some(id)) = (&object.of_charge, charge.refs.first()) else {
             return Ok(None);
         };
@@ -143,9 +144,13 @@ impl LookUpRunner<'_> {
         Ok(wrapper)
     }
 
-    /// Sends the extra request for a charge's refunds or disputes, and asks how the disputes of a disputed charge
-    /// ended. If that fails, the charge stays disputed.
-    pub async fn add_dispute_outcome(&self, charge: Charge, steps: &mut Vec<LookupStep>) -> Charge {
+    /// Fetches a charge's refunds or disputes with an extra request and, if the charge is disputed, asks the provider
+    /// how the disputes ended. If that request fails, the charge stays disputed.
+    pub async fn add_dispute_outcome(
+        &self,
+        charge: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
         let mut charge = self.add_refunds_or_disputes_to_charge(charge, steps).await;
         let list = self
             .adapter
@@ -153,15 +158,21 @@ impl LookUpRunner<'_> {
             .disputes
             .as_ref();
         let asked = list.zip(charge.own_id.clone());
-        let Some((list, id)) = asked.filter(|_| charge.class == Class::Disputed) else {
+        let Some((list, id)) = asked.filter(|_| charge.class == ChargeStatusClass::Disputed) else {
             return charge;
         };
         let object = self.adapter.object_kind_by_name(DISPUTE_OBJECT_NAME);
         let disputes = self.fetch_related_objects(list, object, &id, steps).await;
-        let classes: Vec<Class> = disputes.iter().flatten().map(|one| one.class).collect();
-        let is_closed = |class: &Class| matches!(class, Class::Succeeded | Class::ChargedBack);
+        let classes: Vec<ChargeStatusClass> =
+            disputes.iter().flatten().map(|one| one.class).collect();
+        let is_closed = |class: &ChargeStatusClass| {
+            matches!(
+                class,
+                ChargeStatusClass::Succeeded | ChargeStatusClass::ChargedBack
+            )
+        };
         if !classes.is_empty() && classes.iter().all(is_closed) {
-            charge.set_dispute_state(if classes.contains(&Class::ChargedBack) {
+            charge.set_dispute_state(if classes.contains(&ChargeStatusClass::ChargedBack) {
                 DisputeState::Lost
             } else {
                 DisputeState::Won
@@ -170,14 +181,15 @@ impl LookUpRunner<'_> {
         charge
     }
 
-    /// Fetches a list of related provider objects, and keeps only those that really refer to `id`.
+    /// Fetches the provider objects that are related to the object `id`, and keeps only those that actually carry that
+    /// id.
     async fn fetch_related_objects(
         &self,
         list: &RelatedObjectsRequest,
         object: &ProviderObjectKind,
         id: &ProviderRef,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Vec<Charge>, LookUpCompleteness> {
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
         let target = request_path_for_provider_id(&list.path, id, AllowedIdCharacters::Any)?;
         let json = self
             .send_request(ProviderRequestOptions::default(), &target, steps)
@@ -192,7 +204,7 @@ impl LookUpRunner<'_> {
         &self,
         object: &ProviderObjectKind,
         list: Option<&Json>,
-    ) -> Result<Vec<Charge>, LookUpCompleteness> {
+    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
         let Some(Json::List(items)) = list else {
             return Err(no_response_outcome(
                 "the response has no list where the adapter expects one",

@@ -1,14 +1,14 @@
 //! Completes a charge whose first response is incomplete: an abridged list item, or a charge whose
 //! refunds or disputes need a separate request.
 
-use payments::evidence::{Class, DisputeState, LookupStep};
+use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 
 use super::super::json::Json;
 use super::super::object::{RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes};
 use super::super::page;
-use super::super::read::{self, Charge};
+use super::super::read::{self, ParsedProviderCharge};
 use super::account_list::RefundOrDisputeListRequest;
 use super::follow::request_path_for_provider_id;
 use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
@@ -18,18 +18,19 @@ use crate::template::AllowedIdCharacters;
 /// fields and states can refer to them.
 const FOLLOW_UP_JSON_FIELD: &str = "follow_up";
 
-/// After this many requests of one look-up, the charges of other customers are no longer read.
-const UNRELATED_CHARGE_REQUEST_LIMIT: usize = 30;
+/// Once a provider look-up has sent this many requests, it no longer fetches the full details of other customers'
+/// charges.
+const MAX_REQUESTS_BEFORE_SKIPPING_OTHERS: usize = 30;
 
 impl LookUpRunner<'_> {
-    /// Replaces an abridged list item by the full object. An item that carries none of our ids can never decide a
-    /// payment, so it is read only to learn an id that another row may store.
+    /// Fetches the full object for an abridged item of a charge list. An item that carries none of our ids can never
+    /// decide a payment's outcome, so it is fetched only to learn an id that another payment row may store.
     pub(super) async fn fetch_full_object(
         &self,
-        listed: Charge,
-        query: &Query,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Charge, LookUpCompleteness> {
+        listed: ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<ParsedProviderCharge, LookUpCompleteness> {
         let Some(id) = &listed.own_id else {
             return Ok(listed);
         };
@@ -53,34 +54,34 @@ impl LookUpRunner<'_> {
         };
         Ok(whole
             .ok_or_else(unknown)?
-            .merge_provider_and_merchant_ids(&listed))
+            .merge_ids_from_related_object(&listed))
     }
 
-    /// Whether only the full object can show which payment a listed item belongs to. That is so if the shop has no
-    /// links and stores the ids of main objects, which the list lacks. For example, PayPal lists captures and not
-    /// orders.
+    /// Whether a list item must be fetched in full to find out which payment it belongs to. That is so if the shop
+    /// links none of its own ids to charges, and stores the ids of the provider's main kind of object, which list items
+    /// lack. For example, PayPal lists captures and not orders.
     fn needs_full_object_for_matching(
         &self,
-        listed: &Charge,
-        query: &Query,
-        steps: &[LookupStep],
+        listed: &ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        steps: &[LookupTraceEntry],
     ) -> bool {
         query.provider_ref.is_some()
             && !listed.object.is_empty()
             && self.adapter.links.is_empty()
             && self.adapter.used_objects.is_empty()
-            && steps.len() < UNRELATED_CHARGE_REQUEST_LIMIT
+            && steps.len() < MAX_REQUESTS_BEFORE_SKIPPING_OTHERS
     }
 
     /// Fetches the refunds or disputes of a successful charge, and parses the charge again with them added.
     pub(super) async fn add_refunds_or_disputes_to_charge(
         &self,
-        mut charge: Charge,
-        steps: &mut Vec<LookupStep>,
-    ) -> Charge {
+        mut charge: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
         let object = self.adapter.object_kind_by_name(&charge.object);
         let source = charge.source.take();
-        let source = source.filter(|_| charge.class == Class::Succeeded);
+        let source = source.filter(|_| charge.class == ChargeStatusClass::Succeeded);
         let Some((follow_up, json)) = object.follow_up.as_ref().zip(source) else {
             return charge;
         };
@@ -95,7 +96,7 @@ impl LookUpRunner<'_> {
         {
             Ok(entries) => {
                 let entries = self
-                    .fetch_full_refunds_or_disputes(follow_up, entries, steps)
+                    .fetch_refund_or_dispute_details(follow_up, entries, steps)
                     .await;
                 let dispute = dispute_state(follow_up, &entries);
                 let json = json.with_object_member(FOLLOW_UP_JSON_FIELD, Json::List(entries));
@@ -104,7 +105,7 @@ impl LookUpRunner<'_> {
                 if let Some(state) = dispute {
                     whole.set_dispute_state(state);
                 }
-                return whole.merge_provider_and_merchant_ids(&charge);
+                return whole.merge_ids_from_related_object(&charge);
             }
             Err(why) => why,
         };
@@ -122,11 +123,11 @@ impl LookUpRunner<'_> {
     }
 
     /// Replaces each abridged refund or dispute by its full object, where that can be fetched.
-    async fn fetch_full_refunds_or_disputes(
+    async fn fetch_refund_or_dispute_details(
         &self,
         follow_up: &RefundOrDisputeLookUp,
         mut entries: Vec<Json>,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Vec<Json> {
         let Some(request) = &follow_up.entry else {
             return entries;
@@ -156,7 +157,7 @@ impl LookUpRunner<'_> {
         &self,
         follow_up: &RefundOrDisputeLookUp,
         id: Option<ProviderRef>,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Vec<Json>, String> {
         const MISSING_ID_MESSAGE: &str = "the charge has no id that the request can carry";
         let id = id.ok_or(MISSING_ID_MESSAGE)?;
@@ -199,7 +200,7 @@ impl LookUpRunner<'_> {
         &self,
         expected: ProviderRequestOptions<'_>,
         target: &str,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<Json>, String> {
         match self.send_request(expected, target, steps).await {
             Ok(json) => Ok(json),

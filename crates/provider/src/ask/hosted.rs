@@ -1,44 +1,44 @@
 //! Follows a hosted checkout, such as an order or a payment link, to its payments.
 
-use payments::evidence::{Class, LookupStep};
+use payments::evidence::{ChargeStatusClass, LookupTraceEntry};
 use payments::ids::ProviderRef;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 
 use super::super::json::Json;
 use super::super::object::{
-    CheckoutPaymentsForm, CheckoutPaymentsSource, PARENT_JSON_FIELD, ProviderObjectKind,
+    CheckoutPaymentListFormat, CheckoutPaymentsSource, PARENT_JSON_FIELD, ProviderObjectKind,
 };
 use super::super::page;
-use super::super::read::{self, Charge};
+use super::super::read::{self, ParsedProviderCharge};
 use super::super::template::AllowedIdCharacters;
 use super::follow::request_path_for_provider_id;
 use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
 
 /// The limit on the payments of one checkout. Only their first page is read, and every provider's page holds this many.
-const PAYMENTS_PER_CHECKOUT_LIMIT: usize = 30;
+const MAX_PAYMENTS_READ_PER_CHECKOUT: usize = 30;
 
 /// The most checkouts that are read only to learn which payment a listed charge belongs to.
 const MAX_CHECKOUTS_TO_READ: usize = 10;
 
-/// The margin by which a payment may seem to be older than its checkout.
+/// How much earlier than its checkout a payment may be dated, because of clock skew, and still belong to that checkout.
 const CLOCK_SKEW_MARGIN: Seconds = Seconds(60);
 
 impl LookUpRunner<'_> {
-    /// Returns the payments of a checkout, and the checkout itself unless they show its state. Any
-    /// other object is returned alone.
+    /// Returns the payments of a hosted checkout, and also the checkout itself unless those payments already show its
+    /// state. An object that is not a checkout is returned alone.
     pub(in super::super) async fn with_payments(
         &self,
-        mut checkout: Charge,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Vec<Charge>, LookUpCompleteness> {
+        mut checkout: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
         let object = self.adapter.object_kind_by_name(&checkout.object);
         let Some(json) = checkout.source.take_if(|_| !object.payments.is_empty()) else {
             return Ok(vec![checkout]);
         };
         // The adapter says that this one cannot be judged, such as a link that many customers pay.
         if read::matching_multi_field_status_rule(object, &json)
-            .is_some_and(|state| state.class == Class::Unrecognised)
+            .is_some_and(|state| state.class == ChargeStatusClass::Unrecognised)
         {
             return Ok(vec![checkout]);
         }
@@ -56,10 +56,14 @@ impl LookUpRunner<'_> {
                 break;
             }
         }
-        let within = |payment: Charge| payment.attach_to_checkout(&checkout);
-        let mut charges: Vec<Charge> = found?.into_iter().map(within).collect();
-        let has_ended = checkout.class == Class::Failed && !charges.is_empty();
-        if !has_ended && charges.iter().all(|one| one.class == Class::Failed) {
+        let within = |payment: ParsedProviderCharge| payment.attach_to_checkout(&checkout);
+        let mut charges: Vec<ParsedProviderCharge> = found?.into_iter().map(within).collect();
+        let has_ended = checkout.class == ChargeStatusClass::Failed && !charges.is_empty();
+        if !has_ended
+            && charges
+                .iter()
+                .all(|one| one.class == ChargeStatusClass::Failed)
+        {
             charges.push(checkout);
         }
         Ok(charges)
@@ -69,10 +73,10 @@ impl LookUpRunner<'_> {
     /// charge itself often has none, and would stay unattributed.
     pub(super) async fn add_merchant_ids_from_checkout(
         &mut self,
-        charge: Charge,
-        query: &Query,
-        steps: &mut Vec<LookupStep>,
-    ) -> Charge {
+        charge: ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
         let adapter = self.adapter;
         let stored = query
             .provider_ref
@@ -83,7 +87,7 @@ impl LookUpRunner<'_> {
             !one.payments.is_empty() && (is_stored || adapter.used_objects.contains(&one.name))
         };
         let mut kinds = adapter.objects.iter().filter(is_used);
-        let is_needed = charge.class != Class::Failed && !adapter.links.is_empty();
+        let is_needed = charge.class != ChargeStatusClass::Failed && !adapter.links.is_empty();
         let (Some(kind), Some(id), true) = (kinds.next(), charge.checkout_ids().first(), is_needed)
         else {
             return charge;
@@ -106,10 +110,10 @@ impl LookUpRunner<'_> {
     async fn fetch_checkout_payments(
         &self,
         route: &CheckoutPaymentsSource,
-        checkout: &Charge,
+        checkout: &ParsedProviderCharge,
         own: &Json,
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Vec<Charge>, LookUpCompleteness> {
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
         let unusable =
             || no_response_outcome("the response does not show the payments of the checkout");
         let mut response = None;
@@ -134,7 +138,7 @@ impl LookUpRunner<'_> {
             return Err(unusable());
         }
         let mut payments = match &route.payments {
-            CheckoutPaymentsForm::Whole(at) => {
+            CheckoutPaymentListFormat::Whole(at) => {
                 let items = check_checkout_payment_limit(
                     page::json_list_at(json, at).map_err(no_response_outcome)?,
                 )?;
@@ -146,7 +150,7 @@ impl LookUpRunner<'_> {
                 };
                 items.iter().map(payment).collect()
             }
-            CheckoutPaymentsForm::Ids(at) => {
+            CheckoutPaymentListFormat::Ids(at) => {
                 let ids: Vec<ProviderRef> =
                     read::provider_ids_at_pointers(std::slice::from_ref(at), json).collect();
                 self.fetch_payments_by_ids(check_checkout_payment_limit(&ids)?, steps)
@@ -164,8 +168,8 @@ impl LookUpRunner<'_> {
     async fn fetch_payments_by_ids(
         &self,
         ids: &[ProviderRef],
-        steps: &mut Vec<LookupStep>,
-    ) -> Result<Vec<Charge>, LookUpCompleteness> {
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
         let mut payments = Vec::new();
         for id in ids {
             let unknown = || {
@@ -184,11 +188,11 @@ impl LookUpRunner<'_> {
 }
 
 fn check_checkout_payment_limit<T>(payments: &[T]) -> Result<&[T], LookUpCompleteness> {
-    if payments.len() < PAYMENTS_PER_CHECKOUT_LIMIT {
+    if payments.len() < MAX_PAYMENTS_READ_PER_CHECKOUT {
         Ok(payments)
     } else {
         Err(no_response_outcome(format!(
-            "the checkout has {PAYMENTS_PER_CHECKOUT_LIMIT} or more payments, so it is not the checkout of one order"
+            "the checkout has {MAX_PAYMENTS_READ_PER_CHECKOUT} or more payments, so it is not the checkout of one order"
         )))
     }
 }

@@ -2,43 +2,45 @@
 
 use std::collections::BTreeSet;
 
-use payments::evidence::{Class, LookupStep, Observed};
+use payments::evidence::{ChargeStatusClass, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
-use payments::query::Window;
+use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 
-use super::super::adapter::{FilterSupport, ListedChargeDetail, LookUp};
+use super::super::adapter::{ListedChargeDetail, LookUpDefinition, ProviderFilterSupport};
 use super::super::checkout;
 use super::super::object::ProviderObjectKind;
-use super::super::read::Charge;
-use super::parts::split_period;
+use super::super::read::ParsedProviderCharge;
+use super::parts::split_off_newest_request_period;
 use super::{LookUpCompleteness, LookUpRunner};
 
 /// The number of pages of a [`ChargeListCursor`] that are in memory at once.
 const MAX_PAGES_IN_MEMORY: usize = 6;
 
-/// The most charges whose wrappers are fetched one by one. For more, listing the wrappers is
-/// cheaper.
+/// The maximum number of charges whose enclosing objects, such as Checkout Sessions, are fetched one by one. For more
+/// charges, listing those objects is cheaper.
 pub(super) const MAX_INDIVIDUAL_FETCHES: usize = 2;
 
 /// Most customers pay within this time of opening a checkout. Older wrapper objects, such as Checkout Sessions, are
 /// fetched one by one.
 pub(super) const TYPICAL_CHECKOUT_DURATION: Seconds = Seconds(3_600);
 
-/// The position in a list of the charges made in a period. It describes the part that has not been read yet.
+/// The pagination position in the provider's list of the charges made in a period. It describes the part of the list
+/// that has not been read yet.
 #[derive(Debug)]
 pub struct ChargeListCursor {
-    window: Window,
+    window: TimeWindow,
     account: Option<ProviderAccount>,
     cursor: Option<String>,
-    /// Wrappers that were listed and may belong to charges of later pages.
-    wrappers: Vec<Charge>,
+    /// The objects that wrap a charge, such as Checkout Sessions, that have been listed and may belong to charges on
+    /// later pages.
+    wrappers: Vec<ParsedProviderCharge>,
     wrappers_listed_from: Option<Instant>,
 }
 
-impl From<Window> for ChargeListCursor {
-    fn from(window: Window) -> Self {
+impl From<TimeWindow> for ChargeListCursor {
+    fn from(window: TimeWindow) -> Self {
         Self {
             window,
             account: None,
@@ -50,30 +52,31 @@ impl From<Window> for ChargeListCursor {
 }
 
 impl ChargeListCursor {
-    /// The same list in another account of the provider, such as a connected account.
+    /// Returns a cursor for the same list of charges in another account at the provider, such as a connected account.
     #[must_use]
     pub fn in_account(self, account: Option<ProviderAccount>) -> Self {
         Self { account, ..self }
     }
 }
 
-/// A few pages of a [`ChargeListCursor`].
+/// The charges from a few pages of a provider's list, read through a [`ChargeListCursor`].
 #[derive(Debug)]
 pub struct ChargePageBatch {
-    pub charges: Vec<Observed>,
+    pub charges: Vec<ObservedCharge>,
     /// The fields of each charge that may hold our ids, in the same order as the charges.
     pub fields: Vec<ChargeMetadataFields>,
     pub requests: usize,
-    /// The remaining pages; `None` at the end of the list.
+    /// The cursor for the remaining pages of the charge list, or `None` at the end of the list.
     pub rest: Option<ChargeListCursor>,
 }
 
-/// The charges that got a refund or a dispute in a period.
+/// The charges that were refunded or disputed during a period.
 #[derive(Debug, Default)]
-pub struct RefundedOrDisputedCharges {
-    /// The main ids of the refunded or disputed charges.
+pub struct RefundAndDisputeListResult {
+    /// The primary provider ids of the refunded or disputed charges.
     pub charges: BTreeSet<ProviderRef>,
-    /// The names of the optional lists that the provider refused or did not filter.
+    /// The names of the optional refund or dispute lists that the provider refused to return, or returned without
+    /// applying the filter.
     pub refused: BTreeSet<String>,
     pub requests: usize,
 }
@@ -82,12 +85,12 @@ impl LookUpRunner<'_> {
     /// Reads the next pages of a list. Fails if the list cannot be read completely.
     pub async fn read_next_pages(
         &mut self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         mut list: ChargeListCursor,
     ) -> Result<ChargePageBatch, LookUpCompleteness> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
-        let (period, older) = split_period(look_up, list.window);
+        let (period, older) = split_off_newest_request_period(look_up, list.window);
         let mut listed = self
             .list_of_time(look_up, period, cursor, MAX_PAGES_IN_MEMORY)
             .await;
@@ -109,11 +112,11 @@ impl LookUpRunner<'_> {
         let charges = listed
             .charges
             .into_iter()
-            .map(Charge::detach_from_intent_if_declined);
+            .map(ParsedProviderCharge::detach_from_intent_if_declined);
         let mut charges = self.add_parents_to_charges(charges.collect(), steps).await;
         checkout::assign_checkout_to_paying_charge(&mut charges);
         for object in self.adapter.wrapper_object_kinds_in_use() {
-            self.merge_wrapper_ids_into_charges(object, &mut charges, &mut list, steps)
+            self.copy_enclosing_object_ids_to_charges(object, &mut charges, &mut list, steps)
                 .await?;
         }
         let mut observed = Vec::with_capacity(charges.len());
@@ -134,23 +137,24 @@ impl LookUpRunner<'_> {
         })
     }
 
-    /// Copies to each charge the id and the links of its wrapper object of one kind, such as its Checkout Session.
-    async fn merge_wrapper_ids_into_charges(
+    /// Finds the object of the given kind that wraps each charge, such as its Checkout Session, and copies that
+    /// object's id and the ids of ours that it carries to the charge.
+    async fn copy_enclosing_object_ids_to_charges(
         &mut self,
         object: &ProviderObjectKind,
-        charges: &mut [Charge],
+        charges: &mut [ParsedProviderCharge],
         list: &mut ChargeListCursor,
-        steps: &mut Vec<LookupStep>,
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<(), LookUpCompleteness> {
         let oldest = charges.iter().filter_map(|one| one.created_at).min();
         let newest = charges.iter().filter_map(|one| one.created_at).max();
         if let (Some(oldest), Some(newest), Some(look_up)) = (
             oldest,
             newest,
-            self.adapter.period_look_up_for_object_kind(object),
+            self.adapter.look_up_listing_objects_by_time(object),
         ) && charges.len() > MAX_INDIVIDUAL_FETCHES
         {
-            let window = Window {
+            let window = TimeWindow {
                 from: TYPICAL_CHECKOUT_DURATION.before(oldest),
                 to: list.wrappers_listed_from.unwrap_or(newest).min(newest),
             };
@@ -164,13 +168,19 @@ impl LookUpRunner<'_> {
             list.wrappers.extend(listed.charges);
             list.wrappers_listed_from = Some(window.from);
         }
-        for charge in charges.iter_mut().filter(|one| one.class != Class::Failed) {
+        for charge in charges
+            .iter_mut()
+            .filter(|one| one.class != ChargeStatusClass::Failed)
+        {
             let wrapper = match list.wrappers.iter().find(|one| one.shares_id_with(charge)) {
                 Some(listed) => Some(listed.clone()),
-                None => self.fetch_wrapper_of_charge(charge, object, steps).await?,
+                None => {
+                    self.fetch_checkout_or_invoice_of_charge(charge, object, steps)
+                        .await?
+                }
             };
             if let Some(wrapper) = wrapper {
-                *charge = charge.clone().merge_provider_and_merchant_ids(&wrapper);
+                *charge = charge.clone().merge_ids_from_related_object(&wrapper);
             }
         }
         // Later pages hold older charges, and a wrapper is older than its charge.
@@ -182,9 +192,9 @@ impl LookUpRunner<'_> {
     /// Lists the refunds and disputes of a period.
     pub async fn list_refunds_and_disputes(
         &self,
-        window: Window,
-    ) -> Result<RefundedOrDisputedCharges, LookUpCompleteness> {
-        let mut changes = RefundedOrDisputedCharges::default();
+        window: TimeWindow,
+    ) -> Result<RefundAndDisputeListResult, LookUpCompleteness> {
+        let mut changes = RefundAndDisputeListResult::default();
         for look_up in &self.adapter.changes {
             let listed = self
                 .list_of_time(look_up, window, None, self.limits.pages)
@@ -195,7 +205,7 @@ impl LookUpRunner<'_> {
                     | LookUpCompleteness::FilterIgnored
                     | LookUpCompleteness::TooLong(_)
             );
-            if is_refused && look_up.support == FilterSupport::Optional {
+            if is_refused && look_up.support == ProviderFilterSupport::Optional {
                 changes.refused.insert(look_up.name.clone());
             } else if listed.rest != LookUpCompleteness::Complete {
                 return Err(listed.rest);
@@ -204,7 +214,7 @@ impl LookUpRunner<'_> {
             let charges = listed
                 .charges
                 .iter()
-                .filter_map(Charge::referenced_object_id);
+                .filter_map(ParsedProviderCharge::referenced_object_id);
             changes.charges.extend(charges.cloned());
         }
         Ok(changes)

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use payments::evidence::LookupStep;
+use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 
 use super::super::adapter::Adapter;
 use super::super::json::Json;
 use super::super::object::{PARENT_JSON_FIELD, ParentObjectLookUp, ProviderObjectKind};
-use super::super::read::{self, Charge};
+use super::super::read::{self, ParsedProviderCharge};
 use super::super::template::AllowedIdCharacters;
 use super::account_list::RefundOrDisputeListRequest;
 use super::follow::request_path_for_provider_id;
@@ -17,7 +17,8 @@ use super::listing::{MAX_INDIVIDUAL_FETCHES, TYPICAL_CHECKOUT_DURATION};
 use super::{LookUpRunner, ProviderRequestOptions};
 
 impl Adapter {
-    /// Whether the parent of this kind of provider object may hold its price or a link to our payment.
+    /// Whether the parent of this kind of provider object has to be fetched, because it may hold the price or one of
+    /// our payment's ids.
     pub(in super::super) fn reads_parents(&self, object: &ProviderObjectKind) -> bool {
         let mut fields = object.fields.price.iter().chain(&self.link_fields);
         fields.any(|at| at.starts_with_member(PARENT_JSON_FIELD))
@@ -25,13 +26,14 @@ impl Adapter {
 }
 
 impl LookUpRunner<'_> {
-    /// Fetches the parent object of one of our charges, if the charge does not agree with the payment without it.
+    /// Adds the provider object that a charge belongs to, its parent. The parent is fetched only if the charge has one
+    /// of the payment's ids but another amount, or if the charge's capture time is needed.
     pub(super) async fn add_parent_object_if_needed(
         &self,
-        charge: Charge,
-        query: &Query,
-        steps: &mut Vec<LookupStep>,
-    ) -> Charge {
+        charge: ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
         let differs = charge.has_any_id_of_payment(query) && charge.differs_in_amount(query);
         if differs || charge.needs_capture_time {
             self.with_parent(charge, steps).await
@@ -40,13 +42,14 @@ impl LookUpRunner<'_> {
         }
     }
 
-    /// Adds the parent of a charge. If it cannot be read, the charge stays as it is.
+    /// Fetches the provider object that a charge belongs to, and merges it into the charge. If that parent object
+    /// cannot be read, the charge is returned unchanged.
     pub(in super::super) async fn with_parent(
         &self,
-        charge: Charge,
-        steps: &mut Vec<LookupStep>,
-    ) -> Charge {
-        let Some((parent, id)) = self.look_up_for_missing_parent_object(&charge) else {
+        charge: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
+        let Some((parent, id)) = self.parent_object_request_if_needed(&charge) else {
             return charge;
         };
         let Ok(target) = request_path_for_provider_id(&parent.path, &id, AllowedIdCharacters::Any)
@@ -64,13 +67,13 @@ impl LookUpRunner<'_> {
         }
     }
 
-    /// Fetches the parent objects that listed charges need. All are fetched if calibration has shown that this shop's
-    /// amounts or links to payments depend on them.
+    /// Fetches the parent objects (the provider objects that charges belong to) of the listed charges that need one.
+    /// All are fetched if calibration has shown that this shop's amounts or links to payments depend on them.
     pub(super) async fn add_parents_to_charges(
         &self,
-        charges: Vec<Charge>,
-        steps: &mut Vec<LookupStep>,
-    ) -> Vec<Charge> {
+        charges: Vec<ParsedProviderCharge>,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Vec<ParsedProviderCharge> {
         let is_used = self.adapter.used_objects.contains(PARENT_JSON_FIELD);
         let listed = if is_used && charges.len() > MAX_INDIVIDUAL_FETCHES {
             self.list_parent_objects_of_charges(&charges, steps).await
@@ -79,7 +82,7 @@ impl LookUpRunner<'_> {
         };
         let mut complete = Vec::with_capacity(charges.len());
         for charge in charges {
-            let parent = self.look_up_for_missing_parent_object(&charge);
+            let parent = self.parent_object_request_if_needed(&charge);
             complete.push(match parent.and_then(|(_, id)| listed.get(&id)) {
                 Some(parent) => self.merge_parent_into_charge(charge, parent.clone()),
                 None if charge.needs_capture_time
@@ -93,20 +96,24 @@ impl LookUpRunner<'_> {
         complete
     }
 
-    /// Lists the parents that were made shortly before or with these charges.
+    /// Lists the provider objects that these charges belong to (their parents), by reading those that were created
+    /// shortly before or together with the charges.
     async fn list_parent_objects_of_charges(
         &self,
-        charges: &[Charge],
-        steps: &mut Vec<LookupStep>,
+        charges: &[ParsedProviderCharge],
+        steps: &mut Vec<LookupTraceEntry>,
     ) -> BTreeMap<ProviderRef, Json> {
         let times = || charges.iter().filter_map(|one| one.created_at);
-        let window = times().min().zip(times().max()).map(|(oldest, to)| Window {
-            from: TYPICAL_CHECKOUT_DURATION.before(oldest),
-            to,
-        });
+        let window = times()
+            .min()
+            .zip(times().max())
+            .map(|(oldest, to)| TimeWindow {
+                from: TYPICAL_CHECKOUT_DURATION.before(oldest),
+                to,
+            });
         let mut parents = charges
             .iter()
-            .filter_map(|one| self.look_up_for_missing_parent_object(one));
+            .filter_map(|one| self.parent_object_request_if_needed(one));
         let list = parents.find_map(|(parent, _)| parent.list.as_ref());
         let Some((list, Ok(target))) = list
             .zip(window)
@@ -127,10 +134,11 @@ impl LookUpRunner<'_> {
         listed.items.iter().filter_map(by_id).collect()
     }
 
-    /// Returns the request and the id for the parent of a charge that does not have it yet.
-    fn look_up_for_missing_parent_object(
+    /// Returns the look-up and the id with which to fetch a charge's parent object at the provider, or `None` if the
+    /// charge has no parent or the parent was already added to it.
+    fn parent_object_request_if_needed(
         &self,
-        charge: &Charge,
+        charge: &ParsedProviderCharge,
     ) -> Option<(&ParentObjectLookUp, ProviderRef)> {
         let parent = self
             .adapter
@@ -144,7 +152,11 @@ impl LookUpRunner<'_> {
         (!is_there).then(|| (parent, ProviderRef::new(id)))
     }
 
-    fn merge_parent_into_charge(&self, mut charge: Charge, parent: Json) -> Charge {
+    fn merge_parent_into_charge(
+        &self,
+        mut charge: ParsedProviderCharge,
+        parent: Json,
+    ) -> ParsedProviderCharge {
         let Some(json) = charge.source.take() else {
             return charge;
         };
@@ -154,6 +166,6 @@ impl LookUpRunner<'_> {
             object,
             &json.with_object_member(PARENT_JSON_FIELD, parent),
         )
-        .merge_provider_and_merchant_ids(&charge)
+        .merge_ids_from_related_object(&charge)
     }
 }

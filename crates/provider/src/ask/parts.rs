@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use payments::query::Window;
+use payments::query::TimeWindow;
 
-use super::super::adapter::LookUp;
+use super::super::adapter::LookUpDefinition;
 use super::super::template::LookUpSkipReason;
 use super::{FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRunner};
 
@@ -13,19 +13,20 @@ use super::{FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, Look
 /// request never contains this character.
 const CURSOR_SEPARATOR: char = ' ';
 
-/// One of the requests that make up a list.
-struct PartialListRequest {
-    window: Window,
+/// One of the requests into which a charge list is split, for a provider that needs a request for each month or each
+/// merchant location.
+struct ChargeListSubrequest {
+    window: TimeWindow,
     target: String,
 }
 
 impl LookUpRunner<'_> {
-    /// Lists the charges of a period from `cursor` on, and stops at a sub-period or location that has more than `pages`
-    /// pages.
+    /// Lists the charges of a time window, starting at `cursor`. The listing stops at the first sub-period or merchant
+    /// location that has more than `pages` pages.
     pub(in super::super) async fn list_of_time(
         &self,
-        look_up: &LookUp,
-        window: Window,
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
         cursor: Option<String>,
         pages: usize,
     ) -> FetchedChargeList {
@@ -45,7 +46,7 @@ impl LookUpRunner<'_> {
             listed.cursor = Some(cursor.to_owned());
             Some(nth)
         });
-        for PartialListRequest { window, target } in parts.iter().skip(first.unwrap_or(0)) {
+        for ChargeListSubrequest { window, target } in parts.iter().skip(first.unwrap_or(0)) {
             let wanted = ListedChargeRequirement::MadeIn(Some(*window));
             let (Ok(rest) | Err(rest)) = self
                 .read_list_pages(look_up, target, pages, wanted, &mut listed)
@@ -66,12 +67,13 @@ impl LookUpRunner<'_> {
         listed
     }
 
-    /// Returns the requests for a period, the newest first.
+    /// Returns the requests that list a period's charges, one for each sub-period and merchant location, with the
+    /// newest sub-period first.
     fn requests_for_period(
         &self,
-        look_up: &LookUp,
-        window: Window,
-    ) -> Result<Vec<PartialListRequest>, LookUpSkipReason> {
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
+    ) -> Result<Vec<ChargeListSubrequest>, LookUpSkipReason> {
         let mut paths = Vec::new();
         if look_up.location_parameter.is_none() || self.adapter.locations.is_empty() {
             paths.push(look_up.path.clone());
@@ -86,29 +88,33 @@ impl LookUpRunner<'_> {
         let mut parts = Vec::new();
         let mut unread = Some(window);
         while let Some(rest) = unread {
-            let (window, older) = split_period(look_up, rest);
+            let (window, older) = split_off_newest_request_period(look_up, rest);
             unread = older;
             for path in &paths {
                 let target = path.fill_for_period(window)?;
-                parts.push(PartialListRequest { window, target });
+                parts.push(ChargeListSubrequest { window, target });
             }
         }
         Ok(parts)
     }
 }
 
-/// Splits a period into the newest part that one request may name, and the rest.
-pub(super) fn split_period(look_up: &LookUp, window: Window) -> (Window, Option<Window>) {
+/// Splits a period into its newest part that is short enough for one provider request, and the older remainder if there
+/// is one.
+pub(super) fn split_off_newest_request_period(
+    look_up: &LookUpDefinition,
+    window: TimeWindow,
+) -> (TimeWindow, Option<TimeWindow>) {
     let cut = look_up
         .longest_period
         .map(|longest| longest.before(window.to));
     match cut.filter(|cut| *cut > window.from) {
         Some(cut) => (
-            Window {
+            TimeWindow {
                 from: cut,
                 ..window
             },
-            Some(Window { to: cut, ..window }),
+            Some(TimeWindow { to: cut, ..window }),
         ),
         None => (window, None),
     }

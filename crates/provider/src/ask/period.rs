@@ -7,16 +7,16 @@ use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use sha2::{Digest as _, Sha256};
 
-use payments::evidence::LookupStep;
-use payments::query::{Query, Window};
+use payments::evidence::LookupTraceEntry;
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::text::encode_hex;
 use payments::time::{Instant, Seconds, age};
 
-use super::super::adapter::{LookUp, TimeListFiltering};
+use super::super::adapter::{ChargeListTimeFilter, LookUpDefinition};
 use super::super::clock;
 use super::super::reply::AttemptPeriodListing;
 use super::super::window::ChargeListPeriod;
-use super::together::{MAX_CONCURRENT_LOOK_UPS, SearchPrefetchScope};
+use super::together::{MAX_CONCURRENT_LOOK_UPS, SearchesToPrefetch};
 use super::{FetchedChargeList, LookUpCompleteness, LookUpRunner};
 
 /// The number of pages that are read one after another before a list counts as long.
@@ -25,19 +25,19 @@ const INITIAL_SEQUENTIAL_PAGES: usize = 2;
 /// The number of time slices in which a long charge list is read in parallel.
 const PARALLEL_SLICE_COUNT: usize = 8;
 
-/// The most pages of one list, however many payments it covers.
+/// The maximum number of pages that are read from one charge list, however many payments the list covers.
 const MAX_PAGES_PER_LIST: usize = 2_000;
 
 /// One time slice of a period, and the charges that have been listed for it so far.
 struct PeriodSlice {
-    window: Window,
+    window: TimeWindow,
     listed: FetchedChargeList,
 }
 
 impl FetchedChargeList {
     pub(super) fn extend_covered_time_range(&mut self, at: Option<Instant>) {
         let Some(at) = at else { return };
-        let extent = self.extent.get_or_insert(Window { from: at, to: at });
+        let extent = self.extent.get_or_insert(TimeWindow { from: at, to: at });
         extent.from = extent.from.min(at);
         extent.to = extent.to.max(at);
     }
@@ -56,7 +56,7 @@ impl FetchedChargeList {
 }
 
 impl PeriodSlice {
-    /// Estimates the number of pages from the time that the first one covers.
+    /// Estimates how many pages of charges this time slice has, from the period that its first page covers.
     fn estimated_page_count(&self, now: Instant) -> u64 {
         match self.listed.extent.filter(|_| self.listed.has_more_pages()) {
             Some(page) => {
@@ -70,7 +70,7 @@ impl PeriodSlice {
 impl<'a> LookUpRunner<'a> {
     pub(super) async fn list_charges_in_period(
         &mut self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         span: ChargeListPeriod,
     ) -> FetchedChargeList {
         let window = span.window;
@@ -83,7 +83,7 @@ impl<'a> LookUpRunner<'a> {
             .saturating_mul(span.records)
             .min(MAX_PAGES_PER_LIST.max(one));
         let in_a_row = if budget < PARALLEL_SLICE_COUNT * 2
-            || look_up.sorting == TimeListFiltering::NewestFirst
+            || look_up.sorting == ChargeListTimeFilter::NewestFirst
         {
             budget
         } else {
@@ -94,12 +94,12 @@ impl<'a> LookUpRunner<'a> {
             return first;
         }
         let queries = self.queries;
-        let is_covered = |query: &&Query| {
+        let is_covered = |query: &&ProviderLookUpQuery| {
             query.account == self.account && self.spans.period_covering_payment(query) == Some(span)
         };
-        let covered: Vec<&Query> = queries.iter().filter(is_covered).collect();
-        let own = self.fork_for_account(self.account.clone());
-        let searching = self.prefetch_searches(&covered, SearchPrefetchScope::All);
+        let covered: Vec<&ProviderLookUpQuery> = queries.iter().filter(is_covered).collect();
+        let own = self.new_runner_for_account(self.account.clone());
+        let searching = self.prefetch_searches(&covered, SearchesToPrefetch::All);
         let (mut slices, mut searched) = join(
             own.read_first_page_per_time_slice(look_up, window),
             searching,
@@ -123,7 +123,7 @@ impl<'a> LookUpRunner<'a> {
             .iter()
             .filter(|slice| slice.estimated_page_count(now) > share);
         if long.count() > PARALLEL_SLICE_COUNT / 2
-            && self.are_all_charges_found_by_id(&covered).await
+            && self.has_found_each_payments_charge_by_id(&covered).await
         {
             self.cut_short.insert(period);
             let mut list = merge_time_slice_lists(first, slices);
@@ -143,8 +143,8 @@ impl<'a> LookUpRunner<'a> {
     /// is missed.
     async fn read_first_page_per_time_slice(
         &self,
-        look_up: &LookUp,
-        window: Window,
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
     ) -> Vec<PeriodSlice> {
         let count = u64::try_from(PARALLEL_SLICE_COUNT).unwrap_or(1);
         let length = age(window.from, window.to.min(clock::now())).0;
@@ -157,7 +157,7 @@ impl<'a> LookUpRunner<'a> {
         };
         let mut reads = Vec::new();
         for nth in 0..count {
-            let window = Window {
+            let window = TimeWindow {
                 from: edge(nth),
                 to: edge(nth + 1),
             };
@@ -174,7 +174,7 @@ impl<'a> LookUpRunner<'a> {
     /// Reads further pages until every time slice has ended, one has failed, or `budget` more pages were read.
     async fn read_remaining_time_slice_pages(
         &self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         slices: &mut [PeriodSlice],
         mut budget: usize,
     ) {
@@ -204,8 +204,11 @@ impl<'a> LookUpRunner<'a> {
         }
     }
 
-    /// Whether each payment has a charge that moved money, and that one of our ids has found.
-    async fn are_all_charges_found_by_id(&self, queries: &[&'a Query]) -> bool {
+    /// Whether a charge that took money has been found by id for every one of these payments.
+    async fn has_found_each_payments_charge_by_id(
+        &self,
+        queries: &[&'a ProviderLookUpQuery],
+    ) -> bool {
         let mut stored = Vec::new();
         for query in queries {
             let searches = self.cached_search_results(query);
@@ -231,7 +234,7 @@ impl<'a> LookUpRunner<'a> {
     }
 
     /// Whether the list for the period of a payment's attempts was skipped or not read to its end.
-    pub(super) fn is_attempt_period_list_incomplete(&self, query: &Query) -> bool {
+    pub(super) fn is_payment_charge_list_incomplete(&self, query: &ProviderLookUpQuery) -> bool {
         let is_cut_short = |span: ChargeListPeriod| {
             let period = (self.account.clone(), span.window.from);
             self.cut_short.contains(&period)
@@ -244,7 +247,8 @@ impl<'a> LookUpRunner<'a> {
     }
 }
 
-/// Joins the first pages of a list and its slices. Each object is kept once, as it was read last.
+/// Merges the first pages of a charge list with the time slices that were read in parallel. An object that appears more
+/// than once is kept in the version that was read last.
 fn merge_time_slice_lists(
     mut first: FetchedChargeList,
     slices: Vec<PeriodSlice>,
@@ -274,14 +278,14 @@ fn mark_truncated_at_page_limit(mut list: FetchedChargeList, pages: usize) -> Fe
 /// would not fit into a stored provider look-up.
 fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) -> FetchedChargeList {
     let later = list.steps.split_off(kept.min(list.steps.len()));
-    let (read, failed): (Vec<LookupStep>, Vec<LookupStep>) =
+    let (read, failed): (Vec<LookupTraceEntry>, Vec<LookupTraceEntry>) =
         later.into_iter().partition(|step| step.answered == "200");
     let mut digest = Sha256::new();
     for step in &read {
         digest.update(step.body_sha256.as_deref().unwrap_or_default());
     }
     if let Some(example) = read.first() {
-        list.steps.push(LookupStep {
+        list.steps.push(LookupTraceEntry {
             asked: format!(
                 "{} and {} more pages of that period",
                 example.asked,
@@ -289,7 +293,7 @@ fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) ->
             ),
             answered: "200".to_owned(),
             body_sha256: Some(encode_hex(&digest.finalize())),
-            ..LookupStep::default()
+            ..LookupTraceEntry::default()
         });
     }
     list.steps.extend(failed);

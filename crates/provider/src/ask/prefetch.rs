@@ -5,34 +5,37 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
 use super::super::adapter::{
-    ListedChargeDetail, LookUp, LookUpConsistency, LookUpResponseShape, TimeListFiltering,
+    ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,
+    LookUpResponseShape,
 };
 use super::super::template::LookUpIdKind;
 use super::together::{ChargeListCache, MAX_CONCURRENT_LOOK_UPS};
 use super::{FetchedChargeList, LookUpCompleteness, LookUpRunner};
 
-/// With fewer charges than this, each is read by its id.
+/// The minimum number of charges for which pages of the provider's list are prefetched. With fewer charges, each is
+/// fetched by its id.
 const MIN_CHARGES_TO_PREFETCH: usize = 11;
 
-/// The number of neighbouring charges whose pages are read one after another.
+/// The number of charges, adjacent in time, that form one prefetch group. The list pages for one group are read one
+/// after another.
 const CHARGES_PER_PREFETCH_GROUP: usize = 12;
 
-/// How far before a charge the period begins that is listed to prefetch it.
-const PREFETCH_LOOKBACK: Seconds = Seconds(30 * 86_400);
+/// The length of the period that is listed to prefetch a known charge. The period ends at the time of that charge.
+const PREFETCH_PERIOD_BEFORE_CHARGE: Seconds = Seconds(30 * 86_400);
 
 impl LookUpRunner<'_> {
-    /// Reads the pages that hold the queries' charges, so that those need no request by id. Each
-    /// query has a charge's id and time.
+    /// Reads the pages of the provider's charge list that contain the charges to be looked up, so that these need no
+    /// request by id. Each query must have the id and time of its charge.
     pub async fn prefetch_known_charges(&mut self) {
         let adapter = self.adapter;
-        let is_current = |list: &&LookUp| {
+        let is_current = |list: &&LookUpDefinition| {
             list.consistency == LookUpConsistency::Strong
                 && list.detail == ListedChargeDetail::Whole
-                && list.sorting == TimeListFiltering::Filtered
+                && list.sorting == ChargeListTimeFilter::Filtered
                 && list.longest_period.is_none()
         };
         let by_id = adapter.look_ups.iter().find(|one| {
@@ -41,22 +44,24 @@ impl LookUpRunner<'_> {
                 && one.shape == LookUpResponseShape::One
         });
         let list = adapter
-            .period_look_up_for_object_kind(&adapter.main)
+            .look_up_listing_objects_by_time(&adapter.main)
             .filter(is_current);
         let (Some(list), Some(by_id), true) =
             (list, by_id, self.queries.len() >= MIN_CHARGES_TO_PREFETCH)
         else {
             return;
         };
-        let mut wanted: Vec<&Query> = self.queries.iter().collect();
+        let mut wanted: Vec<&ProviderLookUpQuery> = self.queries.iter().collect();
         wanted.sort_by_key(|query| (&query.account, Reverse(query.window.map(|at| at.to))));
         let mut reads = Vec::new();
         for of_account in wanted.chunk_by(|one, next| one.account == next.account) {
             for neighbours in of_account.chunks(CHARGES_PER_PREFETCH_GROUP) {
-                let own =
-                    self.fork_for_account(neighbours.first().and_then(|one| one.account.clone()));
-                reads
-                    .push(async move { own.read_pages_for_charges(list, by_id, neighbours).await });
+                let own = self
+                    .new_runner_for_account(neighbours.first().and_then(|one| one.account.clone()));
+                reads.push(async move {
+                    own.fetch_list_pages_with_charges(list, by_id, neighbours)
+                        .await
+                });
             }
         }
         let found: Vec<ChargeListCache> = stream::iter(reads)
@@ -66,14 +71,15 @@ impl LookUpRunner<'_> {
         self.shared = Arc::new(found.into_iter().flatten().collect());
     }
 
-    /// Reads one page for each charge that no earlier page has shown. The charges are newest first.
-    async fn read_pages_for_charges(
+    /// Reads one page of the provider's charge list for each charge in `wanted` that no earlier page contained.
+    /// `wanted` is sorted newest first.
+    async fn fetch_list_pages_with_charges(
         &self,
-        list: &LookUp,
-        by_id: &LookUp,
-        wanted: &[&Query],
+        list: &LookUpDefinition,
+        by_id: &LookUpDefinition,
+        wanted: &[&ProviderLookUpQuery],
     ) -> ChargeListCache {
-        let key = |query: &Query| {
+        let key = |query: &ProviderLookUpQuery| {
             Some((
                 self.account.clone(),
                 self.build_request_path(by_id, query, None).ok()?,
@@ -82,11 +88,13 @@ impl LookUpRunner<'_> {
         let mut found = ChargeListCache::new();
         for next in wanted {
             let is_unread = key(next).is_some_and(|key| !found.contains_key(&key));
-            let Some(Window { to, .. }) = next.window.filter(|_| is_unread) else {
+            let Some(TimeWindow { to, .. }) = next.window.filter(|_| is_unread) else {
                 continue;
             };
-            let from = PREFETCH_LOOKBACK.before(to);
-            let page = self.list_of_time(list, Window { from, to }, None, 1).await;
+            let from = PREFETCH_PERIOD_BEFORE_CHARGE.before(to);
+            let page = self
+                .list_of_time(list, TimeWindow { from, to }, None, 1)
+                .await;
             let before = found.len();
             for query in wanted {
                 let mut charges = page.charges.iter();

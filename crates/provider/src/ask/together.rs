@@ -10,15 +10,15 @@ use tokio::time::{Instant as Moment, sleep};
 
 use payments::fault::step;
 use payments::ids::ProviderAccount;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 
-use super::super::adapter::{LookUp, LookUpConsistency, LookUpResponseShape};
+use super::super::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape};
 use super::super::get_only::ProviderHttpResponse;
 use super::super::pace::MultiIdSearchSyntax;
 use super::super::reply::AttemptPeriodListing;
 use super::super::template::{self, LookUpIdKind};
 use super::{
-    FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRunner, LookUpTrace,
+    FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
 };
 
 /// The number of look-ups or searches that run at the same time.
@@ -27,7 +27,8 @@ pub const MAX_CONCURRENT_LOOK_UPS: usize = 12;
 /// The number of times that a request is repeated after a 429.
 const MAX_RATE_LIMIT_RETRIES: usize = 3;
 
-/// A 429 that asks for a longer pause than this many seconds is reported instead.
+/// The longest `Retry-After` delay, in seconds, that is waited for. An HTTP 429 response that asks for a longer pause
+/// is reported instead of retried.
 const MAX_RETRY_AFTER_SECONDS: u64 = 5;
 
 /// The key of a cached list: the provider account and the request that fetched the list.
@@ -35,19 +36,20 @@ pub(super) type ListCacheKey = (Option<ProviderAccount>, String);
 
 pub(super) type ChargeListCache = BTreeMap<ListCacheKey, FetchedChargeList>;
 
-/// The reaction to a 429. The rate is halved in either case.
+/// Selects what happens when the provider responds with HTTP 429. The request rate is halved in either case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OnRateLimit {
-    /// The request fails, so that an operator who is waiting for one payment sees the error at
-    /// once.
+    /// A request that gets HTTP 429 fails without a retry, so that an operator who is waiting for one payment sees the
+    /// error at once.
     Report,
-    /// The request is repeated after a short pause, so that one refusal does not waste a long list.
+    /// The rate-limited request is repeated after a short pause, so that one 429 does not waste the pages of a long
+    /// list that were already read.
     Retry,
 }
 
-/// Selects the searches that are prefetched.
+/// Selects which provider searches are sent in advance for a batch of payments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum SearchPrefetchScope {
+pub(super) enum SearchesToPrefetch {
     /// Prefetches only the searches that cover several payments, because a payment may turn out not to need a search of
     /// its own.
     Combined,
@@ -58,13 +60,13 @@ pub(super) enum SearchPrefetchScope {
 #[derive(Clone)]
 struct PaymentSearch<'a> {
     key: ListCacheKey,
-    look_up: &'a LookUp,
-    query: &'a Query,
+    look_up: &'a LookUpDefinition,
+    query: &'a ProviderLookUpQuery,
 }
 
 impl<'a> LookUpRunner<'a> {
     /// Returns a separate look-up runner for concurrent requests, which shares the prefetched charge lists.
-    pub fn fork_for_account(&self, account: Option<ProviderAccount>) -> Self {
+    pub fn new_runner_for_account(&self, account: Option<ProviderAccount>) -> Self {
         Self {
             queries: self.queries,
             adapter: self.adapter,
@@ -131,7 +133,7 @@ impl<'a> LookUpRunner<'a> {
         }
     }
 
-    /// Reads the lists that several of the payments need.
+    /// Fetches in advance the lists of charges that several payments of the batch need.
     pub async fn prefetch_shared_lists(&mut self) {
         self.on_rate_limit = OnRateLimit::Retry;
         let queries = self.queries;
@@ -151,25 +153,25 @@ impl<'a> LookUpRunner<'a> {
                 {
                     // A look-up that cannot be sent is reported when its payment's turn comes.
                     let _ = self
-                        .fetch_list_cached(look_up, query, &mut LookUpTrace::new())
+                        .fetch_list_cached(look_up, query, &mut LookUpRequestLog::new())
                         .await;
                 }
             }
         }
-        let all: Vec<&Query> = queries.iter().collect();
+        let all: Vec<&ProviderLookUpQuery> = queries.iter().collect();
         let mut found = self
-            .prefetch_searches(&all, SearchPrefetchScope::Combined)
+            .prefetch_searches(&all, SearchesToPrefetch::Combined)
             .await;
         self.lists.append(&mut found);
         self.shared = Arc::new(std::mem::take(&mut self.lists));
     }
 
-    /// Returns the list of one payment by one of its ids.
+    /// Fetches all pages of the provider's list of the charges that carry one of a payment's ids.
     pub(super) async fn list_charges_for_payment(
         &self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         target: &str,
-        query: &Query,
+        query: &ProviderLookUpQuery,
     ) -> FetchedChargeList {
         self.read_whole_list(
             look_up,
@@ -181,7 +183,7 @@ impl<'a> LookUpRunner<'a> {
 
     async fn read_whole_list(
         &self,
-        look_up: &LookUp,
+        look_up: &LookUpDefinition,
         target: &str,
         wanted: ListedChargeRequirement<'_>,
     ) -> FetchedChargeList {
@@ -194,9 +196,12 @@ impl<'a> LookUpRunner<'a> {
     }
 
     /// Returns the requests that list a payment's charges by one of our own ids.
-    fn searches_for_payment(&self, query: &'a Query) -> Vec<PaymentSearch<'a>> {
+    fn search_requests_for_payment(
+        &self,
+        query: &'a ProviderLookUpQuery,
+    ) -> Vec<PaymentSearch<'a>> {
         let adapter = self.adapter;
-        let applies = |look_up: &&LookUp| {
+        let applies = |look_up: &&LookUpDefinition| {
             !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
                 && matches!(look_up.shape, LookUpResponseShape::List { .. })
                 && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
@@ -219,25 +224,28 @@ impl<'a> LookUpRunner<'a> {
             .collect()
     }
 
-    /// Returns the results of a payment's searches that have been made.
-    pub(super) fn cached_search_results(&self, query: &'a Query) -> Vec<&FetchedChargeList> {
-        let searches = self.searches_for_payment(query);
+    /// Returns the cached results of those charge searches for a payment that have already been sent.
+    pub(super) fn cached_search_results(
+        &self,
+        query: &'a ProviderLookUpQuery,
+    ) -> Vec<&FetchedChargeList> {
+        let searches = self.search_requests_for_payment(query);
         searches
             .iter()
             .filter_map(|search| self.cached_list(&search.key))
             .collect()
     }
 
-    /// Runs the searches for these payments that have not been run yet. Once a search has found a payment's paid
-    /// charge, only the search by order is still run for that payment.
+    /// Runs the provider searches for these payments in advance, skipping those that were already run. Once a search
+    /// has found a payment's paid charge, only the search by order id is still run for that payment.
     pub(super) async fn prefetch_searches(
         &self,
-        queries: &[&'a Query],
-        which: SearchPrefetchScope,
+        queries: &[&'a ProviderLookUpQuery],
+        which: SearchesToPrefetch,
     ) -> ChargeListCache {
         let searches: Vec<Vec<PaymentSearch<'a>>> = queries
             .iter()
-            .map(|query| self.searches_for_payment(query))
+            .map(|query| self.search_requests_for_payment(query))
             .collect();
         let mut lists = ChargeListCache::new();
         for look_up in &self.adapter.look_ups {
@@ -267,7 +275,7 @@ impl<'a> LookUpRunner<'a> {
     async fn run_searches(
         &self,
         wanted: BTreeMap<ListCacheKey, PaymentSearch<'a>>,
-        which: SearchPrefetchScope,
+        which: SearchesToPrefetch,
     ) -> ChargeListCache {
         let mut combined = Vec::new();
         for (target, group) in self.group_combinable_searches(&wanted) {
@@ -280,8 +288,8 @@ impl<'a> LookUpRunner<'a> {
         let mut lists: ChargeListCache = found.into_iter().flatten().collect();
         let mut alone = Vec::new();
         for (key, PaymentSearch { look_up, query, .. }) in wanted {
-            if which == SearchPrefetchScope::All && !lists.contains_key(&key) {
-                let own = self.fork_for_account(key.0.clone());
+            if which == SearchesToPrefetch::All && !lists.contains_key(&key) {
+                let own = self.new_runner_for_account(key.0.clone());
                 alone.push(async move {
                     let list = own.list_charges_for_payment(look_up, &key.1, query).await;
                     (key, list)
@@ -307,7 +315,8 @@ impl<'a> LookUpRunner<'a> {
         let mut alike: BTreeMap<_, Vec<(&str, &PaymentSearch<'a>)>> = BTreeMap::new();
         for ((account, target), search) in wanted {
             if search.look_up.consistency == LookUpConsistency::Search
-                && let Some((before, value, after)) = split_at_parameter_value(target, any_of)
+                && let Some((before, value, after)) =
+                    split_url_around_search_parameter(target, any_of)
             {
                 let kind = (account, &search.look_up.name, before, after);
                 alike.entry(kind).or_default().push((value, search));
@@ -342,12 +351,12 @@ impl<'a> LookUpRunner<'a> {
         else {
             return ChargeListCache::new();
         };
-        let own = self.fork_for_account(first.key.0.clone());
+        let own = self.new_runner_for_account(first.key.0.clone());
         let mut all = own
             .read_whole_list(first.look_up, &target, ListedChargeRequirement::Anything)
             .await;
         let charges = std::mem::take(&mut all.charges);
-        let is_asked_for = |charge: &super::Charge| {
+        let is_asked_for = |charge: &super::ParsedProviderCharge| {
             group
                 .iter()
                 .any(|one| charge.matches_query_id(one.query, id) == Some(true))
@@ -370,8 +379,9 @@ impl<'a> LookUpRunner<'a> {
     }
 }
 
-/// Splits a request into the value of the joined parameter, and the text before and after it.
-fn split_at_parameter_value<'t>(
+/// Splits a request's path and query at the parameter that can hold several ids. Returns the text before that
+/// parameter's value, the value, and the text after it.
+fn split_url_around_search_parameter<'t>(
     target: &'t str,
     any_of: &MultiIdSearchSyntax,
 ) -> Option<(&'t str, &'t str, &'t str)> {

@@ -6,33 +6,34 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use payments::calibration::probe::PaidRow;
-use payments::query::Window;
+use payments::calibration::probe::PaidPaymentSample;
+use payments::query::TimeWindow;
 use payments::time::Seconds;
 
 use super::super::adapter::Adapter;
 use super::super::http::HttpProvider;
 use super::super::inspect::WrapperObjectsToFetch;
-use super::super::read::Charge;
+use super::super::read::ParsedProviderCharge;
 
-/// The most payments whose charge is fetched by id because the charge lists of the known merchant locations lack it.
+/// The maximum number of payments whose charge is fetched by id because it is missing from the charge lists of the
+/// known merchant locations.
 const MAX_CHARGES_FETCHED_BY_ID: usize = 10;
 
-/// The number of pages that are read of each location's list.
+/// The maximum number of pages that are read of the charge list of each merchant location.
 const MAX_PAGES_PER_LOCATION: usize = 3;
 
 /// A charge is expected within this time of its payment row's timestamps.
-const CHARGE_TIME_MARGIN: Seconds = Seconds(3_600);
+const MAX_CHARGE_TO_ROW_TIME_GAP: Seconds = Seconds(3_600);
 
 impl HttpProvider {
-    /// Returns the adapter's merchant locations and those of further paid payments. A charge is fetched by id only if
-    /// the charge lists lack it.
-    pub(super) async fn discover_locations(
+    /// Returns the merchant locations that the adapter already knows, plus those of the given paid payments. A
+    /// payment's charge is fetched by id only if the known locations' charge lists lack it.
+    pub(super) async fn discover_merchant_locations(
         &self,
         mut adapter: Adapter,
-        rows: &[PaidRow],
+        rows: &[PaidPaymentSample],
     ) -> BTreeSet<String> {
-        let mut unseen: Vec<&PaidRow> = rows.iter().collect();
+        let mut unseen: Vec<&PaidPaymentSample> = rows.iter().collect();
         let mut listed: BTreeSet<String> = BTreeSet::new();
         for _ in 0..MAX_CHARGES_FETCHED_BY_ID {
             if adapter.locations.is_empty() || unseen.is_empty() {
@@ -68,17 +69,18 @@ impl HttpProvider {
     async fn list_charges_around_payment_times(
         &self,
         adapter: &Adapter,
-        rows: &[&PaidRow],
-    ) -> Vec<Charge> {
+        rows: &[&PaidPaymentSample],
+    ) -> Vec<ParsedProviderCharge> {
         let from = rows.iter().map(|row| row.created_at).min();
         let to = rows.iter().map(|row| row.changed_at).max();
-        let (Some(list), Some(from), Some(to)) = (adapter.period_charge_list_look_up(), from, to)
+        let (Some(list), Some(from), Some(to)) =
+            (adapter.look_up_listing_charges_by_time(), from, to)
         else {
             return Vec::new();
         };
-        let window = Window {
-            from: CHARGE_TIME_MARGIN.before(from),
-            to: CHARGE_TIME_MARGIN.after(to),
+        let window = TimeWindow {
+            from: MAX_CHARGE_TO_ROW_TIME_GAP.before(from),
+            to: MAX_CHARGE_TO_ROW_TIME_GAP.after(to),
         };
         let asking = self.new_look_up_runner(&[], adapter);
         asking
@@ -87,8 +89,8 @@ impl HttpProvider {
             .charges
     }
 
-    /// Includes one more merchant location in future charge lists, because a charge that was fetched by id belongs to
-    /// it.
+    /// Adds a merchant location to those whose charges are listed from now on. It is called for the location of a
+    /// charge that was fetched by id.
     pub(in super::super) fn add_location(&self, location: &str) {
         let mut calibrations = self.lock_calibrations();
         let known = &calibrations.adapter.locations;

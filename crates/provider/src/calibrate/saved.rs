@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 use strum::VariantArray as _;
 
 use payments::calibration::ProviderCalibrationReport;
-use payments::calibration::probe::PaidRow;
+use payments::calibration::probe::PaidPaymentSample;
 use payments::links::ChargeLinkColumn;
 use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
 use payments::text::encode_hex;
@@ -25,12 +25,14 @@ use super::super::http::HttpProvider;
 #[derive(Serialize, Deserialize)]
 struct SavedCalibration {
     report: ProviderCalibrationReport,
-    /// A hash of each sampled row. Another database or mapping does not give any of them.
+    /// A hash of each payment row that the calibration sampled. Rows from another database or table mapping match none
+    /// of these hashes.
     rows: BTreeSet<String>,
 }
 
 impl HttpProvider {
-    /// Lets the provider keep its calibration in the user's state directory, if it needs to.
+    /// Sets the user's state directory as the place to save the calibration (the result of test look-ups of known paid
+    /// payments) between commands. Only providers that refuse repeated queries use it.
     #[must_use]
     pub fn with_state_directory(self, directory: Option<PathBuf>) -> Self {
         if self.declared.auth_scheme() == ProviderAuthScheme::Signed(SignedStatusQuery::VnPay) {
@@ -39,9 +41,9 @@ impl HttpProvider {
         self
     }
 
-    fn calibration_file(&self, database: &str) -> Option<PathBuf> {
+    fn saved_calibration_path(&self, database: &str) -> Option<PathBuf> {
         let settings = self.canonical_settings_text();
-        let name = hash_text_parts([
+        let name = sha256_of_joined_parts([
             self.account_fingerprint(ReconciliationStateKeyFormat::V2),
             &settings,
             database,
@@ -50,13 +52,14 @@ impl HttpProvider {
         Some(directory.join(format!("{name}.json")))
     }
 
-    /// Returns the saved calibration, if it is current and was made with one of these paid payments.
-    pub(super) fn saved_calibration(
+    /// Loads the saved result of a calibration (a test search for known paid payments), if it is still valid and used
+    /// at least one of these paid payments.
+    pub(super) fn load_saved_calibration_report(
         &self,
         database: &str,
-        rows: &[PaidRow],
+        rows: &[PaidPaymentSample],
     ) -> Option<ProviderCalibrationReport> {
-        let bytes = fs::read(self.calibration_file(database)?).ok()?;
+        let bytes = fs::read(self.saved_calibration_path(database)?).ok()?;
         let saved: SavedCalibration = serde_json::from_slice(&bytes).ok()?;
         let is_ours = rows
             .iter()
@@ -64,8 +67,12 @@ impl HttpProvider {
         Some(saved.report).filter(|report| is_ours && report.is_still_valid(clock::now()))
     }
 
-    pub(super) fn save_calibration(&self, report: &ProviderCalibrationReport, rows: &[PaidRow]) {
-        let Some(file) = self.calibration_file(&report.database) else {
+    pub(super) fn save_calibration(
+        &self,
+        report: &ProviderCalibrationReport,
+        rows: &[PaidPaymentSample],
+    ) {
+        let Some(file) = self.saved_calibration_path(&report.database) else {
             return;
         };
         let saved = SavedCalibration {
@@ -77,15 +84,15 @@ impl HttpProvider {
     }
 }
 
-fn hash_text_parts<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
+fn sha256_of_joined_parts<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
     encode_hex(&Sha256::digest(join_length_prefixed(parts)))
 }
 
-fn paid_row_hash(row: &PaidRow) -> String {
+fn paid_row_hash(row: &PaidPaymentSample) -> String {
     let created_at = row.created_at.to_rfc3339();
     let columns = ChargeLinkColumn::VARIANTS.iter();
     let values = columns.map(|column| row.link_column_value(*column).unwrap_or_default());
-    hash_text_parts(values.chain([created_at.as_str()]))
+    sha256_of_joined_parts(values.chain([created_at.as_str()]))
 }
 
 /// Replaces the calibration file atomically, so that another command never reads a partial file.

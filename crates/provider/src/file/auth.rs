@@ -1,13 +1,13 @@
 //! Parses `[auth]` of an adapter.
 
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 
 use super::{
     headers, optional_text, parse_keyword, parse_optional_value, parse_plain_text,
     parse_required_value,
 };
 use crate::auth::{Auth, ProviderAuthScheme};
-use crate::declared::Section;
+use crate::declared::TomlSection;
 use crate::fixed::{SignedStatusQuery, TokenLoginKind};
 
 const AUTH_SCHEME_KEYWORDS: [(&str, ProviderAuthScheme); 7] = [
@@ -29,7 +29,7 @@ const AUTH_SCHEME_KEYWORDS: [(&str, ProviderAuthScheme); 7] = [
     ),
 ];
 
-pub fn parse_auth_section(mut section: Section<'_>) -> Auth {
+pub fn parse_auth_section(mut section: TomlSection<'_>) -> Auth {
     let header = optional_text(&mut section, "header");
     let auth = Auth {
         scheme: parse_optional_value(&mut section, "scheme", |word| {
@@ -43,12 +43,15 @@ pub fn parse_auth_section(mut section: Section<'_>) -> Auth {
         header: header.unwrap_or_else(|| "Authorization".to_owned()),
         prefix: parse_optional_value(&mut section, "prefix", parse_plain_text),
         refused: section.parse_string_list("refuse", parse_plain_text),
-        modes: [("live", Mode::Live), ("test", Mode::Test)]
-            .into_iter()
-            .flat_map(|(key, mode)| {
-                section.parse_string_list(key, |prefix| Ok((mode, prefix.to_owned())))
-            })
-            .collect(),
+        modes: [
+            ("live", LiveOrTestMode::Live),
+            ("test", LiveOrTestMode::Test),
+        ]
+        .into_iter()
+        .flat_map(|(key, mode)| {
+            section.parse_string_list(key, |prefix| Ok((mode, prefix.to_owned())))
+        })
+        .collect(),
         warning: optional_text(&mut section, "warning"),
     };
     let needs_user = auth.accepts_second_credential() && auth.scheme != ProviderAuthScheme::Basic;

@@ -1,10 +1,10 @@
 //! Parses `[capacity]`: how fast a provider may be asked, and how it searches for several ids.
 
-use super::super::declared::Section;
+use super::super::declared::TomlSection;
 use super::super::pace::{MultiIdSearchSyntax, ProviderRequestCapacity};
 use super::{parse_plain_text, parse_required_value};
 
-pub fn parse_capacity_section(mut section: Section<'_>) -> ProviderRequestCapacity {
+pub fn parse_capacity_section(mut section: TomlSection<'_>) -> ProviderRequestCapacity {
     let capacity = ProviderRequestCapacity {
         requests_per_second: parse_bounded_count(&mut section, "requests_per_second"),
         searches_per_second: parse_bounded_count(&mut section, "searches_per_second"),
@@ -14,7 +14,7 @@ pub fn parse_capacity_section(mut section: Section<'_>) -> ProviderRequestCapaci
     capacity
 }
 
-fn parse_multi_id_search(mut section: Section<'_>) -> MultiIdSearchSyntax {
+fn parse_multi_id_search(mut section: TomlSection<'_>) -> MultiIdSearchSyntax {
     section.require_key("most");
     let any_of = MultiIdSearchSyntax {
         parameter: parse_required_value(&mut section, "parameter", parse_plain_text),
@@ -25,7 +25,7 @@ fn parse_multi_id_search(mut section: Section<'_>) -> MultiIdSearchSyntax {
     any_of
 }
 
-pub fn parse_bounded_count(section: &mut Section<'_>, key: &'static str) -> Option<usize> {
+pub fn parse_bounded_count(section: &mut TomlSection<'_>, key: &'static str) -> Option<usize> {
     let found = section.read_number(key)?;
     let count = usize::try_from(*found.get_ref()).ok();
     let count = count.filter(|count| (1..=1_000).contains(count));

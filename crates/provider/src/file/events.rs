@@ -1,12 +1,12 @@
 //! Reads `[events]` of an adapter.
 
 use super::{optional_json_pointer, parse_plain_text, parse_required_value};
-use crate::declared::Section;
+use crate::declared::TomlSection;
 use crate::events::{EventListSettings, PaidEventType};
 use crate::json::JsonPointer;
 use crate::template::RequestPathTemplate;
 
-pub(super) fn parse_events_section(mut section: Section<'_>) -> EventListSettings {
+pub(super) fn parse_events_section(mut section: TomlSection<'_>) -> EventListSettings {
     section.require_key("charge");
     section.require_key("paid");
     let events = EventListSettings {
@@ -38,7 +38,7 @@ fn parse_event_list_path(path: &str) -> Result<RequestPathTemplate, String> {
     Ok(template)
 }
 
-fn parse_paid_event_type(mut section: Section<'_>) -> PaidEventType {
+fn parse_paid_event_type(mut section: TomlSection<'_>) -> PaidEventType {
     let paid = PaidEventType {
         kind: parse_required_value(&mut section, "type", parse_plain_text),
         id_prefix: parse_required_value(&mut section, "id_prefix", parse_plain_text),

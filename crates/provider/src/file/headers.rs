@@ -3,14 +3,15 @@
 
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
-use super::super::declared::Section;
+use super::super::declared::TomlSection;
 
-/// Headers that control the connection, the authentication or the response format.
+/// The HTTP headers that an adapter may not set, because they control the connection, the authentication or the
+/// response format.
 const RESERVED_HEADERS: &str = "accept authorization connection content-length cookie host proxy-authorization transfer-encoding \
     upgrade user-agent";
 
 /// Parses `[headers]`. `secret` is the name of the header that carries the secret.
-pub fn parse_headers(mut section: Section<'_>, secret: Option<&str>) -> HeaderMap {
+pub fn parse_headers(mut section: TomlSection<'_>, secret: Option<&str>) -> HeaderMap {
     let mut headers = HeaderMap::new();
     for (name, value) in section.read_remaining_values("a text in quotes", |value| {
         value.as_str().map(str::to_owned)
@@ -34,7 +35,7 @@ pub fn parse_headers(mut section: Section<'_>, secret: Option<&str>) -> HeaderMa
     headers
 }
 
-/// Checks that a file or a configuration may set this header.
+/// Checks that an adapter file or the configuration is allowed to set the HTTP header with this name.
 pub fn validate_header_name(name: &str, secret: Option<&str>) -> Result<HeaderName, String> {
     let name = name.to_ascii_lowercase();
     // Some servers take the HTTP method from headers such as X-HTTP-Method-Override.

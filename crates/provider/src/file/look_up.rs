@@ -2,11 +2,12 @@
 //! result proves anything.
 
 use super::super::adapter::{
-    Cursor, FilterSupport, ListedChargeDetail, LookUp, LookUpConsistency, LookUpResponseShape,
-    LookUpUsage, NotFoundPattern, NotFoundProof, Paging, TimeListFiltering,
+    ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,
+    LookUpResponseShape, LookUpSendCondition, NotFoundPattern, NotFoundProof,
+    PaginationCursorSource, Paging, ProviderFilterSupport,
 };
 use super::super::auth::{Auth, ProviderAuthScheme};
-use super::super::declared::{Section, WithSourceSpan};
+use super::super::declared::{TomlSection, WithSourceSpan};
 use super::super::json::JsonPointer;
 use super::super::object::ProviderObjectKind;
 use super::super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
@@ -16,13 +17,13 @@ use super::{
     value_if_boolean_key_matches,
 };
 
-/// Parses `not_found`, which is one table or several.
-pub fn parse_not_found_patterns(parent: &mut Section<'_>) -> Vec<NotFoundPattern> {
+/// Parses the adapter's `not_found` patterns, which may be written as one TOML table or as several.
+pub fn parse_not_found_patterns(parent: &mut TomlSection<'_>) -> Vec<NotFoundPattern> {
     let sections = parent.read_one_or_more_tables("not_found");
     sections.into_iter().map(parse_not_found_pattern).collect()
 }
 
-fn parse_not_found_pattern(mut section: Section<'_>) -> NotFoundPattern {
+fn parse_not_found_pattern(mut section: TomlSection<'_>) -> NotFoundPattern {
     let status = section
         .read_number("status")
         .and_then(|found| u16::try_from(found.into_inner()).ok())
@@ -57,14 +58,15 @@ pub enum LookUpPurpose {
     Changes,
 }
 
-/// Parses one `[[lookup]]`. `absent` is the adapter's top-level `not_found`.
+/// Parses one `[[lookup]]` table of an adapter file. `absent` holds the patterns from the file's top-level `not_found`
+/// key.
 pub fn parse_look_up(
-    mut section: Section<'_>,
+    mut section: TomlSection<'_>,
     absent: &[NotFoundPattern],
     objects: &[ProviderObjectKind],
     auth: Option<&Auth>,
     purpose: LookUpPurpose,
-) -> LookUp {
+) -> LookUpDefinition {
     const MATCHED_ID_KEYWORDS: [(&str, Option<LookUpIdKind>); 5] = [
         ("ref", Some(LookUpIdKind::ProviderRef)),
         ("key", Some(LookUpIdKind::ProviderKey)),
@@ -72,11 +74,11 @@ pub fn parse_look_up(
         ("order", Some(LookUpIdKind::Order)),
         ("any", None),
     ];
-    const LOOK_UP_USAGE_KEYWORDS: [(&str, LookUpUsage); 4] = [
-        ("always", LookUpUsage::Always),
-        ("if_used", LookUpUsage::IfUsed),
-        ("reconciliation_too", LookUpUsage::ReconciliationToo),
-        ("lookups_only", LookUpUsage::LookUpsOnly),
+    const LOOK_UP_USAGE_KEYWORDS: [(&str, LookUpSendCondition); 4] = [
+        ("always", LookUpSendCondition::Always),
+        ("if_used", LookUpSendCondition::IfUsed),
+        ("reconciliation_too", LookUpSendCondition::ReconciliationToo),
+        ("lookups_only", LookUpSendCondition::LookUpsOnly),
     ];
     const ALLOWED_ID_CHARACTER_KEYWORDS: [(&str, AllowedIdCharacters); 4] = [
         ("any", AllowedIdCharacters::Any),
@@ -91,10 +93,10 @@ pub fn parse_look_up(
         &mut section,
         "newest_first",
         true,
-        TimeListFiltering::NewestFirst,
+        ChargeListTimeFilter::NewestFirst,
     );
     let sorting = if value_if_boolean_key_matches(&mut section, "unfiltered", true, true) {
-        TimeListFiltering::Unsorted
+        ChargeListTimeFilter::Unsorted
     } else {
         sorting
     };
@@ -121,7 +123,7 @@ pub fn parse_look_up(
     let optional = section
         .read_typed_value("optional", "true or false", toml::de::DeValue::as_bool)
         .filter(|optional| *optional.get_ref());
-    let mut look_up = LookUp {
+    let mut look_up = LookUpDefinition {
         name,
         object: parse_optional_value(&mut section, "object", |name| {
             let known = objects.iter().any(|object| object.name == name);
@@ -160,7 +162,9 @@ pub fn parse_look_up(
         }),
         support: optional
             .as_ref()
-            .map_or(FilterSupport::Declared, |_| FilterSupport::Optional),
+            .map_or(ProviderFilterSupport::Declared, |_| {
+                ProviderFilterSupport::Optional
+            }),
         absent,
         location_parameter: optional_text(&mut section, "location_parameter"),
         headers: section
@@ -168,7 +172,7 @@ pub fn parse_look_up(
             .map(|section| headers::parse_headers(section, secret_header))
             .unwrap_or_default(),
     };
-    if let Some(optional) = optional.filter(|_| !may_look_up_be_optional(&look_up, purpose)) {
+    if let Some(optional) = optional.filter(|_| !is_allowed_to_be_optional(&look_up, purpose)) {
         section.report_error(
             &optional.span(),
             "only a look-up of another `object`, or a list by \"key\" or \"order\" with \
@@ -177,13 +181,13 @@ pub fn parse_look_up(
     }
     validate_period_list_settings(&look_up, &section);
     if matches!(scheme, ProviderAuthScheme::Signed(_)) {
-        configure_as_status_query(&mut look_up, &section);
+        configure_as_signed_status_query(&mut look_up, &section);
     }
     section.report_unknown_keys();
     look_up
 }
 
-fn may_look_up_be_optional(look_up: &LookUp, purpose: LookUpPurpose) -> bool {
+fn is_allowed_to_be_optional(look_up: &LookUpDefinition, purpose: LookUpPurpose) -> bool {
     let is_search = look_up.shape != LookUpResponseShape::One
         && look_up.consistency == LookUpConsistency::Search;
     match (purpose, look_up.matched) {
@@ -200,14 +204,14 @@ fn may_look_up_be_optional(look_up: &LookUp, purpose: LookUpPurpose) -> bool {
 }
 
 /// Reports mistakes in the adapter settings that apply only to a look-up that lists charges by time.
-fn validate_period_list_settings(look_up: &LookUp, section: &Section<'_>) {
+fn validate_period_list_settings(look_up: &LookUpDefinition, section: &TomlSection<'_>) {
     if look_up.location_parameter.is_some() && look_up.matched.is_some() {
         section.report_error(
             &section.source_span(),
             "`location_parameter` is for a list with match = \"any\"",
         );
     }
-    if look_up.sorting != TimeListFiltering::Filtered && look_up.matched.is_some() {
+    if look_up.sorting != ChargeListTimeFilter::Filtered && look_up.matched.is_some() {
         section.report_error(
             &section.source_span(),
             "`unfiltered` or `newest_first` is for a list with match = \"any\"",
@@ -225,9 +229,9 @@ fn validate_period_list_settings(look_up: &LookUp, section: &Section<'_>) {
 }
 
 fn parse_path_template(
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
     scheme: ProviderAuthScheme,
-    sorting: TimeListFiltering,
+    sorting: ChargeListTimeFilter,
 ) -> Option<WithSourceSpan<RequestPathTemplate>> {
     if matches!(scheme, ProviderAuthScheme::Signed(_)) {
         section.reject_key(
@@ -245,15 +249,15 @@ fn parse_path_template(
     section.parse_string(
         "path",
         match sorting {
-            TimeListFiltering::Filtered => RequestPathTemplate::parse,
-            TimeListFiltering::NewestFirst | TimeListFiltering::Unsorted => {
-                RequestPathTemplate::parse_without_requiring_filter
+            ChargeListTimeFilter::Filtered => RequestPathTemplate::parse,
+            ChargeListTimeFilter::NewestFirst | ChargeListTimeFilter::Unsorted => {
+                RequestPathTemplate::parse_with_optional_placeholders
             }
         },
     )
 }
 
-fn configure_as_status_query(look_up: &mut LookUp, section: &Section<'_>) {
+fn configure_as_signed_status_query(look_up: &mut LookUpDefinition, section: &TomlSection<'_>) {
     match look_up.matched {
         Some(id)
             if id != LookUpIdKind::ProviderRef && look_up.shape == LookUpResponseShape::One =>
@@ -268,7 +272,7 @@ fn configure_as_status_query(look_up: &mut LookUp, section: &Section<'_>) {
     }
 }
 
-fn parse_response_shape(section: &mut Section<'_>) -> LookUpResponseShape {
+fn parse_response_shape(section: &mut TomlSection<'_>) -> LookUpResponseShape {
     let is_list = parse_required_value(section, "answer", |word| {
         parse_keyword(word, &[("one", false), ("list", true)])
     });
@@ -289,7 +293,7 @@ fn parse_response_shape(section: &mut Section<'_>) -> LookUpResponseShape {
     }
 }
 
-pub fn parse_paging(mut section: Section<'_>) -> Paging {
+pub fn parse_paging(mut section: TomlSection<'_>) -> Paging {
     let more = optional_json_pointer(&mut section, "more");
     let parameter = parse_required_value(&mut section, "parameter", parse_plain_text);
     let total = optional_json_pointer(&mut section, "total");
@@ -300,17 +304,20 @@ pub fn parse_paging(mut section: Section<'_>) -> Paging {
     let is_link = value_if_boolean_key_matches(&mut section, "link", true, true);
     section.require_key("cursor");
     let cursor = section.parse_string("cursor", |word| match word {
-        "last_ref" => Ok(Cursor::LastRef),
-        "offset" => Ok(Cursor::Offset),
-        "page" => Ok(Cursor::Page { first }),
+        "last_ref" => Ok(PaginationCursorSource::LastRef),
+        "offset" => Ok(PaginationCursorSource::Offset),
+        "page" => Ok(PaginationCursorSource::Page { first }),
         pointer => JsonPointer::parse(pointer)
-            .map(if is_link { Cursor::InLink } else { Cursor::At })
+            .map(if is_link {
+                PaginationCursorSource::InLink
+            } else {
+                PaginationCursorSource::At
+            })
             .map_err(|_| "must be \"last_ref\", \"offset\", \"page\" or a JSON pointer".to_owned()),
     });
-    if let Some(found) = cursor
-        .as_ref()
-        .filter(|found| more.is_none() && size.is_none() && found.get_ref() == &Cursor::LastRef)
-    {
+    if let Some(found) = cursor.as_ref().filter(|found| {
+        more.is_none() && size.is_none() && found.get_ref() == &PaginationCursorSource::LastRef
+    }) {
         section.report_error(
             &found.span(),
             "\"last_ref\" needs `more` or `size`, because nothing else shows where the list ends",
@@ -319,7 +326,7 @@ pub fn parse_paging(mut section: Section<'_>) -> Paging {
     section.report_unknown_keys();
     Paging {
         more,
-        cursor: cursor.map_or(Cursor::LastRef, toml::Spanned::into_inner),
+        cursor: cursor.map_or(PaginationCursorSource::LastRef, toml::Spanned::into_inner),
         parameter,
         total,
         size,

@@ -2,12 +2,13 @@
 //! `[objects.NAME]`.
 
 use super::super::dashboard::{DashboardUrlTemplate, DashboardUrls};
-use super::super::declared::Section;
+use super::super::declared::TomlSection;
 use super::super::json::JsonPointer;
 use super::super::object::{
-    CheckoutPaymentsForm, CheckoutPaymentsSource, FullRefundOrDisputeRequest, ObjectFieldPointers,
+    CheckoutPaymentListFormat, CheckoutPaymentsSource, ObjectFieldPointers,
     ParentObjectListRequest, ParentObjectLookUp, ProviderObjectKind, ProviderObjectRole,
-    RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes, RelatedObjectsRequest,
+    RefundOrDisputeDetailRequest, RefundOrDisputeListScope, RefundOrDisputeLookUp,
+    RefundsOrDisputes, RelatedObjectsRequest,
 };
 use super::super::refund_list::RefundListSettings;
 use super::super::template::RequestPathTemplate;
@@ -17,13 +18,13 @@ use super::{
     parse_required_value, required_section, state,
 };
 
-pub fn main(section: &mut Section<'_>) -> ProviderObjectKind {
+pub fn main(section: &mut TomlSection<'_>) -> ProviderObjectKind {
     parse_common_object_keys(section, &["status", "amount"])
 }
 
 /// Parses the adapter settings that all kinds of provider object have in common.
 fn parse_common_object_keys(
-    section: &mut Section<'_>,
+    section: &mut TomlSection<'_>,
     required_fields: &[&str],
 ) -> ProviderObjectKind {
     ProviderObjectKind {
@@ -55,7 +56,7 @@ fn parse_common_object_keys(
     }
 }
 
-pub fn parse_object_kind_section(name: String, mut section: Section<'_>) -> ProviderObjectKind {
+pub fn parse_object_kind_section(name: String, mut section: TomlSection<'_>) -> ProviderObjectKind {
     const OBJECT_ROLE_KEYWORDS: [(&str, ProviderObjectRole); 2] = [
         ("charge", ProviderObjectRole::Charge),
         ("wrapper", ProviderObjectRole::Wrapper),
@@ -95,7 +96,7 @@ pub fn parse_object_kind_section(name: String, mut section: Section<'_>) -> Prov
     object
 }
 
-fn parse_dashboard_urls(section: &mut Section<'_>) -> Option<DashboardUrls> {
+fn parse_dashboard_urls(section: &mut TomlSection<'_>) -> Option<DashboardUrls> {
     let mut address = |key| {
         parse_optional_value(section, key, |text| {
             DashboardUrlTemplate::parse(text).map(Some)
@@ -105,7 +106,7 @@ fn parse_dashboard_urls(section: &mut Section<'_>) -> Option<DashboardUrls> {
     Some(DashboardUrls { live: live?, test })
 }
 
-fn parse_checkout_payments_source(mut section: Section<'_>) -> Option<CheckoutPaymentsSource> {
+fn parse_checkout_payments_source(mut section: TomlSection<'_>) -> Option<CheckoutPaymentsSource> {
     let when = section.read_subtable("when").map(state::parse_condition);
     let path = parse_optional_value(&mut section, "path", |path| {
         RequestPathTemplate::parse(path).map(Some)
@@ -116,8 +117,8 @@ fn parse_checkout_payments_source(mut section: Section<'_>) -> Option<CheckoutPa
         optional_json_pointer(&mut section, "items"),
         optional_json_pointer(&mut section, "ids"),
     ) {
-        (Some(items), None) => Some(CheckoutPaymentsForm::Whole(items)),
-        (None, Some(ids)) => Some(CheckoutPaymentsForm::Ids(ids)),
+        (Some(items), None) => Some(CheckoutPaymentListFormat::Whole(items)),
+        (None, Some(ids)) => Some(CheckoutPaymentListFormat::Ids(ids)),
         (None, None) | (Some(_), Some(_)) => {
             let expected = "give either `items`, the list of the payments, or `ids`, their ids";
             section.report_error(&section.source_span(), expected);
@@ -134,7 +135,7 @@ fn parse_checkout_payments_source(mut section: Section<'_>) -> Option<CheckoutPa
     })
 }
 
-fn parse_parent_section(mut section: Section<'_>) -> ParentObjectLookUp {
+fn parse_parent_section(mut section: TomlSection<'_>) -> ParentObjectLookUp {
     let parent = ParentObjectLookUp {
         id: parse_required_value(&mut section, "id", JsonPointer::parse),
         path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
@@ -146,7 +147,9 @@ fn parse_parent_section(mut section: Section<'_>) -> ParentObjectLookUp {
     parent
 }
 
-fn parse_parent_object_list_request(mut section: Section<'_>) -> Option<ParentObjectListRequest> {
+fn parse_parent_object_list_request(
+    mut section: TomlSection<'_>,
+) -> Option<ParentObjectListRequest> {
     let path = parse_required_value(&mut section, "path", RequestPathTemplate::parse);
     let items = parse_required_value(&mut section, "items", JsonPointer::parse);
     section.require_key("paging");
@@ -159,8 +162,8 @@ fn parse_parent_object_list_request(mut section: Section<'_>) -> Option<ParentOb
     })
 }
 
-fn parse_refund_or_dispute_request(mut section: Section<'_>) -> FullRefundOrDisputeRequest {
-    let request = FullRefundOrDisputeRequest {
+fn parse_refund_or_dispute_endpoint(mut section: TomlSection<'_>) -> RefundOrDisputeDetailRequest {
+    let request = RefundOrDisputeDetailRequest {
         id: parse_required_value(&mut section, "id", JsonPointer::parse),
         path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
     };
@@ -168,7 +171,7 @@ fn parse_refund_or_dispute_request(mut section: Section<'_>) -> FullRefundOrDisp
     request
 }
 
-fn parse_related_objects_request(mut section: Section<'_>) -> RelatedObjectsRequest {
+fn parse_related_objects_request(mut section: TomlSection<'_>) -> RelatedObjectsRequest {
     let list = RelatedObjectsRequest {
         path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
         items: parse_required_value(&mut section, "items", JsonPointer::parse),
@@ -177,7 +180,7 @@ fn parse_related_objects_request(mut section: Section<'_>) -> RelatedObjectsRequ
     list
 }
 
-fn parse_refund_or_dispute_look_up(mut section: Section<'_>) -> RefundOrDisputeLookUp {
+fn parse_refund_or_dispute_look_up(mut section: TomlSection<'_>) -> RefundOrDisputeLookUp {
     const REFUNDS_OR_DISPUTES_KEYWORDS: [(&str, RefundsOrDisputes); 2] = [
         ("refunds", RefundsOrDisputes::Refunds),
         ("disputes", RefundsOrDisputes::Disputes),
@@ -186,7 +189,7 @@ fn parse_refund_or_dispute_look_up(mut section: Section<'_>) -> RefundOrDisputeL
     let parse_path = match extent {
         RefundOrDisputeListScope::Charge { .. } => RequestPathTemplate::parse,
         RefundOrDisputeListScope::Account { .. } => {
-            RequestPathTemplate::parse_without_requiring_filter
+            RequestPathTemplate::parse_with_optional_placeholders
         }
     };
     let follow_up = RefundOrDisputeLookUp {
@@ -200,7 +203,7 @@ fn parse_refund_or_dispute_look_up(mut section: Section<'_>) -> RefundOrDisputeL
         extent,
         entry: section
             .read_subtable("entry")
-            .map(parse_refund_or_dispute_request),
+            .map(parse_refund_or_dispute_endpoint),
         won: section.read_subtable("won").map(state::parse_condition),
         lost: section.read_subtable("lost").map(state::parse_condition),
     };
@@ -208,7 +211,7 @@ fn parse_refund_or_dispute_look_up(mut section: Section<'_>) -> RefundOrDisputeL
     follow_up
 }
 
-fn parse_charge_or_account_list_scope(section: &mut Section<'_>) -> RefundOrDisputeListScope {
+fn parse_charge_or_account_list_scope(section: &mut TomlSection<'_>) -> RefundOrDisputeListScope {
     let more = optional_json_pointer(section, "more");
     let empty = parse_not_found_patterns(section);
     let Some(paging) = section.read_subtable("paging").map(parse_paging) else {
@@ -224,7 +227,7 @@ fn parse_charge_or_account_list_scope(section: &mut Section<'_>) -> RefundOrDisp
     RefundOrDisputeListScope::Account { paging, empty }
 }
 
-fn parse_refund_list(mut section: Section<'_>) -> RefundListSettings {
+fn parse_refund_list(mut section: TomlSection<'_>) -> RefundListSettings {
     section.require_key("succeeded");
     let list = RefundListSettings {
         items: parse_required_value(&mut section, "items", JsonPointer::parse),
@@ -238,7 +241,10 @@ fn parse_refund_list(mut section: Section<'_>) -> RefundListSettings {
     list
 }
 
-fn parse_object_fields(mut section: Section<'_>, required_keys: &[&str]) -> ObjectFieldPointers {
+fn parse_object_fields(
+    mut section: TomlSection<'_>,
+    required_keys: &[&str],
+) -> ObjectFieldPointers {
     for key in required_keys {
         section.require_key(key);
     }

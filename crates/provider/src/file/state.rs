@@ -5,29 +5,29 @@ use std::collections::BTreeMap;
 
 use toml::de::DeValue;
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 
 use super::super::adapter::MultiFieldStatusRule;
 use super::super::condition::{ExpectedValue, JsonFieldCondition};
-use super::super::declared::Section;
+use super::super::declared::TomlSection;
 use super::super::json::{Json, JsonPointer};
 use super::{optional_text, parse_keyword};
 
-const STATUS_CLASS_KEYWORDS: [(&str, Class); 9] = [
-    ("succeeded", Class::Succeeded),
-    ("authorised", Class::Authorised),
-    ("pending", Class::Pending),
-    ("open", Class::Open),
-    ("failed", Class::Failed),
-    ("reversed", Class::Reversed),
-    ("refunding", Class::Refunding),
-    ("disputed", Class::Disputed),
-    ("charged_back", Class::ChargedBack),
+const STATUS_CLASS_KEYWORDS: [(&str, ChargeStatusClass); 9] = [
+    ("succeeded", ChargeStatusClass::Succeeded),
+    ("authorised", ChargeStatusClass::Authorised),
+    ("pending", ChargeStatusClass::Pending),
+    ("open", ChargeStatusClass::Open),
+    ("failed", ChargeStatusClass::Failed),
+    ("reversed", ChargeStatusClass::Reversed),
+    ("refunding", ChargeStatusClass::Refunding),
+    ("disputed", ChargeStatusClass::Disputed),
+    ("charged_back", ChargeStatusClass::ChargedBack),
 ];
 
 /// Parses which class, such as succeeded or pending, each provider status belongs to. A status may be in only one
 /// class.
-pub fn parse_status_classes(mut section: Section<'_>) -> BTreeMap<String, Class> {
+pub fn parse_status_classes(mut section: TomlSection<'_>) -> BTreeMap<String, ChargeStatusClass> {
     let mut words = BTreeMap::new();
     for (key, class) in STATUS_CLASS_KEYWORDS {
         let Some(listed) = section.read_string_list(key) else {
@@ -46,11 +46,11 @@ pub fn parse_status_classes(mut section: Section<'_>) -> BTreeMap<String, Class>
 
 /// Parses one `[[state]]` of an adapter file: a status class, such as succeeded, and the conditions under which a
 /// charge has it.
-pub fn parse_multi_field_status_rule(mut section: Section<'_>) -> Option<MultiFieldStatusRule> {
+pub fn parse_multi_field_status_rule(mut section: TomlSection<'_>) -> Option<MultiFieldStatusRule> {
     section.require_key("class");
     let classes = [
         STATUS_CLASS_KEYWORDS.as_slice(),
-        &[("unrecognised", Class::Unrecognised)],
+        &[("unrecognised", ChargeStatusClass::Unrecognised)],
     ]
     .concat();
     let class = section.parse_string("class", |word| parse_keyword(word, &classes));
@@ -66,7 +66,7 @@ pub fn parse_multi_field_status_rule(mut section: Section<'_>) -> Option<MultiFi
 }
 
 /// Parses a table of pointers and the values that they must have.
-pub fn parse_condition(mut conditions: Section<'_>) -> JsonFieldCondition {
+pub fn parse_condition(mut conditions: TomlSection<'_>) -> JsonFieldCondition {
     let mut when = Vec::new();
     for (at, listed) in conditions.read_remaining_values(
         "a text, a whole number, true, false, or a list of them",

@@ -3,8 +3,8 @@
 use super::*;
 use crate::auth::ProviderAuthScheme;
 
-/// The request as text: method, address, headers in their order, and body.
-fn request_as_text(request: HardCodedPostRequest<'_>, user: &str) -> Option<String> {
+/// Formats a request as text, with its method, its URL, its headers in order, and its body.
+fn request_as_text(request: LoginOrStatusPostRequest<'_>, user: &str) -> Option<String> {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let client = Client::builder().tls_certs_only(std::iter::empty());
     let base = Url::parse("https://provider.example").unwrap();
@@ -23,20 +23,20 @@ fn request_as_text(request: HardCodedPostRequest<'_>, user: &str) -> Option<Stri
 }
 
 fn status_query_as_text(query: SignedStatusQuery, user: &str) -> Option<String> {
-    let inputs = StatusQueryInputs {
+    let inputs = SignedStatusQueryInputs {
         reference: InjectionSafeId::new("pay_7.a-1").unwrap(),
         created_at: "2025-11-30T20:00:00Z".parse().unwrap(),
         now: "2025-11-30T21:00:00Z".parse().unwrap(),
         nonce: InjectionSafeId::new("n0nce").unwrap(),
     };
-    request_as_text(HardCodedPostRequest::Status(query, &inputs), user)
+    request_as_text(LoginOrStatusPostRequest::Status(query, &inputs), user)
 }
 
 #[test]
 fn paypal_login_request_is_pinned() {
     assert_eq!(
         request_as_text(
-            HardCodedPostRequest::Login(TokenLoginKind::PayPal),
+            LoginOrStatusPostRequest::Login(TokenLoginKind::PayPal),
             "CLIENT"
         )
         .unwrap(),
@@ -51,7 +51,7 @@ fn paypal_login_request_is_pinned() {
 fn airwallex_login_request_is_pinned() {
     assert_eq!(
         request_as_text(
-            HardCodedPostRequest::Login(TokenLoginKind::Airwallex),
+            LoginOrStatusPostRequest::Login(TokenLoginKind::Airwallex),
             "CLIENT"
         )
         .unwrap(),
@@ -110,7 +110,7 @@ fn zalopay_status_query_is_pinned() {
 }
 
 #[test]
-fn no_input_can_inject_request_field() {
+fn no_input_can_inject_a_field_into_status_query() {
     let long = "x".repeat(101);
     for text in [
         "",

@@ -11,14 +11,14 @@ use payments::time::{Instant, Seconds};
 
 use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
 use crate::credentials::{REDACTION_PLACEHOLDER, sensitive_header_value};
-use crate::fixed::{HardCodedPostRequest, TokenLoginKind};
+use crate::fixed::{LoginOrStatusPostRequest, TokenLoginKind};
 use crate::json::Json;
 use crate::{answer, clock, read};
 
 /// A token is replaced this long before it expires.
 const TOKEN_REFRESH_MARGIN: Seconds = Seconds(60);
 
-/// The life of a token whose response does not state one.
+/// The lifetime that is assumed for a bearer token if the login response does not state one.
 const DEFAULT_TOKEN_LIFETIME: Seconds = Seconds(600);
 
 #[derive(Default)]
@@ -105,7 +105,7 @@ impl ReadOnlyHttpClient {
             return Ok(Ok(token));
         }
         let reply = self
-            .send_login_or_status_query(HardCodedPostRequest::Login(login))
+            .send_login_or_status_query(LoginOrStatusPostRequest::Login(login))
             .await?;
         if reply.status == 429 {
             return Ok(Err(reply));

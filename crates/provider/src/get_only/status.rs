@@ -11,7 +11,8 @@ use payments::time::{Instant, Seconds, age};
 
 use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
 use crate::fixed::{
-    HardCodedPostRequest, InjectionSafeId, SignedStatusQuery, StatusQueryInputs, vnpay_signature,
+    InjectionSafeId, LoginOrStatusPostRequest, SignedStatusQuery, SignedStatusQueryInputs,
+    vnpay_signature,
 };
 use crate::json::Json;
 use crate::{answer, clock};
@@ -42,12 +43,14 @@ const VNPAY_SIGNED_FIELDS: [&str; 15] = [
     "vnp_PromotionAmount",
 ];
 
-/// VNPay's recent responses with the start of their queries, by reference and creation time.
+/// The cache of VNPay's recent responses, each with the time at which its query started. The key is the payment's
+/// reference and creation time.
 pub(super) type VnPayResponseCache =
     Mutex<BTreeMap<(InjectionSafeId, Instant), (Instant, ProviderHttpResponse)>>;
 
 impl ReadOnlyHttpClient {
-    /// Asks about the payment that was created at `created_at` with this reference.
+    /// Sends a signed query to the provider for the status of the payment that has this reference and was created at
+    /// `created_at`.
     pub(super) async fn send_status_query(
         &self,
         query: SignedStatusQuery,
@@ -55,13 +58,13 @@ impl ReadOnlyHttpClient {
         created_at: Instant,
     ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let now = clock::now();
-        let inputs = StatusQueryInputs {
+        let inputs = SignedStatusQueryInputs {
             reference: InjectionSafeId::new(reference).ok_or(ProviderRequestError::NotSent)?,
             created_at,
             now,
-            nonce: nonce(now).ok_or(ProviderRequestError::NotSent)?,
+            nonce: generate_request_nonce(now).ok_or(ProviderRequestError::NotSent)?,
         };
-        let request = HardCodedPostRequest::Status(query, &inputs);
+        let request = LoginOrStatusPostRequest::Status(query, &inputs);
         let reply = self.send_login_or_status_query(request).await?;
         match query {
             SignedStatusQuery::VnPay => self.verify_vnpay_response(inputs, reply),
@@ -71,7 +74,7 @@ impl ReadOnlyHttpClient {
 
     fn verify_vnpay_response(
         &self,
-        inputs: StatusQueryInputs,
+        inputs: SignedStatusQueryInputs,
         reply: ProviderHttpResponse,
     ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let json = answer::parse_json_body(&reply).unwrap_or(Json::Null);
@@ -104,7 +107,7 @@ impl ReadOnlyHttpClient {
 }
 
 /// Returns 32 hexadecimal digits that no other request has. They need not be secret.
-fn nonce(now: Instant) -> Option<InjectionSafeId> {
+fn generate_request_nonce(now: Instant) -> Option<InjectionSafeId> {
     static NONCE_COUNTER: AtomicU64 = AtomicU64::new(0);
     let count = NONCE_COUNTER.fetch_add(1, Ordering::Relaxed);
     let digest = Sha256::digest(format!("{now:?} {} {count}", std::process::id()));

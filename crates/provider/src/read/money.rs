@@ -1,6 +1,6 @@
 //! Reads the amounts of a charge: what was asked for, captured and refunded.
 
-use payments::evidence::{ChargeAmounts, Class};
+use payments::evidence::{ChargeAmounts, ChargeStatusClass};
 use payments::money::{Currency, Money};
 
 use super::super::adapter::{Adapter, CustomerFeeHandling};
@@ -11,10 +11,10 @@ use super::read_id_or_status;
 /// The code of ISO 4217 for no currency.
 const NO_CURRENCY_CODE: &str = "XXX";
 
-/// Where a response does not state the fee, it is taken to be at most this fraction of the price.
+/// If a response does not state the provider's fee, the fee is assumed to be at most the price divided by this number.
 const MIN_PRICE_TO_FEE_RATIO: i64 = 5;
 
-/// The amounts in one response, in minor units of its currency.
+/// Reads the amounts of a charge from one provider response, in minor units of the charge's currency.
 struct ChargeAmountReader<'a> {
     adapter: &'a Adapter,
     fields: &'a ObjectFieldPointers,
@@ -39,8 +39,8 @@ impl<'a> ChargeAmountReader<'a> {
         })
     }
 
-    /// The amount at the first of these pointers that has a value.
-    fn first_amount_at<'p>(
+    /// Returns the amount, in minor units, at the first of these JSON pointers that has a value in the response.
+    fn read_first_present_amount<'p>(
         &self,
         at: impl IntoIterator<Item = &'p JsonPointer>,
     ) -> Result<Option<i64>, String> {
@@ -55,7 +55,7 @@ impl<'a> ChargeAmountReader<'a> {
 
     fn sum_of_extra_price_components(&self) -> Result<i64, String> {
         self.fields.added.iter().try_fold(0_i64, |sum, at| {
-            Ok(sum.saturating_add(self.first_amount_at([at])?.unwrap_or(0)))
+            Ok(sum.saturating_add(self.read_first_present_amount([at])?.unwrap_or(0)))
         })
     }
 
@@ -64,21 +64,22 @@ impl<'a> ChargeAmountReader<'a> {
         // Without fees, a provider may leave out the amount that it was asked for.
         let paid = self.fields.paid.iter();
         let paid = paid.filter(|_| self.adapter.fees == CustomerFeeHandling::InCaptured);
-        let amount = self.first_amount_at(self.fields.amount.iter().chain(paid))?;
+        let amount = self.read_first_present_amount(self.fields.amount.iter().chain(paid))?;
         let amount = amount.ok_or("the response has a charge without its amount")?;
         Ok(amount.saturating_add(self.sum_of_extra_price_components()?))
     }
 
-    /// The amount that the merchant asked for. A higher price belongs to an order that is paid in parts.
+    /// Returns the amount that the merchant requested with this charge. A price above the charge's total is ignored,
+    /// because it is the price of an order that is paid in parts.
     fn requested_amount(&self) -> Result<i64, String> {
         let total = self.total_amount()?;
         Ok(self
-            .first_amount_at(&self.fields.price)?
+            .read_first_present_amount(&self.fields.price)?
             .unwrap_or(total)
             .min(total))
     }
 
-    /// Reads a captured or refunded part of `whole`.
+    /// Reads the captured or refunded amount of a charge whose full amount is `whole`.
     fn captured_or_refunded_amount(
         &self,
         at: Option<&JsonPointer>,
@@ -87,23 +88,23 @@ impl<'a> ChargeAmountReader<'a> {
         match at.and_then(|at| self.json.value_at(at)) {
             // Some providers only say whether all of it was captured.
             Some(Json::Truth(all)) => Ok(Some(if *all { whole } else { 0 })),
-            Some(_) | None => self.first_amount_at(at),
+            Some(_) | None => self.read_first_present_amount(at),
         }
     }
 
-    /// Whether the provider's fee explains why the customer paid `taken`, which is more than `price`.
-    fn is_excess_explained_by_fee(&self, taken: i64, price: i64) -> Result<bool, String> {
+    /// Whether the provider's fee explains why the amount that the customer paid, `taken`, is more than `price`.
+    fn is_overpayment_explained_by_fee(&self, taken: i64, price: i64) -> Result<bool, String> {
         if self.adapter.fees == CustomerFeeHandling::Separate && self.fields.price.is_empty() {
             return Ok(false);
         }
         // A fee that is passed on may be rounded up by one unit.
-        let stated = self.first_amount_at(&self.fields.fee)?;
+        let stated = self.read_first_present_amount(&self.fields.fee)?;
         let most = stated.map_or(price / MIN_PRICE_TO_FEE_RATIO, |fee| fee.saturating_add(1));
         Ok(taken > price && taken.saturating_sub(price) <= most)
     }
 }
 
-pub fn read_requested_money(
+pub fn parse_requested_charge_amount(
     adapter: &Adapter,
     fields: &ObjectFieldPointers,
     json: &Json,
@@ -119,7 +120,7 @@ pub fn read_observed_money(
     adapter: &Adapter,
     object: &ProviderObjectKind,
     json: &Json,
-    class: Class,
+    class: ChargeStatusClass,
 ) -> Result<ChargeAmounts, String> {
     let fields = &object.fields;
     let money = ChargeAmountReader::from_response(adapter, fields, json)
@@ -141,7 +142,7 @@ pub fn read_observed_money(
 
 fn read_all_amounts(
     amounts: &ChargeAmountReader<'_>,
-    class: Class,
+    class: ChargeStatusClass,
 ) -> Result<ChargeAmounts, String> {
     let fields = amounts.fields;
     let (total, amount) = (amounts.total_amount()?, amounts.requested_amount()?);
@@ -154,13 +155,13 @@ fn read_all_amounts(
     let mut captured = captured.or(above_price);
     let mut refunded = amounts.captured_or_refunded_amount(fields.refunded.as_ref(), total)?;
     if let Some(taken) = captured
-        && amounts.is_excess_explained_by_fee(taken, amount)?
+        && amounts.is_overpayment_explained_by_fee(taken, amount)?
     {
         captured = Some(amount);
         refunded = refunded.map(|refunded| refunded.min(amount));
     }
     // The refunded amount may leave out the same parts as the charge's own.
-    if class == Class::Reversed
+    if class == ChargeStatusClass::Reversed
         && refunded == Some(total.saturating_sub(amounts.sum_of_extra_price_components()?))
     {
         refunded = Some(total);

@@ -13,19 +13,20 @@ use super::super::object::ProviderObjectKind;
 use super::timestamp_at_pointer;
 
 /// A refund that was made within this time of the capture is treated as part of that capture.
-const CAPTURE_REFUND_WINDOW: Seconds = Seconds(120);
+const MAX_HOLD_RELEASE_DELAY: Seconds = Seconds(120);
 
 /// Whether the refunded amount of a response includes the released, uncaptured part of an authorisation hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum HoldReleaseInRefunds {
+pub enum ReleasedHoldInRefundedAmount {
     NotCounted,
     Counted,
-    /// The first refund has exactly the released amount, and the time of the capture is not known.
+    /// The first refund is assumed to be the release of the hold: it has exactly the released amount, but the time of
+    /// the capture is not known.
     Assumed,
 }
 
-impl HoldReleaseInRefunds {
-    pub fn assumed_release_warning(self) -> Option<String> {
+impl ReleasedHoldInRefundedAmount {
+    pub fn warning_if_refund_taken_as_release(self) -> Option<String> {
         (self == Self::Assumed).then(|| {
             "A refund of exactly the uncaptured amount counts as the release of the hold, because \
              the time of the capture could not be read."
@@ -36,21 +37,21 @@ impl HoldReleaseInRefunds {
 
 /// Removes the released, uncaptured part of an authorisation hold from the refunded amount and from the list of
 /// refunds.
-pub fn subtract_released_hold(
+pub fn exclude_released_hold_from_refunds(
     adapter: &Adapter,
     object: &ProviderObjectKind,
     json: &Json,
     money: &mut ChargeAmounts,
     refunds: &mut Vec<Refund>,
-) -> HoldReleaseInRefunds {
+) -> ReleasedHoldInRefundedAmount {
     let (UncapturedAmountPolicy::CountsAsRefunded, Some(taken), Some(back)) =
         (adapter.uncaptured, money.captured, money.refunded)
     else {
-        return HoldReleaseInRefunds::NotCounted;
+        return ReleasedHoldInRefundedAmount::NotCounted;
     };
     let rest = money.amount.saturating_sub(taken);
     if rest <= 0 || back < rest {
-        return HoldReleaseInRefunds::NotCounted;
+        return ReleasedHoldInRefundedAmount::NotCounted;
     }
     let made = || {
         refunds
@@ -65,23 +66,23 @@ pub fn subtract_released_hold(
     });
     let in_full = object.fields.refunded_in_full.as_ref();
     let release = if back > taken {
-        HoldReleaseInRefunds::Counted
+        ReleasedHoldInRefundedAmount::Counted
     } else if in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)) {
-        HoldReleaseInRefunds::NotCounted
+        ReleasedHoldInRefundedAmount::NotCounted
     } else if !is_listed {
-        HoldReleaseInRefunds::Counted
+        ReleasedHoldInRefundedAmount::Counted
     } else if first.is_none() {
-        HoldReleaseInRefunds::NotCounted
+        ReleasedHoldInRefundedAmount::NotCounted
     } else {
         match first_at.zip(captured_at(adapter, object, json)) {
-            Some((at, capture)) if age(capture, at) > CAPTURE_REFUND_WINDOW => {
-                HoldReleaseInRefunds::NotCounted
+            Some((at, capture)) if age(capture, at) > MAX_HOLD_RELEASE_DELAY => {
+                ReleasedHoldInRefundedAmount::NotCounted
             }
-            Some(_) => HoldReleaseInRefunds::Counted,
-            None => HoldReleaseInRefunds::Assumed,
+            Some(_) => ReleasedHoldInRefundedAmount::Counted,
+            None => ReleasedHoldInRefundedAmount::Assumed,
         }
     };
-    if release != HoldReleaseInRefunds::NotCounted {
+    if release != ReleasedHoldInRefundedAmount::NotCounted {
         money.refunded = Some(back.saturating_sub(rest));
         if let Some(first) = first {
             refunds.remove(first);
@@ -90,7 +91,8 @@ pub fn subtract_released_hold(
     release
 }
 
-/// The time of the capture. A charge that shows no sign of a later capture was captured when it was paid.
+/// Returns the time at which a charge was captured. If the charge shows no sign of a delayed capture, the time at which
+/// it was paid is used.
 fn captured_at(
     adapter: &Adapter,
     object: &ProviderObjectKind,

@@ -11,9 +11,9 @@ mod stripe;
 
 use std::time::Duration;
 
-use payments::evidence::{Evidence, LookupOutcome, Observed};
+use payments::evidence::{Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 
 use provider::{Adapter, HttpProvider, ProviderRequestLimits, built_in_adapter, read_adapter};
 use server::Server;
@@ -43,8 +43,8 @@ fn open(adapter: Adapter, server: &Server) -> HttpProvider {
 }
 
 /// A record that carries every id.
-fn query() -> Query {
-    Query {
+fn query() -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         id: RecordId::new("shop-eu", "k1"),
         provider_ref: Some(ProviderRef::new("ch_1")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:k1")),
@@ -59,8 +59,8 @@ fn query() -> Query {
 }
 
 /// A record of which only the provider's id is known.
-fn only_ref() -> Query {
-    Query {
+fn only_ref() -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         provider_key: None,
         payment: None,
         order: None,
@@ -69,8 +69,8 @@ fn only_ref() -> Query {
 }
 
 /// A record whose provider call never came back.
-fn without_ref() -> Query {
-    Query {
+fn without_ref() -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         provider_ref: None,
         ..query()
     }
@@ -89,11 +89,11 @@ fn page(items: &[String], has_more: &str) -> String {
 
 const NO_SUCH_CHARGE: &str = r#"{"error":{"code":"charge_not_found"}}"#;
 
-async fn ask(adapter: Adapter, server: &Server, query: &Query) -> Evidence {
+async fn ask(adapter: Adapter, server: &Server, query: &ProviderLookUpQuery) -> Evidence {
     open(adapter, server).lookup(query).await
 }
 
-fn found(evidence: &Evidence) -> &[Observed] {
+fn found(evidence: &Evidence) -> &[ObservedCharge] {
     match &evidence.outcome {
         LookupOutcome::Found { observed, .. } => observed,
         other @ (LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) => {

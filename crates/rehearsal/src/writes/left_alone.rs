@@ -9,7 +9,7 @@ use super::{
     RehearsedOperation, describe_first_mismatch,
 };
 use crate::changes::ColumnChangeOnCompletion;
-use crate::history::{MappedTable, OperationRowKind, RehearsedRecoveryStep, TableColumn};
+use crate::history::{MappedTable, PaymentOperationRowKind, RehearsedRecoveryStep, TableColumn};
 use crate::report::{RehearsalDifference, RehearsalReportBuilder};
 use crate::value::{StoredTime, ValueMismatch, is_empty};
 
@@ -17,26 +17,26 @@ impl RecoveryStepRehearsal<'_> {
     pub(super) fn compare_unwritten_columns(
         &self,
         planned: &PlannedRecoveryWrites,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         table: &MappedTable,
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
         // The order of a declined payment is usually cancelled much later, or paid in another way.
-        if part == OperationRowKind::Order && self.step == RehearsedRecoveryStep::Fail {
+        if part == PaymentOperationRowKind::Order && self.step == RehearsedRecoveryStep::Fail {
             return;
         }
-        let is_inserted =
-            part == OperationRowKind::Payment && self.history.inserts_payment_row_on_completion();
+        let is_inserted = part == PaymentOperationRowKind::Payment
+            && self.history.inserts_payment_row_on_completion();
         let row = planned.rows.iter().find(|row| match row.target {
             PlannedWriteTarget::Update(own) => own == part,
-            PlannedWriteTarget::InsertPayment => part == OperationRowKind::Payment,
+            PlannedWriteTarget::InsertPayment => part == PaymentOperationRowKind::Payment,
             PlannedWriteTarget::Insert(_) => false,
         });
         if is_inserted && row.is_none() {
             let was_written: Vec<bool> = self
                 .cases
                 .iter()
-                .map(|case| case.operation.row_showing_outcome(part).is_some())
+                .map(|case| case.operation.row_as_written_for_outcome(part).is_some())
                 .collect();
             return self.report_insert_missing_from_resume(
                 planned,
@@ -66,7 +66,7 @@ impl RecoveryStepRehearsal<'_> {
                 .filter_map(|case| {
                     let theirs = case
                         .operation
-                        .row_showing_outcome(part)?
+                        .row_as_written_for_outcome(part)?
                         .get(&column.name)?;
                     let mismatch = if is_inserted {
                         case.default_value_mismatch(column, theirs)
@@ -77,9 +77,9 @@ impl RecoveryStepRehearsal<'_> {
                 })
                 .collect();
             // An optional column of a new row, or a time that only some rows had changed, is not the service's last write.
-            let needs_majority = is_inserted || !change.is_confirmed_by_sampled_rows();
+            let needs_majority = is_inserted || !change.is_known_to_be_written();
             if !needs_majority || mismatches.len() * 10 >= self.cases.len() * 9 {
-                self.report_unwritten_column(
+                self.report_column_only_service_writes(
                     row.map_or(planned.line, |row| row.line),
                     part,
                     table,
@@ -102,7 +102,7 @@ impl RecoveryStepRehearsal<'_> {
     fn unwritten_column_mismatch(
         &self,
         case: &RehearsedOperation<'_>,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         table: &MappedTable,
         column: &TableColumn,
         theirs: &Value,
@@ -114,9 +114,9 @@ impl RecoveryStepRehearsal<'_> {
                 .find(|other| other.role.as_deref() == Some("created_at"))?;
             let ours = case
                 .operation
-                .row_showing_outcome(part)?
+                .row_as_written_for_outcome(part)?
                 .get(&created.name)?;
-            let time = |value| Some(StoredTime::from_stored_value(value, case.finished_at)?.at);
+            let time = |value| Some(StoredTime::parse_from_json_value(value, case.finished_at)?.at);
             let was_touched = (time(theirs)? - time(ours)?).num_milliseconds() > 100;
             return was_touched.then(|| ValueMismatch {
                 path: Vec::new(),
@@ -125,14 +125,15 @@ impl RecoveryStepRehearsal<'_> {
             });
         }
         let change = self.changes.for_column(part, &column.name);
-        let before = change.value_before_change(theirs, case.operation.detail.record.created_at);
-        case.value_comparer().first_mismatch(&before, theirs)
+        let before =
+            change.value_before_completion(theirs, case.operation.detail.record.created_at);
+        case.value_comparer().find_first_mismatch(&before, theirs)
     }
 
-    fn report_unwritten_column(
+    fn report_column_only_service_writes(
         &self,
         line: usize,
-        part: OperationRowKind,
+        part: PaymentOperationRowKind,
         table: &MappedTable,
         column: &str,
         mismatches: &ColumnMismatches<'_, '_>,
@@ -160,9 +161,9 @@ impl RecoveryStepRehearsal<'_> {
             fix: format!(
                 "{}: set {column} in {} = {{ … }}{unless}.",
                 self.history.config_location(line),
-                part.relation_name()
+                part.mapped_table_config_name()
             ),
-            ..self.new_difference(&table.name, Some(column))
+            ..self.new_difference_for_table(&table.name, Some(column))
         };
         tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
@@ -195,15 +196,15 @@ impl RecoveryStepRehearsal<'_> {
                 "{}: add insert.{table} = {{ … }}, unless one of your triggers writes that row.",
                 self.history.config_location(planned.line)
             ),
-            ..self.new_difference(table, Some("*"))
+            ..self.new_difference_for_table(table, Some("*"))
         };
         tally.add_difference(with_row.iter().map(|case| case.nth), difference);
     }
 }
 
 impl RehearsedOperation<'_> {
-    /// Compares the service's value with the default of a column that a new row does not set. A default that the server
-    /// computes matches any value.
+    /// Compares the value that the service wrote to a column with the default that the column would get in a row
+    /// inserted by a resume. A default that the database server computes matches any value.
     fn default_value_mismatch(
         &self,
         column: &TableColumn,
@@ -214,6 +215,6 @@ impl RehearsedOperation<'_> {
             None if is_empty(theirs) => return None,
             None => Value::Null,
         };
-        self.value_comparer().first_mismatch(&ours, theirs)
+        self.value_comparer().find_first_mismatch(&ours, theirs)
     }
 }

@@ -2,17 +2,17 @@
 
 use serde_json::Value;
 
-use crate::history::{OperationRowKind, Row};
+use crate::history::{PaymentOperationRowKind, SampledRow};
 
-/// The values that one recovery step of the `[finish]` configuration would write for the rehearsed operations, in their
-/// order.
+/// The values that one recovery step of the `[finish]` configuration would write for each rehearsed payment operation,
+/// in the order of those operations.
 #[derive(Debug, Clone, Default)]
 pub struct PlannedRecoveryWrites {
     /// The line number of the recovery step's section in the configuration.
     pub line: usize,
     pub rows: Vec<PlannedRow>,
-    /// The mapped tables, such as the outbox, into which this recovery step inserts nothing. Each has one flag per
-    /// operation that says whether the service wrote a row about that operation's outcome.
+    /// The mapped tables, such as the outbox, into which this recovery step inserts no row. Each comes with one flag
+    /// per rehearsed payment, which is true if the service itself inserted a row about that payment's outcome.
     pub omitted: Vec<(String, Vec<bool>)>,
 }
 
@@ -21,23 +21,24 @@ pub struct PlannedRow {
     pub target: PlannedWriteTarget,
     pub table: String,
     pub line: usize,
-    pub columns: Vec<PlannedColumn>,
+    pub columns: Vec<ColumnValuesToWrite>,
 }
 
 #[derive(Debug, Clone)]
 pub enum PlannedWriteTarget {
-    Update(OperationRowKind),
+    Update(PaymentOperationRowKind),
     InsertPayment,
-    /// The resume inserts a new row. The value holds the rows that the service wrote for each operation, or the reason
-    /// why they were not read.
-    Insert(Result<Vec<Vec<Row>>, String>),
+    /// The resume inserts a new row. The variant holds, for comparison, the rows that the service itself wrote for each
+    /// payment operation, or the reason why they were not read.
+    Insert(Result<Vec<Vec<SampledRow>>, String>),
 }
 
 #[derive(Debug, Clone)]
-pub struct PlannedColumn {
+pub struct ColumnValuesToWrite {
     pub name: String,
     pub nature: PlannedValueKind,
-    /// The value for each rehearsed operation, or the database server's reason for computing none.
+    /// The value that a resume would write to the column for each rehearsed payment operation, or the database error if
+    /// the values could not be computed.
     pub values: Result<Vec<Value>, String>,
 }
 
@@ -45,7 +46,7 @@ pub struct PlannedColumn {
 pub enum PlannedValueKind {
     Exact,
     HasGeneratedId,
-    /// The value depends on the charge's id or on the provider's reason.
+    /// The column's value depends on the charge's id or on the failure reason that the provider gives.
     NeedsCharge,
     /// The value describes the resume itself, such as its operator or an incremented attempt count.
     AboutResume,

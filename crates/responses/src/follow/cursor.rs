@@ -11,7 +11,7 @@ use super::LogFollowError;
 use crate::split::LineSplitter;
 use crate::tally::LogResponseCounter;
 
-/// The most bytes that one call reads.
+/// The maximum number of bytes that are read from the log file at a time.
 pub(super) const READ_CHUNK_BYTES: u64 = 1024 * 1024;
 
 /// How many bytes are compared to recognise a file's content.
@@ -20,10 +20,11 @@ const FINGERPRINT_BYTES: u64 = 1024;
 #[derive(Debug)]
 pub(super) struct LogFileCursor {
     file: File,
-    /// The device and the inode.
+    /// The device and inode numbers that identify the open log file.
     identity: (u64, u64),
     offset: u64,
-    /// The bytes just before `offset`, as they were when they were read.
+    /// A copy of the bytes of the log file just before `offset`, taken when they were read. Comparing it with the file
+    /// reveals a truncation.
     last_bytes: Vec<u8>,
     splitter: LineSplitter,
     idle_since: Option<Instant>,
@@ -51,7 +52,8 @@ impl LogFileCursor {
         &self.file
     }
 
-    /// Continues with the first line that begins after `offset`, or at the start for 0.
+    /// Moves the read position to the first log line that begins after the byte `offset`. If `offset` is 0, the file is
+    /// read from its start.
     pub(super) fn skip_to(&mut self, offset: u64) {
         if offset > 0 {
             self.offset = offset;
@@ -99,7 +101,8 @@ impl LogFileCursor {
     /// Whether the file was truncated. It compares content, because the file may already have grown
     /// past our offset again.
     pub(super) fn was_truncated(&self) -> bool {
-        self.matches_last_bytes(&self.file).is_ok_and(|same| !same)
+        self.file_still_has_last_read_bytes(&self.file)
+            .is_ok_and(|same| !same)
     }
 
     /// Moves this read position to the first of the given files that is a copy of the log content already read.
@@ -107,7 +110,10 @@ impl LogFileCursor {
         self,
         mut copies: impl Iterator<Item = Self>,
     ) -> Option<Self> {
-        let copy = copies.find(|copy| self.matches_last_bytes(&copy.file).unwrap_or(false))?;
+        let copy = copies.find(|copy| {
+            self.file_still_has_last_read_bytes(&copy.file)
+                .unwrap_or(false)
+        })?;
         Some(Self {
             file: copy.file,
             identity: copy.identity,
@@ -123,7 +129,7 @@ impl LogFileCursor {
         start_of(other).starts_with(&start_of(self))
     }
 
-    fn matches_last_bytes(&self, file: &File) -> io::Result<bool> {
+    fn file_still_has_last_read_bytes(&self, file: &File) -> io::Result<bool> {
         let length = byte_length(&self.last_bytes);
         Ok(
             read_bytes_at_offset(file, self.offset.saturating_sub(length), length)?

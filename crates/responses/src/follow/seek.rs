@@ -12,12 +12,13 @@ use crate::line::{AccessLogParser, ParsedLogLine};
 use crate::split::LineSplitter;
 
 /// The number of bytes that one probe of the binary search through the log file reads.
-const SEARCH_BLOCK_BYTES: u64 = 64 * 1024;
+const BINARY_SEARCH_READ_BYTES: u64 = 64 * 1024;
 
 /// The most log bytes that are read for the charts. The last five minutes are read whatever their size.
 pub const MAX_HISTORY_BYTES: u64 = 64 * 1024 * 1024;
 
-/// How far lines may be out of order. Some servers log a request with the time when it began.
+/// The time by which the timestamps of access log lines may be out of order. Some servers log a request with the time
+/// when it began.
 const OUT_OF_ORDER_TOLERANCE: Seconds = Seconds(120);
 
 /// Returns the offset from which the file must be read.
@@ -42,14 +43,20 @@ pub(super) fn find_log_start_offset(
         return Ok(hour);
     }
     // The search is unreliable if the newest lines have no readable time.
-    if newest_time_in_block(file, length.saturating_sub(SEARCH_BLOCK_BYTES), parser, now)?.is_none()
+    if newest_time_in_block(
+        file,
+        length.saturating_sub(BINARY_SEARCH_READ_BYTES),
+        parser,
+        now,
+    )?
+    .is_none()
     {
         return Ok(limit);
     }
     Ok(search(ResponseCountsPerMinute::RECENT_WINDOW)?.min(limit))
 }
 
-/// Returns an offset before which all lines are older than `since`.
+/// Binary-searches the log file, and returns a byte offset before which all lines are older than `since`.
 fn bisect_by_line_time(
     file: &File,
     length: u64,
@@ -59,7 +66,7 @@ fn bisect_by_line_time(
 ) -> io::Result<u64> {
     let mut low = 0;
     let mut high = length;
-    while high - low > SEARCH_BLOCK_BYTES {
+    while high - low > BINARY_SEARCH_READ_BYTES {
         let middle = low.midpoint(high);
         // A block without a readable time moves the search backwards, because reading too much is
         // harmless.
@@ -82,7 +89,7 @@ fn newest_time_in_block(
 ) -> io::Result<Option<Instant>> {
     let mut newest = None;
     LineSplitter::starting_mid_line().push(
-        &read_bytes_at_offset(file, offset, SEARCH_BLOCK_BYTES)?,
+        &read_bytes_at_offset(file, offset, BINARY_SEARCH_READ_BYTES)?,
         |line| {
             if let Ok(ParsedLogLine::Response(response)) = parser.parse(line, now) {
                 newest = newest.max(Some(response.at));

@@ -4,8 +4,8 @@
 //! the user agent, which a client chooses freely, cannot supply a status.
 
 use super::{
-    AssumedTimeZone, LogLineError, ParsedLogLine, Response, parse_http_status, request_path,
-    split_request_line, time, truncate_field_value,
+    AssumedTimeZone, LogLineError, LoggedHttpResponse, ParsedLogLine, parse_http_status,
+    request_path, split_request_line, time, truncate_field_value,
 };
 
 pub(super) fn parse_combined_line(
@@ -33,7 +33,7 @@ fn parse_response(
     // A request that is not HTTP, such as a TLS handshake on a plain port, matches no filter.
     let (method, target) =
         split_request_line(request).unwrap_or((crate::MISSING_VALUE_PLACEHOLDER, ""));
-    Ok(ParsedLogLine::Response(Response {
+    Ok(ParsedLogLine::Response(LoggedHttpResponse {
         at: time::parse_log_time(stamp, zone)?,
         status,
         method: Some(truncate_field_value(method)),

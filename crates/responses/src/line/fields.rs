@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use payments::time::Instant;
 
-use super::{AccessLogParser, LogLineError, ParsedLogLine, Response};
+use super::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
 use super::{parse_http_status, request_path, split_request_line, time, truncate_field_value};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
@@ -34,7 +34,7 @@ impl AccessLogField {
         Self::Replayed,
     ];
 
-    /// The key in `[responses.fields]`.
+    /// Returns the name of this field's key in the configuration section `[responses.fields]`.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -169,7 +169,7 @@ pub(super) fn parse_structured_log_fields(
             .iter()
             .any(|yes| flag.eq_ignore_ascii_case(yes))
     });
-    Ok(ParsedLogLine::Response(Response {
+    Ok(ParsedLogLine::Response(LoggedHttpResponse {
         at: read_log_line_time(record, prefix, parser)?,
         status,
         method: method.as_deref().map(truncate_field_value),

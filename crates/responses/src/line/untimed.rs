@@ -5,8 +5,8 @@
 //! a status.
 
 use super::{
-    AssumedTimeZone, LogLineError, ParsedLogLine, Response, parse_http_status, request_path, time,
-    truncate_field_value,
+    AssumedTimeZone, LogLineError, LoggedHttpResponse, ParsedLogLine, parse_http_status,
+    request_path, time, truncate_field_value,
 };
 
 /// The levels with which uvicorn begins its own messages.
@@ -38,7 +38,7 @@ pub(super) fn parse_uvicorn_or_morgan_line(
         let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
         let status = parse_http_status(status).filter(|_| is_method)?;
         let response = |at| {
-            ParsedLogLine::Response(Response {
+            ParsedLogLine::Response(LoggedHttpResponse {
                 at,
                 status,
                 method: Some(truncate_field_value(method)),

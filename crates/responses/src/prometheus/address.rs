@@ -28,9 +28,9 @@ pub enum AddressError {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Address(Url);
+pub struct PrometheusServerUrl(Url);
 
-impl Address {
+impl PrometheusServerUrl {
     pub fn parse(text: &str, plain_http: PlainHttpPolicy) -> Result<Self, AddressError> {
         let url = Url::parse(text).map_err(|_| AddressError::Malformed)?;
         if !["http", "https"].contains(&url.scheme()) {
@@ -70,7 +70,7 @@ impl Address {
     }
 }
 
-impl fmt::Display for Address {
+impl fmt::Display for PrometheusServerUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0.as_str().trim_end_matches('/'))
     }

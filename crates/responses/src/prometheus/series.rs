@@ -7,19 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use monitor::snapshot::RejectedClient;
 use payments::ids::Scope;
-use payments::rates::{HttpResponseDataSource, ResponseCounts, ResponseCountsPerMinute};
+use payments::rates::{HttpResponseCountOrigin, ResponseCounts, ResponseCountsPerMinute};
 use payments::time::{Instant, Seconds};
 use serde::Deserialize;
 
-use super::{MetricValueKind, Query, QueryError};
+use super::{MetricValueKind, PrometheusQuery, QueryError};
 use crate::line::{parse_http_status, truncate_field_value};
 use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, REJECTED_CLIENTS_WINDOW};
 
 /// The seconds between two samples of the range query.
 pub(super) const QUERY_STEP_SECONDS: i64 = 60;
 
-/// A minute's counts are timestamped this long before the minute ends. The five-minute window then
-/// holds exactly five minutes of counts, even if the database's clock differs slightly from ours.
+/// The response counts of each minute get a timestamp this long before the end of that minute. The five-minute window
+/// then holds exactly five minutes of counts, even if the database's clock differs slightly from ours.
 const MINUTE_COUNT_TIMESTAMP_OFFSET: Seconds = Seconds(15);
 
 const STATUS_LABELS: [&str; 7] = [
@@ -52,7 +52,7 @@ impl Series {
             .find_map(|name| self.metric.get(*name).map(String::as_str))
     }
 
-    fn http_status(&self, query: &Query) -> Result<u16, QueryError> {
+    fn http_status_from_labels(&self, query: &PrometheusQuery) -> Result<u16, QueryError> {
         let of_label = |name: &str| parse_http_status(self.metric.get(name)?);
         // Envoy and Istio count a request that got no response under the status 0.
         let has_no_response = |name: &str| self.metric.get(name).is_some_and(|code| code == "0");
@@ -67,8 +67,8 @@ impl Series {
         })
     }
 
-    /// The process that the series was scraped from.
-    fn scrape_target(&self) -> [Option<&str>; 3] {
+    /// Returns the `job`, `instance` and `pod` labels, which identify the process that the series was scraped from.
+    fn scrape_target_labels(&self) -> [Option<&str>; 3] {
         ["job", "instance", "pod"].map(|name| self.first_label_value(&[name]))
     }
 
@@ -83,7 +83,11 @@ impl Series {
         samples.ok_or(QueryError::NotCounts)
     }
 
-    fn build_rejected_client(&self, counts: ResponseCounts, last_at: Instant) -> RejectedClient {
+    fn rejected_client_from_labels(
+        &self,
+        counts: ResponseCounts,
+        last_at: Instant,
+    ) -> RejectedClient {
         let route = self
             .first_label_value(&ROUTE_LABELS)
             .unwrap_or(MISSING_VALUE_PLACEHOLDER);
@@ -107,7 +111,7 @@ impl Series {
 
 pub(super) fn count_responses_in_series(
     all: &[Series],
-    query: &Query,
+    query: &PrometheusQuery,
     name: &str,
     now: Instant,
 ) -> Result<HttpResponseCounts, QueryError> {
@@ -117,7 +121,7 @@ pub(super) fn count_responses_in_series(
         .collect::<Result<_, _>>()?;
     let mut scraped: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
     for (series, samples) in all.iter().zip(&samples) {
-        let times = scraped.entry(series.scrape_target()).or_default();
+        let times = scraped.entry(series.scrape_target_labels()).or_default();
         times.extend(samples.keys());
     }
     let known_since = start_of_continuous_samples(&samples, query.values, now)?;
@@ -126,26 +130,29 @@ pub(super) fn count_responses_in_series(
     for (series, samples) in all.iter().zip(&samples) {
         let status = query
             .key_in_use
-            .normalized_status(series.http_status(query)?);
+            .status_code_for_counting(series.http_status_from_labels(query)?);
         let per_minute = match query.values {
             MetricValueKind::Counter => {
-                counter_increases_per_minute(samples, scraped.get(&series.scrape_target()))
+                counter_increases_per_minute(samples, scraped.get(&series.scrape_target_labels()))
             }
             MetricValueKind::PerSecond => scale_samples(samples, 60.0),
             MetricValueKind::PerMinute => scale_samples(samples, 1.0),
         };
         for (end, count) in round_to_whole_counts(&per_minute) {
-            let counts = ResponseCounts::with_status(status, count);
+            let counts = ResponseCounts::from_status_and_count(status, count);
             minutes.push((MINUTE_COUNT_TIMESTAMP_OFFSET.before(end), counts));
             if counts.conflict.max(counts.mismatch) > 0 && end > REJECTED_CLIENTS_WINDOW.before(now)
             {
-                add_rejected_client(&mut offenders, series.build_rejected_client(counts, end));
+                add_rejected_client(
+                    &mut offenders,
+                    series.rejected_client_from_labels(counts, end),
+                );
             }
         }
     }
     let mut rates = ResponseCountsPerMinute::from_per_second_counts(minutes, now);
     rates.known_since = Some(known_since);
-    rates.origin = Some(HttpResponseDataSource {
+    rates.origin = Some(HttpResponseCountOrigin {
         name: name.to_owned(),
         lines: None,
     });
@@ -166,7 +173,7 @@ fn add_rejected_client(all: &mut BTreeMap<(Scope, String), RejectedClient>, more
         .or_insert(more);
 }
 
-/// Returns the start of the unbroken run of samples that reaches the present.
+/// Returns the earliest time from which the Prometheus samples continue without a gap up to the present.
 fn start_of_continuous_samples(
     all: &[Samples],
     values: MetricValueKind,
@@ -190,7 +197,8 @@ fn start_of_continuous_samples(
     Instant::from_timestamp(since, 0).ok_or(QueryError::NotCounts)
 }
 
-/// The growth of a counter in each minute. `scraped` holds the times when its process was seen.
+/// Returns how much a Prometheus counter grew in each minute. `scraped` holds the times at which Prometheus scraped the
+/// process that exports the counter.
 fn counter_increases_per_minute(samples: &Samples, scraped: Option<&BTreeSet<i64>>) -> Samples {
     let mut previous: Option<f64> = None;
     let mut increases = Samples::new();

@@ -4,7 +4,8 @@ use payments::time::Seconds;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 use responses::line::{
-    AccessLogField, AccessLogFormat, AccessLogParser, LogLineError, ParsedLogLine, Response,
+    AccessLogField, AccessLogFormat, AccessLogParser, LogLineError, LoggedHttpResponse,
+    ParsedLogLine,
 };
 use responses::split::{LineSplitter, MAX_LINE_BYTES, RawLine};
 use serde_json::json;
@@ -16,7 +17,7 @@ fn parse_with(parser: &AccessLogParser, text: &str) -> Result<ParsedLogLine, Log
 }
 
 #[track_caller]
-fn response_with(parser: &AccessLogParser, text: &str) -> Response {
+fn response_with(parser: &AccessLogParser, text: &str) -> LoggedHttpResponse {
     match parse_with(parser, text) {
         Ok(ParsedLogLine::Response(response)) => response,
         other => panic!("{other:?} for {text}"),
@@ -24,7 +25,7 @@ fn response_with(parser: &AccessLogParser, text: &str) -> Response {
 }
 
 #[track_caller]
-fn response(text: &str) -> Response {
+fn response(text: &str) -> LoggedHttpResponse {
     response_with(&AccessLogParser::default(), text)
 }
 

@@ -7,7 +7,8 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use responses::HttpResponseCounts;
 use responses::prometheus::{
-    Address, MetricValueKind, PlainHttpPolicy, PrometheusClient, Query, QueryError,
+    MetricValueKind, PlainHttpPolicy, PrometheusClient, PrometheusQuery, PrometheusServerUrl,
+    QueryError,
 };
 use serde_json::{Value, json};
 
@@ -24,8 +25,8 @@ async fn ask(
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/prom/", listener.local_addr().unwrap());
     tokio::spawn(async move { axum::serve(listener, router).await });
-    let query = Query {
-        address: Address::parse(&url, PlainHttpPolicy::LoopbackOnly).unwrap(),
+    let query = PrometheusQuery {
+        address: PrometheusServerUrl::parse(&url, PlainHttpPolicy::LoopbackOnly).unwrap(),
         expression: "http_requests_total".to_owned(),
         values,
         status_label: None,

@@ -53,9 +53,9 @@ fn parse_section_footer(record: &[&str]) -> Result<ParsedReportRecord, String> {
     }))
 }
 
-/// Returns the first fields of a record in PayPal's own order. A footer has no column names, so a
-/// spreadsheet that reorders the columns moves its values with them.
-fn first_fields_in_paypal_order<'r>(row: &Row<'r>) -> Vec<&'r str> {
+/// Returns the first fields of a report row in PayPal's original column order. A footer row has no column names of its
+/// own, so its values move along when a spreadsheet reorders the columns.
+fn leading_fields_in_standard_order<'r>(row: &Row<'r>) -> Vec<&'r str> {
     const LEADING_COLUMNS: [&str; 4] =
         ["CH", "Transaction ID", "Invoice ID", "PayPal Reference ID"];
     // In a workbook the table need not begin in the first column.
@@ -73,7 +73,7 @@ fn first_fields_in_paypal_order<'r>(row: &Row<'r>) -> Vec<&'r str> {
 }
 
 fn parse_paypal_row(row: &Row<'_>) -> Result<ParsedReportRecord, String> {
-    let record = first_fields_in_paypal_order(row);
+    let record = leading_fields_in_standard_order(row);
     let field = |nth: usize| record.get(nth).copied().unwrap_or_default();
     match field(0).to_ascii_uppercase().as_str() {
         "SB" => {}
@@ -146,8 +146,8 @@ fn parse_paypal_row(row: &Row<'_>) -> Result<ParsedReportRecord, String> {
     }))
 }
 
-/// Classifies an event code by its group. Only reversals that return a customer's payment are
-/// refunds.
+/// Classifies a PayPal transaction event code by its group, such as `T00`. Of the reversal codes, only those that
+/// return a customer's payment count as refunds.
 fn classify_event_code(code: &str) -> Result<LineKind, String> {
     let digits = code.strip_prefix('T').filter(|digits| digits.len() == 4);
     let is_code = digits.is_some_and(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));

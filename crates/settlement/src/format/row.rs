@@ -18,7 +18,7 @@ pub(crate) fn normalize_column_or_type_name(text: &str) -> String {
         .collect()
 }
 
-/// The header row.
+/// The column names in the header row of a settlement report.
 pub(crate) struct HeaderColumns {
     names: Vec<String>,
     keys: Vec<String>,
@@ -55,7 +55,8 @@ impl HeaderColumns {
         })
     }
 
-    /// Returns the first filled field among columns that mean the same, or an empty text.
+    /// Returns the first non-empty field among the columns in `names`, which are alternative names for the same value.
+    /// Returns an empty string if there is none.
     pub(crate) fn first_non_empty_field<'f>(
         &self,
         fields: &'f [String],
@@ -77,7 +78,8 @@ pub(crate) struct ReportValueFormats {
     pub other_types: Vec<String>,
 }
 
-/// A table of transaction types as the provider spells them, separated by spaces, and what they mean.
+/// A table that gives the meaning of a provider's transaction types. Each entry lists types as the provider spells
+/// them, separated by spaces.
 pub(super) type TransactionTypeTable = [(&'static str, LineKind, Option<PartialChargeKind>)];
 
 pub(crate) struct Row<'r> {
@@ -92,7 +94,8 @@ impl<'r> Row<'r> {
         self.first_non_empty_field(&[name])
     }
 
-    /// Returns the first filled field among columns that mean the same.
+    /// Returns this row's first non-empty field among the columns in `names`, which are alternative names for the same
+    /// value.
     pub(crate) fn first_non_empty_field(&self, names: &[&'static str]) -> &'r str {
         self.columns.first_non_empty_field(self.fields, names)
     }
@@ -104,7 +107,8 @@ impl<'r> Row<'r> {
             .map(str::to_owned)
     }
 
-    /// Returns every filled field with the [`normalize_column_or_type_name`] of its column.
+    /// Returns the column name and value of every non-empty field. The names are normalised by
+    /// [`normalize_column_or_type_name`].
     pub(super) fn non_empty_fields(&self) -> impl Iterator<Item = (&'r str, &'r str)> {
         let keys = self.columns.keys.iter().map(String::as_str);
         keys.zip(self.fields.iter().map(String::as_str))

@@ -3,14 +3,15 @@
 
 use super::{SETTLEMENT_REPORT_FORMATS, SettlementReportFormat, header_has_column};
 
-/// A report that is not a settlement report.
+/// A provider's report of another kind, which a user may have downloaded in place of the settlement report.
 struct NonSettlementReport {
-    /// The name of the same provider's settlement format, if there is one.
+    /// The name of the settlement report format of the provider that issues this kind of report, if there is such a
+    /// format.
     of: &'static str,
-    /// The provider's name for the report.
+    /// The name that the provider gives to this kind of report.
     what: &'static str,
-    /// The headings that this report has and the settlement report lacks. Each is listed under all its names, in the
-    /// languages in which the report can be downloaded.
+    /// The column headings that identify this kind of report, because the settlement report lacks them. Each heading is
+    /// listed in all the languages in which the report can be downloaded.
     headings: &'static [&'static [&'static str]],
 }
 
@@ -38,8 +39,8 @@ const NON_SETTLEMENT_REPORTS: &[NonSettlementReport] = &[
     NonSettlementReport { of: "", what: "a report of Square", headings: &[&["Gross Sales"], &["Net Total"]] },
 ];
 
-/// Names the report that has these headings and says what to do, if it is known and is not the
-/// requested one.
+/// Returns an error message if the column headings are those of a known kind of report other than the requested one.
+/// The message names that report and says what to do instead.
 pub(crate) fn describe_wrong_report(
     names: &[String],
     asked: &SettlementReportFormat,

@@ -53,7 +53,8 @@ const FEE_COLUMNS: &[&str] = &["fee", "fees"];
 const SETTLEMENT_CURRENCY_COLUMNS: &[&str] = &["Converted Currency", "currency"];
 const CATEGORY_COLUMNS: &[&str] = &["reporting_category", "type"];
 
-/// Categories of the reports, and the types of the older balance history.
+/// Maps the categories in Stripe's reports, and the transaction types in its older balance history, to kinds of
+/// settlement line.
 const TRANSACTION_TYPES: &TransactionTypeTable = &[
     ("charge payment", LineKind::Charge, None),
     (

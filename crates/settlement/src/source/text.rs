@@ -9,8 +9,8 @@ use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::{
-    EncodingCertainty, MAX_FILE_BYTES, MAX_RECORD_BYTES, Record, RecordCallback, RecordTerminator,
-    clean_field_text, reject_unsupported_file_type,
+    EncodingCertainty, MAX_FILE_BYTES, MAX_RECORD_BYTES, RawReportRecord, RecordCallback,
+    RecordTerminator, clean_field_text, reject_unsupported_file_type,
 };
 use crate::error::BadReport;
 use crate::format::SettlementReportFormat;
@@ -62,8 +62,8 @@ fn detect_utf_16_without_bom(start: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-/// Returns the delimiter that gives a record with the most required columns, and then with the
-/// most fields. A first line such as `sep=;` is therefore just a title.
+/// Detects the field delimiter of a report, by choosing the one that yields a row with the most required columns, and
+/// then with the most fields. A first line such as `sep=;` gets no special treatment.
 fn detect_delimiter(start: &[u8], format: &SettlementReportFormat) -> u8 {
     let score = |delimiter: &u8| {
         let mut records = DelimitedRecordReader::new(start, *delimiter);
@@ -94,7 +94,7 @@ struct DelimitedRecordReader<R> {
     bytes: Bytes<R>,
     delimiter: u8,
     line: u64,
-    /// The previous byte, to count CR LF as one line end.
+    /// The last byte that was read. It is kept so that CR LF counts as one line ending.
     previous: u8,
     bytes_read: u64,
 }
@@ -133,8 +133,8 @@ impl<R: BufRead> DelimitedRecordReader<R> {
         Ok(None)
     }
 
-    fn next_record(&mut self) -> Result<Option<Record>, BadReport> {
-        let mut record = Record {
+    fn next_record(&mut self) -> Result<Option<RawReportRecord>, BadReport> {
+        let mut record = RawReportRecord {
             line: self.line,
             fields: Vec::new(),
             delimiter: Some(char::from(self.delimiter)),
@@ -207,7 +207,7 @@ fn unclosed_quote_error(line: u64) -> BadReport {
     )
 }
 
-impl Record {
+impl RawReportRecord {
     fn push_field(&mut self, field: &[u8]) {
         if let Ok(text) = str::from_utf8(field) {
             self.fields.push(clean_field_text(text));

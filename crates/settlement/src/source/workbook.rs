@@ -7,12 +7,15 @@ use std::ops::ControlFlow;
 use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxError};
 use zip::ZipArchive;
 
-use super::{EncodingCertainty, Record, RecordCallback, RecordTerminator, clean_field_text};
+use super::{
+    EncodingCertainty, RawReportRecord, RecordCallback, RecordTerminator, clean_field_text,
+};
 use crate::error::BadReport;
 use crate::format::SettlementReportFormat;
 use crate::table::MAX_RECORDS_BEFORE_HEADER;
 
-/// The largest workbook after unpacking, in bytes. Its table of texts is held in memory.
+/// The maximum size of an Excel workbook after unpacking, in bytes. It is limited because the workbook's shared string
+/// table is held in memory.
 pub const MAX_WORKBOOK_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The maximum number of worksheet columns that are read. Cells further to the right are ignored.
@@ -92,12 +95,12 @@ pub(super) fn read_workbook_records(
 fn read_sheet(
     workbook: &mut Workbook,
     sheet: &str,
-    each: &mut dyn FnMut(Record) -> Result<ControlFlow<()>, BadReport>,
+    each: &mut dyn FnMut(RawReportRecord) -> Result<ControlFlow<()>, BadReport>,
 ) -> Result<(), BadReport> {
     let mut cells = workbook
         .worksheet_cells_reader(sheet)
         .map_err(|why| damaged_workbook_error(&why))?;
-    let mut current: Option<Record> = None;
+    let mut current: Option<RawReportRecord> = None;
     while let Some(cell) = cells
         .next_cell()
         .map_err(|why| damaged_workbook_error(&why))?
@@ -114,7 +117,7 @@ fn read_sheet(
         if text.is_empty() || column >= MAX_SHEET_COLUMNS {
             continue;
         }
-        let record = current.get_or_insert_with(|| Record {
+        let record = current.get_or_insert_with(|| RawReportRecord {
             line,
             fields: Vec::new(),
             delimiter: None,

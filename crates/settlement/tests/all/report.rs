@@ -4,7 +4,7 @@ use settlement::error::BadReport;
 use settlement::format::{SETTLEMENT_REPORT_FORMATS, SettlementReportFormat};
 use settlement::line::{Line, PartialChargeKind};
 use settlement::options::Options;
-use settlement::report::{Report, Summary};
+use settlement::report::{SettlementReportFile, SettlementReportTotals};
 
 fn form(name: &str) -> &'static SettlementReportFormat {
     SETTLEMENT_REPORT_FORMATS
@@ -13,7 +13,10 @@ fn form(name: &str) -> &'static SettlementReportFormat {
         .expect("a form")
 }
 
-fn loaded(name: &str, text: impl AsRef<[u8]>) -> Result<(Vec<Line>, Summary), BadReport> {
+fn loaded(
+    name: &str,
+    text: impl AsRef<[u8]>,
+) -> Result<(Vec<Line>, SettlementReportTotals), BadReport> {
     loaded_with(name, text, &Options::default())
 }
 
@@ -21,15 +24,16 @@ pub fn loaded_with(
     name: &str,
     text: impl AsRef<[u8]>,
     options: &Options,
-) -> Result<(Vec<Line>, Summary), BadReport> {
+) -> Result<(Vec<Line>, SettlementReportTotals), BadReport> {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("report.csv");
     std::fs::write(&file, text).expect("a file");
     let mut lines = Vec::new();
-    let summary = Report::open(&file, form(name), options)?.read_lines(&mut |_, line| {
-        lines.push(line);
-        Ok(())
-    })?;
+    let summary =
+        SettlementReportFile::open(&file, form(name), options)?.read_lines(&mut |_, line| {
+            lines.push(line);
+            Ok(())
+        })?;
     Ok((lines, summary))
 }
 

@@ -14,7 +14,7 @@ use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
 use pgconnect::ConnectionPoolingMode;
-use pgconnect::Session;
+use pgconnect::DatabaseSession;
 
 /// Begins the transaction of a guarded call. The guarded functions take their locks and then read again, which only
 /// READ COMMITTED allows.
@@ -30,7 +30,7 @@ pub(crate) enum GuardedCallOutcome {
     Conflict,
 }
 
-/// Whether a call is sent between BEGIN and COMMIT, which costs two more round trips.
+/// Whether a guarded database call is wrapped in an explicit BEGIN and COMMIT, which costs two more round trips.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum CallTransactionMode {
     Implicit,
@@ -45,10 +45,11 @@ pub(crate) struct GuardedCallResponse {
     pub(crate) read_back: Option<Value>,
 }
 
-/// The reason why a call returned no result. Each variant holds a message in full sentences.
+/// The reason why a call to a guarded database function returned no result. Each variant holds a message in full
+/// sentences.
 #[derive(Debug, Clone)]
 pub(crate) enum GuardedCallError {
-    /// The server reported an error, or the call was not sent: nothing changed.
+    /// Nothing was changed, because the server reported an error or the call was never sent.
     Nothing(String),
     /// Another session changed the record first, or held a lock on it. Nothing changed.
     Conflict(String),
@@ -67,7 +68,7 @@ impl From<GuardedCallError> for StoreError {
 
 pub(crate) async fn call_guarded_function(
     store: &PgStore,
-    line: &mut Session,
+    line: &mut DatabaseSession,
     function: &str,
     order: Value,
 ) -> Result<GuardedCallResponse, GuardedCallError> {
@@ -99,7 +100,7 @@ async fn guarded_call_statement(
         .facts
         .read_only
         .clone()
-        .map_or_else(|| bound.guarded_function_statement(function), Err);
+        .map_or_else(|| bound.guarded_call_statement_if_supported(function), Err);
     checked.map_err(GuardedCallError::Nothing)
 }
 
@@ -124,7 +125,7 @@ fn parse_call_response(
 /// order. A failed call does not affect the others, unless the connection was lost.
 pub(crate) async fn call_guarded_functions(
     store: &PgStore,
-    line: &mut Session,
+    line: &mut DatabaseSession,
     calls: Vec<(String, Value)>,
 ) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
     let count = calls.len();
@@ -166,7 +167,7 @@ pub(crate) async fn call_guarded_functions(
 
 async fn send_call_batch(
     store: &PgStore,
-    line: &mut Session,
+    line: &mut DatabaseSession,
     calls: &[(String, Value)],
 ) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
     let for_all = |failed: &GuardedCallError| {
@@ -224,29 +225,34 @@ async fn send_single_call(
     order: Value,
     transaction: CallTransactionMode,
 ) -> Result<Vec<PgRow>, GuardedCallError> {
-    let not_sent = |error| GuardedCallError::Nothing(call_error_message(&error, checked.file()));
-    let sent = |error| classify_call_error(&error, checked.file());
+    let not_sent =
+        |error| GuardedCallError::Nothing(call_error_message(&error, checked.source_file_name()));
+    let sent = |error| classify_call_error(&error, checked.source_file_name());
     match transaction {
         // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
         // implicit transaction; reading to the end of it means its commit was confirmed.
         CallTransactionMode::Implicit => {
             let preparing = step(
                 "prepare",
-                checked.file(),
+                checked.source_file_name(),
                 connection.prepare(trusted_statement_sql(checked)),
             );
             preparing.await.map_err(not_sent)?;
             let query = sqlx::query(trusted_statement_sql(checked)).bind(order);
-            step("call", checked.file(), query.fetch_all(connection))
-                .await
-                .map_err(sent)
+            step(
+                "call",
+                checked.source_file_name(),
+                query.fetch_all(connection),
+            )
+            .await
+            .map_err(sent)
         }
         // A pooler may change the server between two messages, unless a transaction holds it. The
         // database may also have another default isolation.
         CallTransactionMode::Explicit => {
             step(
                 "begin",
-                checked.file(),
+                checked.source_file_name(),
                 connection.execute(BEGIN_READ_WRITE_SQL),
             )
             .await
@@ -254,9 +260,14 @@ async fn send_single_call(
             let query = sqlx::query(trusted_statement_sql(checked))
                 .persistent(false)
                 .bind(order);
-            let rows = step("call", checked.file(), query.fetch_all(&mut *connection)).await;
+            let rows = step(
+                "call",
+                checked.source_file_name(),
+                query.fetch_all(&mut *connection),
+            )
+            .await;
             let end = if rows.is_ok() { "COMMIT" } else { "ROLLBACK" };
-            let ended = step("end", checked.file(), connection.execute(end)).await;
+            let ended = step("end", checked.source_file_name(), connection.execute(end)).await;
             let rows = rows.map_err(sent)?;
             ended.map_err(sent)?;
             Ok(rows)

@@ -7,7 +7,7 @@ use crate::postgres::PgStore;
 use crate::reading::SqlParameter;
 use crate::{lock_ignoring_poison, monotonic_now};
 use guard::log::LogEntry;
-use guard::plan::Command;
+use guard::plan::GuardedCallArguments;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::PlanHash;
@@ -15,7 +15,7 @@ use payments::time::Seconds;
 
 /// The number of recent audit log rows that are searched for an interrupted call. Older ones are left to
 /// `unstuck audit read-back`.
-const AUDIT_LOG_SEARCH_ROWS: i64 = 1_000;
+const MAX_AUDIT_LOG_ROWS_TO_SEARCH: i64 = 1_000;
 
 /// A guarded call that lost its connection. It is identified by its plan hash, because the response with the audit log
 /// id of its intent may have been lost.
@@ -26,7 +26,7 @@ pub(crate) struct InterruptedGuardedCall {
 }
 
 impl PgStore {
-    pub(super) fn record_interrupted_call(&self, order: &Command) {
+    pub(super) fn record_interrupted_call(&self, order: &GuardedCallArguments) {
         let due = monotonic_now() + self.options.act_within * 4;
         lock_ignoring_poison(&self.cut_off).push_back(InterruptedGuardedCall {
             plan: order.plan_hash.clone(),
@@ -44,7 +44,10 @@ impl PgStore {
             return Ok(());
         };
         let (log, now): (Vec<LogEntry>, _) = self
-            .run_interactive_query(NamedQuery::Log, &[SqlParameter::Int(AUDIT_LOG_SEARCH_ROWS)])
+            .run_interactive_query(
+                NamedQuery::Log,
+                &[SqlParameter::Int(MAX_AUDIT_LOG_ROWS_TO_SEARCH)],
+            )
             .await?;
         // A newer intent of the same plan is another attempt, which may still be running.
         let old = Seconds(self.options.act_within.as_secs() * 2).before(now);

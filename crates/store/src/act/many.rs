@@ -2,10 +2,10 @@
 //!
 //! Each record gets its own log rows, locks, checks and transactions. Only the messages are shared.
 
-use guard::action::Change;
+use guard::action::GuardedChange;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
-use guard::plan::{Armed, Command};
+use guard::plan::{Armed, GuardedCallArguments};
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::LogId;
@@ -22,12 +22,12 @@ use super::{
 };
 use crate::postgres::PgStore;
 
-/// A look-up that is stored without an intent. It is logged as one event.
+/// A provider look-up to be stored. It is written to the audit log as a single event, without a preceding intent entry.
 #[derive(Serialize)]
 struct LookupResultToStore<'a> {
     evidence: Value,
     #[serde(flatten)]
-    order: &'a Command,
+    order: &'a GuardedCallArguments,
 }
 
 impl PgStore {
@@ -43,11 +43,12 @@ impl PgStore {
         }
         let calls = all.iter().map(|armed| {
             (
-                format!("do_{}", armed.change().as_str()),
+                format!("do_{}", armed.authorised_change().as_str()),
                 armed.database_command(),
             )
         });
-        self.run_audited_calls(calls.collect()).await
+        self.log_intents_and_run_guarded_calls(calls.collect())
+            .await
     }
 
     /// Makes or decides several requests for approval, and returns the outcomes in the same order.
@@ -58,7 +59,8 @@ impl PgStore {
                 one.database_command(),
             )
         });
-        self.run_audited_calls(calls.collect()).await
+        self.log_intents_and_run_guarded_calls(calls.collect())
+            .await
     }
 
     /// Stores the results of provider look-ups. Returns for each whether it was stored, or why not.
@@ -91,7 +93,8 @@ impl PgStore {
         Ok(answers.into_iter().map(result).collect())
     }
 
-    /// Closes intents in the audit log as "not done", unless they have an outcome by now.
+    /// Gives each of these intent rows of the audit log the outcome "not done", unless it has received an outcome in
+    /// the meantime.
     pub(crate) async fn close_open_audit_intents(
         &self,
         intents: &[LogId],
@@ -112,7 +115,10 @@ impl PgStore {
     }
 
     /// Writes the intent of each guarded call to the audit log, and then makes the calls whose intent was logged.
-    pub(super) async fn run_audited_calls(&self, calls: Vec<(String, &Command)>) -> Vec<Outcome> {
+    pub(super) async fn log_intents_and_run_guarded_calls(
+        &self,
+        calls: Vec<(String, &GuardedCallArguments)>,
+    ) -> Vec<Outcome> {
         if calls.is_empty() {
             return Vec::new();
         }
@@ -190,7 +196,7 @@ impl PgStore {
             }
             line.close().await;
         }
-        self.notify_of_write();
+        self.notify_watchers_of_write();
         outcomes
     }
 }
@@ -199,11 +205,14 @@ impl PgStore {
 fn batch_refusal_reason(all: &[Armed]) -> Option<&'static str> {
     match all {
         // A look-up is stored as evidence, and a withdrawal is sent as an approval action.
-        [only] => matches!(only.change(), Change::LookUp | Change::Withdraw { .. })
-            .then_some("This action does not change the database. Nothing was sent."),
+        [only] => matches!(
+            only.authorised_change(),
+            GuardedChange::LookUp | GuardedChange::Withdraw { .. }
+        )
+        .then_some("This action does not change the database. Nothing was sent."),
         several => several
             .iter()
-            .any(|armed| !armed.change().can_be_batched())
+            .any(|armed| !armed.authorised_change().can_be_batched())
             .then_some(
                 "A batch can only mark payments as paid, failed or reversed. Nothing was sent.",
             ),

@@ -4,7 +4,7 @@
 use super::QueryTransaction;
 use guard::server::revoke_from_public_sql;
 use mapping::named_query::NamedQuery;
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::environment::{Environment, EnvironmentKind};
 
 /// The number of privileges that a message lists.
@@ -13,7 +13,7 @@ const MAX_PRIVILEGES_IN_MESSAGE: usize = 3;
 /// Returns the role's privileges beyond SELECT and EXECUTE, or NOT KNOWN if the catalogue query fails.
 pub(super) async fn read_extra_privileges(
     asking: &mut QueryTransaction<'_>,
-) -> Answer<Vec<String>> {
+) -> DatabaseQueryOutcome<Vec<String>> {
     let rights = asking
         .run_query::<(String, String)>(NamedQuery::Rights, &[])
         .await;
@@ -30,7 +30,7 @@ pub(super) async fn read_extra_privileges(
 /// production.
 pub(super) fn extra_privileges_refusal(
     place: &Environment,
-    excess: &Answer<Vec<String>>,
+    excess: &DatabaseQueryOutcome<Vec<String>>,
     operator_role: &str,
 ) -> Option<String> {
     match place.kind {
@@ -40,8 +40,8 @@ pub(super) fn extra_privileges_refusal(
         }
     }
     match excess {
-        Answer::Known { value, .. } if value.is_empty() => None,
-        Answer::Known { value, .. } => {
+        DatabaseQueryOutcome::Known { value, .. } if value.is_empty() => None,
+        DatabaseQueryOutcome::Known { value, .. } => {
             let named = value
                 .iter()
                 .take(MAX_PRIVILEGES_IN_MESSAGE)
@@ -66,11 +66,13 @@ pub(super) fn extra_privileges_refusal(
                  cannot make changes in production. {fix}"
             ))
         }
-        Answer::NotKnown { why } | Answer::Off { why } => Some(format!(
-            "This role's privileges are not known ({}). Changes in production are refused \
+        DatabaseQueryOutcome::NotKnown { why } | DatabaseQueryOutcome::Off { why } => {
+            Some(format!(
+                "This role's privileges are not known ({}). Changes in production are refused \
              until they can be checked.",
-            why.trim_end_matches('.')
-        )),
+                why.trim_end_matches('.')
+            ))
+        }
     }
 }
 
@@ -80,31 +82,31 @@ mod tests {
 
     use super::*;
 
-    fn place(kind: EnvironmentKind) -> Environment {
+    fn environment_of_kind(kind: EnvironmentKind) -> Environment {
         Environment {
             name: "eu-1".to_owned(),
             kind,
         }
     }
 
-    fn known(rights: &[&str]) -> Answer<Vec<String>> {
-        Answer::known(
+    fn known_privileges(rights: &[&str]) -> DatabaseQueryOutcome<Vec<String>> {
+        DatabaseQueryOutcome::known(
             rights.iter().map(|right| (*right).to_owned()).collect(),
             DateTime::UNIX_EPOCH,
         )
     }
 
     #[test]
-    fn production_wants_to_know_and_to_find_none() {
-        let of = |excess: &Answer<Vec<String>>| {
+    fn production_refuses_extra_or_unknown_privileges() {
+        let of = |excess: &DatabaseQueryOutcome<Vec<String>>| {
             extra_privileges_refusal(
-                &place(EnvironmentKind::Production),
+                &environment_of_kind(EnvironmentKind::Production),
                 excess,
                 "unstuck_operator",
             )
         };
-        assert_eq!(of(&known(&[])), None);
-        let many = of(&known(&[
+        assert_eq!(of(&known_privileges(&[])), None);
+        let many = of(&known_privileges(&[
             "DELETE on a",
             "UPDATE on b",
             "UPDATE on c",
@@ -116,25 +118,33 @@ mod tests {
             "{many}"
         );
         assert!(
-            of(&Answer::not_known("no answer"))
+            of(&DatabaseQueryOutcome::not_known("no answer"))
                 .unwrap()
                 .contains("not known (no answer)")
         );
     }
 
     #[test]
-    fn elsewhere_the_doctor_says_so_and_work_goes_on() {
+    fn extra_privileges_are_allowed_outside_production() {
         for kind in [
             EnvironmentKind::Staging,
             EnvironmentKind::Development,
             EnvironmentKind::Demo,
         ] {
             assert_eq!(
-                extra_privileges_refusal(&place(kind), &known(&["SUPERUSER on role root"]), ""),
+                extra_privileges_refusal(
+                    &environment_of_kind(kind),
+                    &known_privileges(&["SUPERUSER on role root"]),
+                    ""
+                ),
                 None
             );
             assert_eq!(
-                extra_privileges_refusal(&place(kind), &Answer::not_known("x"), ""),
+                extra_privileges_refusal(
+                    &environment_of_kind(kind),
+                    &DatabaseQueryOutcome::not_known("x"),
+                    ""
+                ),
                 None
             );
         }

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use monitor::snapshot::OperatorAttention;
+use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
-use payments::live::NoRiskPaymentCriteria;
+use payments::live::HarmlessOpenPaymentCriteria;
 use tokio::time::Instant;
 
 use super::lists::MAX_LIST_CACHE_AGE;
@@ -21,8 +21,8 @@ use mapping::named_query::NamedQuery;
 /// details, such as the oldest open transaction.
 const MAX_SIGNAL_RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The checksum of the counted rows is used only if counting takes less than the poll's timeout divided by this number,
-/// because a poll in which the checksum has changed needs time for both.
+/// Limits when a poll reads a checksum of the counted rows before it counts them: only if counting takes less than the
+/// poll's timeout divided by this number. A poll that finds a changed checksum needs time for both queries.
 const COUNT_TIME_BUDGET_DIVISOR: u32 = 4;
 
 /// The counts of the health signals, such as stuck and unknown payments, as they were last read.
@@ -37,23 +37,24 @@ pub(super) struct CachedHealthSignalCounts {
 
 pub(super) struct HealthSignalCountQuery {
     parameters: [SqlParameter; 3],
-    /// The parameters of the query for the checksum of the counted rows, if this poll runs it.
+    /// The parameters of the query that computes a cheap checksum of the counted rows, or `None` if this poll does not
+    /// run that query.
     checksum: Option<[SqlParameter; 3]>,
 }
 
 impl HealthSignalCountQuery {
     pub fn new(
         options: &StoreOptions,
-        attention: OperatorAttention,
+        attention: OperatorAttentionLevel,
         last: Option<&CachedHealthSignalCounts>,
-        open_payments: Option<&NoRiskPaymentCriteria>,
+        open_payments: Option<&HarmlessOpenPaymentCriteria>,
     ) -> Self {
         let stuck_after = options.policy.stuck_after.0;
         let late = SqlParameter::int(stuck_after);
         let outbox_limit = SqlParameter::int(options.policy.rules.outbox_limit_s.unwrap_or(60));
         let nearly_late =
             SqlParameter::int(stuck_after.saturating_sub(MAX_LIST_CACHE_AGE.as_secs()));
-        let uses_checksum = attention == OperatorAttention::Unattended
+        let uses_checksum = attention == OperatorAttentionLevel::Unattended
             && last.is_some_and(|last| last.took < options.poll_within / COUNT_TIME_BUDGET_DIVISOR);
         Self {
             checksum: uses_checksum.then(|| [late.clone(), outbox_limit.clone(), nearly_late]),
@@ -61,11 +62,9 @@ impl HealthSignalCountQuery {
         }
     }
 
-    /// Returns the checksum or count query that is sent with the start of the poll's transaction.
-    pub fn checksum_or_count_request(
-        &self,
-        bound: &DatabaseInspection,
-    ) -> Option<StatementRequest> {
+    /// Returns the query for the health signal counts, or for their checksum. It is sent together with the start of the
+    /// poll's transaction.
+    pub fn first_request_of_poll(&self, bound: &DatabaseInspection) -> Option<StatementRequest> {
         match &self.checksum {
             Some(parameters) => bound.named_query_request(NamedQuery::Checksum, parameters),
             None => bound.named_query_request(NamedQuery::Pulse, &self.parameters),

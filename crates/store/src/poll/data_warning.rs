@@ -8,7 +8,7 @@ use std::sync::{LazyLock, Mutex};
 use super::SharedPollingState;
 use crate::connect::{DatabaseInspection, QueryTransaction};
 use crate::lock_ignoring_poison;
-use crate::reading::{SqlParameter, StatementRequest, StatementSchemaMatch, expect_single_row};
+use crate::reading::{SqlFitsCurrentTables, SqlParameter, StatementRequest, expect_single_row};
 use crate::rows;
 use mapping::named_query::NamedQuery;
 use mapping::readiness;
@@ -19,8 +19,8 @@ use payments::time::{Instant, Seconds, age, format_duration, format_time_of_day}
 /// The replication lag above which the data gets a warning.
 pub const MAX_REPLICA_LAG: Seconds = Seconds(10);
 
-/// The database's clock has jumped if it moves by more than this relative to ours. The next constant sets how long the
-/// warning is shown.
+/// The database's clock is considered to have jumped if it shifts by more than this relative to ours.
+/// `CLOCK_JUMP_WARNING_DURATION` sets how long the warning is shown.
 const CLOCK_JUMP_THRESHOLD: Seconds = Seconds(30);
 const CLOCK_JUMP_WARNING_DURATION: Seconds = Seconds(600);
 
@@ -41,13 +41,13 @@ static SERVER_STATUS_SQL: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
-/// The server's state as of the last poll.
+/// What the last poll found out about the database server's replication role, replication progress and clock.
 #[derive(Default, Clone)]
-pub(super) struct TrackedServerState {
+pub(super) struct ServerReplicationAndClockState {
     role: ReplicationRole,
     /// The database's clock and our monotonic clock at the last poll of this connection.
     pub(super) clocks: Option<(Instant, tokio::time::Instant)>,
-    /// The times from which and to which the database's clock last jumped.
+    /// The database's time before and after the last jump of its clock.
     jumped: Option<(Instant, Instant)>,
     /// The last time at which a poll saw that the standby had replayed everything it had received.
     up_to_date: Option<Instant>,
@@ -62,8 +62,8 @@ enum ReplicationRole {
     NotSeen,
     Standby,
     Primary,
-    /// The server was a standby, and no payment was made on it since it was promoted at about this time. `copied` is
-    /// the number of recent payments that it had at the next poll, because the first poll may not see everything that
+    /// The server was promoted from standby at about the time `at`, and no payment has been made on it since. `copied`
+    /// is the number of recent payments that it had one poll later, because the first poll may not see everything that
     /// was replayed.
     Promoted {
         at: Instant,
@@ -71,7 +71,7 @@ enum ReplicationRole {
     },
 }
 
-/// The replication lag and the data warnings.
+/// The replication lag, and the warnings that a snapshot's data may be unreliable.
 #[derive(Default)]
 pub(super) struct DataWarnings {
     pub(super) behind: Seconds,
@@ -92,14 +92,14 @@ struct ServerStatusRow {
     standby: bool,
     up_to_date: bool,
     replayed_at: Option<Instant>,
-    /// The tables of which row security hides rows from our role.
+    /// The tables in which row-level security hides rows from the console's database role.
     hidden: Option<String>,
 }
 
 rows! { ServerStatusRow { now, standby, up_to_date, replayed_at, hidden } }
 
 /// Returns the request for the server's state.
-pub(crate) fn server_status_request(bound: &DatabaseInspection) -> StatementRequest {
+pub(crate) fn server_status_statement(bound: &DatabaseInspection) -> StatementRequest {
     StatementRequest::catalogue_query(
         &SERVER_STATUS_SQL,
         &[SqlParameter::Texts(bound.profile.tables.clone())],
@@ -122,11 +122,12 @@ pub(super) async fn read_data_warnings(
             .await
             .and_then(expect_single_row)
     {
-        lock_ignoring_poison(shared_state).server.role = role.advance_after_promotion(made);
+        lock_ignoring_poison(shared_state).server.role =
+            role.settle_promotion_by_payment_count(made);
     }
     if matches!(role, ReplicationRole::Primary) && asking.bound.was_standby() {
         // Inspect the database again, so that actions become available.
-        asking.reading.fit = StatementSchemaMatch::InDoubt;
+        asking.reading.fit = SqlFitsCurrentTables::InDoubt;
     }
     fetch_and_check_server_status(shared_state, asking, |seen| {
         lock_ignoring_poison(shared_state)
@@ -136,14 +137,14 @@ pub(super) async fn read_data_warnings(
     .await
 }
 
-/// Returns the data warnings, such as replication lag, that apply to rows read between two polls. It does not change
-/// the stored server state.
+/// Returns the data warnings, such as replication lag, for a read that is made outside the regular database poll. The
+/// server state that the polls track is left unchanged.
 pub(crate) async fn data_warnings_between_polls(
     shared_state: &Mutex<SharedPollingState>,
     asking: &mut QueryTransaction<'_>,
 ) -> Vec<String> {
     let judge = |seen: &ServerStatusRow| {
-        TrackedServerState {
+        ServerReplicationAndClockState {
             jumped: None,
             ..lock_ignoring_poison(shared_state).server.clone()
         }
@@ -162,7 +163,7 @@ async fn fetch_and_check_server_status(
     asking: &mut QueryTransaction<'_>,
     judge: impl Fn(&ServerStatusRow) -> DataWarnings,
 ) -> DataWarnings {
-    let request = server_status_request(asking.bound);
+    let request = server_status_statement(asking.bound);
     let mut seen = asking
         .reading
         .fetch::<ServerStatusRow>(&request)
@@ -203,14 +204,14 @@ fn detect_clock_jump(shared_state: &mut SharedPollingState, now: Instant) {
     if let Some(expected) = expected
         .filter(|expected| age(*expected, now).max(age(now, *expected)) > CLOCK_JUMP_THRESHOLD)
     {
-        shared_state.reset_server_caches();
+        shared_state.clear_server_specific_state();
         shared_state.server.jumped = Some((expected, now));
     }
     shared_state.server.clocks = Some((now, crate::monotonic_now()));
 }
 
 impl ReplicationRole {
-    fn advance_after_promotion(self, made: i64) -> Self {
+    fn settle_promotion_by_payment_count(self, made: i64) -> Self {
         match self {
             Self::Promoted { at, copied: None } => Self::Promoted {
                 at,
@@ -225,7 +226,7 @@ impl ReplicationRole {
     }
 }
 
-impl TrackedServerState {
+impl ServerReplicationAndClockState {
     fn update_and_collect_warnings(&mut self, look: &ServerStatusRow) -> DataWarnings {
         self.role = match (self.role, look.standby) {
             (_, true) => ReplicationRole::Standby,
@@ -320,41 +321,41 @@ mod tests {
 
     use super::*;
 
-    fn at(second: i64) -> Instant {
+    fn instant_at_second(second: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + second, 0).unwrap()
     }
 
-    /// A standby that replayed its last change at second 0.
-    fn standby(now: i64, up_to_date: bool) -> ServerStatusRow {
+    /// Returns the status of a standby server that replayed its last change at second 0 of the test clock.
+    fn sample_standby_status(now: i64, up_to_date: bool) -> ServerStatusRow {
         ServerStatusRow {
-            now: at(now),
+            now: instant_at_second(now),
             standby: true,
             up_to_date,
-            replayed_at: Some(at(0)),
+            replayed_at: Some(instant_at_second(0)),
             hidden: None,
         }
     }
 
     #[test]
-    fn a_standby_is_behind_by_what_it_did_not_replay_and_not_by_silence() {
-        let mut server = TrackedServerState::default();
-        let quiet = server.update_and_collect_warnings(&standby(3_600, true));
+    fn standby_lag_counts_unreplayed_wal_but_not_idle_time() {
+        let mut server = ServerReplicationAndClockState::default();
+        let quiet = server.update_and_collect_warnings(&sample_standby_status(3_600, true));
         assert_eq!(
             (quiet.behind, quiet.warnings.len()),
             (Seconds(0), 0),
             "nothing was written for an hour"
         );
-        let just = server.update_and_collect_warnings(&standby(3_602, false));
+        let just = server.update_and_collect_warnings(&sample_standby_status(3_602, false));
         assert_eq!((just.behind, just.warnings.len()), (Seconds(2), 0));
-        let late = server.update_and_collect_warnings(&standby(3_631, false));
+        let late = server.update_and_collect_warnings(&sample_standby_status(3_631, false));
         assert_eq!((late.behind, late.warnings.len()), (Seconds(31), 1));
         let slow = ServerStatusRow {
-            replayed_at: Some(at(3_640)),
-            ..standby(3_680, true)
+            replayed_at: Some(instant_at_second(3_640)),
+            ..sample_standby_status(3_680, true)
         };
         assert_eq!(
             server
-                .update_and_collect_warnings(&standby(3_670, true))
+                .update_and_collect_warnings(&sample_standby_status(3_670, true))
                 .behind,
             Seconds(0)
         );
@@ -365,20 +366,20 @@ mod tests {
         );
         // A console that was just opened has only the server's word.
         assert_eq!(
-            TrackedServerState::default()
-                .update_and_collect_warnings(&standby(31, false))
+            ServerReplicationAndClockState::default()
+                .update_and_collect_warnings(&sample_standby_status(31, false))
                 .behind,
             Seconds(31)
         );
     }
 
     #[test]
-    fn a_promotion_is_reported_until_a_payment_is_made_there() {
+    fn standby_promotion_is_reported_until_new_primary_has_a_payment() {
         let primary = |now: i64| ServerStatusRow {
             standby: false,
-            ..standby(now, false)
+            ..sample_standby_status(now, false)
         };
-        let mut server = TrackedServerState::default();
+        let mut server = ServerReplicationAndClockState::default();
         assert!(
             server
                 .update_and_collect_warnings(&primary(1))
@@ -386,17 +387,17 @@ mod tests {
                 .is_empty(),
             "it always was one, as far as we know"
         );
-        server.update_and_collect_warnings(&standby(2, true));
+        server.update_and_collect_warnings(&sample_standby_status(2, true));
         server.update_and_collect_warnings(&primary(3));
         for now in [5, 30, 4_000] {
-            server.role = server.role.advance_after_promotion(7);
+            server.role = server.role.settle_promotion_by_payment_count(7);
             assert!(
                 server.update_and_collect_warnings(&primary(now)).warnings[0]
                     .what
                     .contains("promoted at")
             );
         }
-        server.role = server.role.advance_after_promotion(8);
+        server.role = server.role.settle_promotion_by_payment_count(8);
         assert!(
             server
                 .update_and_collect_warnings(&primary(4_002))

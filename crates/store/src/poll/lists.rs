@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use monitor::snapshot::{Signal, SignalCount};
-use payments::answer::Answer;
-use payments::live::NoRiskPaymentCriteria;
+use payments::answer::DatabaseQueryOutcome;
+use payments::live::HarmlessOpenPaymentCriteria;
 use payments::record::Record;
 use tokio::time::Instant;
 
@@ -23,28 +23,29 @@ use mapping::named_query::NamedQuery;
 /// lists wait up to three times as long.
 const UNCHANGED_LIST_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The interval between two reads of the stuck and unknown lists while both the health signal counts and the checksum
-/// of the counted rows stay the same.
+/// The maximum age of the cached lists of stuck payments and of payments with an unknown outcome. The cache is kept
+/// this long only while the health signal counts and the checksum of the counted rows stay the same.
 pub(super) const MAX_LIST_CACHE_AGE: Duration = Duration::from_mins(3);
 
-/// Record lists longer than one page are not read again for this many times their query time, even if a health signal
-/// count changes.
+/// A record list that is longer than one page is not read again until its query time, multiplied by this factor, has
+/// passed. This applies even if a monitored count changes.
 const LONG_LIST_REFRESH_DELAY_FACTOR: u32 = 50;
 
-/// Reading the stuck and unknown lists may take the poll's timeout divided by this number.
-pub(super) const LIST_TIME_BUDGET_DIVISOR: u32 = 3;
+/// The poll's timeout is divided by this number to get the time limit for reading the lists of stuck and
+/// unknown-outcome payments.
+pub(super) const POLL_TO_LIST_TIMEOUT_RATIO: u32 = 3;
 
 /// The lists of stuck and unknown records as they were last read.
 #[derive(Clone)]
 pub(super) struct CachedRecordLists {
-    pub stuck: Arc<Answer<Vec<Record>>>,
-    pub unknown: Arc<Answer<Vec<Record>>>,
-    /// When the record lists are next read if the health signal counts stay the same. `earliest` applies if the counts
-    /// change.
+    pub stuck: Arc<DatabaseQueryOutcome<Vec<Record>>>,
+    pub unknown: Arc<DatabaseQueryOutcome<Vec<Record>>>,
+    /// The time at which the record lists are next read if the health signal counts, such as the number of stuck
+    /// payments, stay the same. If the counts change, the field `earliest` applies instead.
     due: Option<Instant>,
     earliest: Instant,
     page: i64,
-    /// The row limit for the next read.
+    /// The row limit for the next read of the lists of stuck and unknown records.
     next_page: i64,
     signals: Vec<SignalCount>,
     checksum: Option<String>,
@@ -52,13 +53,13 @@ pub(super) struct CachedRecordLists {
 }
 
 impl CachedRecordLists {
-    /// Makes the next poll read the lists again.
-    pub fn expire(&mut self) {
+    /// Marks the cached lists of stuck and unknown records as expired, so that the next poll reads them again.
+    pub fn force_reload_on_next_poll(&mut self) {
         self.due = None;
     }
 
-    /// Whether these cached record lists can be used instead of running the query. A change of a list nearly always
-    /// changes a health signal count too.
+    /// Whether these cached record lists can be reused instead of running `query`. The check relies on the health
+    /// signal counts, which nearly always change when a list changes.
     pub fn is_reusable_for(&self, query: &RecordListQuery, later: Duration) -> bool {
         let now = monotonic_now();
         let is_unchanged = !query.signals.is_empty() && self.signals == query.signals;
@@ -88,9 +89,9 @@ impl RecordListQuery {
         options: &StoreOptions,
         pages: RangeInclusive<i64>,
         last: Option<&CachedRecordLists>,
-        pulse: &Answer<Vec<SignalCount>>,
+        pulse: &DatabaseQueryOutcome<Vec<SignalCount>>,
         checksum: Option<String>,
-        open_payments: Option<&NoRiskPaymentCriteria>,
+        open_payments: Option<&HarmlessOpenPaymentCriteria>,
     ) -> Self {
         let wanted = last.map_or(0, |last| last.next_page);
         let page = wanted.min(*pages.end()).max(*pages.start());
@@ -101,7 +102,7 @@ impl RecordListQuery {
         Self {
             page,
             pages,
-            allowed: options.poll_within / LIST_TIME_BUDGET_DIVISOR,
+            allowed: options.poll_within / POLL_TO_LIST_TIMEOUT_RATIO,
             signals: signals.cloned().collect(),
             checksum,
             stuck: [late.clone(), SqlParameter::Int(page)],
@@ -128,9 +129,9 @@ impl RecordListQuery {
         asking: &mut QueryTransaction<'_>,
     ) -> CachedRecordLists {
         let before = asking.reading.spent;
-        let stuck: Answer<Vec<Record>> =
+        let stuck: DatabaseQueryOutcome<Vec<Record>> =
             asking.run_panel_query(NamedQuery::Stuck, &self.stuck).await;
-        let unknown: Answer<Vec<Record>> = asking
+        let unknown: DatabaseQueryOutcome<Vec<Record>> = asking
             .run_panel_query(NamedQuery::Unknown, &self.unknown)
             .await;
         let took = asking.reading.spent.saturating_sub(before);
@@ -182,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_grows_as_far_as_its_time_allows() {
+    fn record_list_page_size_grows_within_its_time_budget() {
         let page = |millis| {
             scaled_page_size(
                 200,

@@ -24,21 +24,22 @@ pub(crate) const REQUEST_ROWS_PER_QUERY: i64 = 20_000;
 /// The maximum number of queries for HTTP request rows that one poll runs.
 const MAX_RATE_QUERIES_PER_POLL: u32 = 3;
 
-/// How far back the first poll starts counting requests. The back-fill starts an hour back.
+/// How far back the first poll counts HTTP requests. A background task counts the rest of the last hour.
 pub(crate) const INITIAL_REQUEST_RATE_LOOKBACK: Seconds = Seconds(120);
-const BACK_FILL_LOOKBACK: Seconds = Seconds(3_600);
+const REQUEST_COUNT_BACK_FILL_PERIOD: Seconds = Seconds(3_600);
 
-/// The request counts of the last hour, and how far they have been read.
+/// The HTTP request counts of the last hour, with the positions up to which the request rows have been read.
 #[derive(Default)]
 pub(crate) struct RequestRateCache {
     rates: ResponseCountsPerMinute,
-    tail: Option<NewestRequestsCursor>,
+    tail: Option<NewHttpRequestRowsCursor>,
     back_fill: RequestRateBackFillProgress,
 }
 
-/// The position of the polls in the newest requests: the next id to read, and the first minute that they count.
+/// The position that the polls have reached in the table of HTTP requests: the id from which the next poll continues,
+/// and the first minute that the polls count.
 #[derive(Clone, Copy)]
-struct NewestRequestsCursor {
+struct NewHttpRequestRowsCursor {
     after: i64,
     from: Instant,
 }
@@ -48,16 +49,17 @@ struct NewestRequestsCursor {
 enum RequestRateBackFillProgress {
     #[default]
     NotBegun,
-    /// The back-fill is under way. It has the next id to read, and the first minute that will be complete.
+    /// The back-fill is in progress. `after` is the request id at which reading continues, and `from` is the first
+    /// minute whose counts will be complete.
     At { after: i64, from: Instant },
-    /// The whole hour of HTTP requests was read, or it cannot be read.
+    /// The back-fill has ended, because it has counted the whole hour of HTTP requests or cannot read them.
     Done,
 }
 
 impl RequestRateCache {
     fn start_newest_requests_cursor(&mut self, after: i64, since: Instant) {
         let from = start_of_next_minute(since);
-        self.tail = Some(NewestRequestsCursor { after, from });
+        self.tail = Some(NewHttpRequestRowsCursor { after, from });
         self.rates.known_since = Some(from);
     }
 
@@ -166,7 +168,7 @@ async fn read_starting_request_id(
     )
 }
 
-/// Reads one batch of the HTTP requests of the hour before the polls began.
+/// Counts one batch of the logged HTTP requests from the hour before polling began, to back-fill the request rates.
 pub(crate) async fn back_fill_request_count_batch(
     asking: &mut QueryTransaction<'_>,
     shared_state: &Mutex<SharedPollingState>,
@@ -177,8 +179,8 @@ pub(crate) async fn back_fill_request_count_batch(
         RequestRateBackFillProgress::At { after, .. } => after,
         RequestRateBackFillProgress::NotBegun | RequestRateBackFillProgress::Done => {
             let (after, from) = (
-                read_starting_request_id(asking, BACK_FILL_LOOKBACK).await?,
-                start_of_next_minute(BACK_FILL_LOOKBACK.before(now)),
+                read_starting_request_id(asking, REQUEST_COUNT_BACK_FILL_PERIOD).await?,
+                start_of_next_minute(REQUEST_COUNT_BACK_FILL_PERIOD.before(now)),
             );
             lock_ignoring_poison(shared_state).rates.back_fill =
                 RequestRateBackFillProgress::At { after, from };
@@ -222,13 +224,13 @@ mod tests {
     use super::*;
     use payments::rates::ResponseCounts;
 
-    fn at(minute: i64) -> Instant {
+    fn test_time_at_minute(minute: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + minute * 60, 0).unwrap()
     }
 
-    fn line(minute: i64, requests: u64, next_id: i64) -> RequestsPerMinuteRow {
+    fn requests_per_minute_row(minute: i64, requests: u64, next_id: i64) -> RequestsPerMinuteRow {
         RequestsPerMinuteRow {
-            minute: at(minute),
+            minute: test_time_at_minute(minute),
             counts: ResponseCounts {
                 requests,
                 ok: requests,
@@ -238,7 +240,7 @@ mod tests {
         }
     }
 
-    fn totals(cache: &RequestRateCache) -> Vec<u64> {
+    fn request_totals_per_minute(cache: &RequestRateCache) -> Vec<u64> {
         cache
             .rates
             .iter()
@@ -247,43 +249,70 @@ mod tests {
     }
 
     #[test]
-    fn tail_and_back_fill_share_the_hour_without_counting_twice() {
-        let now = at(60);
+    fn newest_and_back_filled_requests_are_not_counted_twice() {
+        let now = test_time_at_minute(60);
         let mut cache = RequestRateCache::default();
         cache.start_newest_requests_cursor(1_000, INITIAL_REQUEST_RATE_LOOKBACK.before(now));
-        assert_eq!(cache.rates.known_since, Some(at(59)));
+        assert_eq!(cache.rates.known_since, Some(test_time_at_minute(59)));
         // The tail starts in the middle of minute 58, which is not its own.
-        cache.add_newest_counts(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
-        cache.add_newest_counts(&[line(59, 1, 1_020), line(60, 2, 1_020)], now);
-        assert_eq!(totals(&cache), [6, 2]);
+        cache.add_newest_counts(
+            &[
+                requests_per_minute_row(58, 7, 1_007),
+                requests_per_minute_row(59, 5, 1_012),
+            ],
+            now,
+        );
+        cache.add_newest_counts(
+            &[
+                requests_per_minute_row(59, 1, 1_020),
+                requests_per_minute_row(60, 2, 1_020),
+            ],
+            now,
+        );
+        assert_eq!(request_totals_per_minute(&cache), [6, 2]);
         cache.back_fill = RequestRateBackFillProgress::At {
             after: 10,
-            from: at(1),
+            from: test_time_at_minute(1),
         };
-        cache.add_back_filled_counts(&[line(57, 3, 500)], now);
-        cache.add_back_filled_counts(&[line(58, 9, 1_012), line(59, 5, 1_012)], now);
-        assert_eq!(totals(&cache), [3, 9, 6, 2]);
-        assert_eq!(cache.rates.known_since, Some(at(1)));
+        cache.add_back_filled_counts(&[requests_per_minute_row(57, 3, 500)], now);
+        cache.add_back_filled_counts(
+            &[
+                requests_per_minute_row(58, 9, 1_012),
+                requests_per_minute_row(59, 5, 1_012),
+            ],
+            now,
+        );
+        assert_eq!(request_totals_per_minute(&cache), [3, 9, 6, 2]);
+        assert_eq!(cache.rates.known_since, Some(test_time_at_minute(1)));
         assert!(matches!(cache.back_fill, RequestRateBackFillProgress::Done));
     }
 
     #[test]
-    fn a_back_fill_that_finds_nothing_is_done() {
+    fn empty_back_fill_batch_completes_the_back_fill() {
         let mut cache = RequestRateCache::default();
-        cache.start_newest_requests_cursor(0, INITIAL_REQUEST_RATE_LOOKBACK.before(at(60)));
+        cache.start_newest_requests_cursor(
+            0,
+            INITIAL_REQUEST_RATE_LOOKBACK.before(test_time_at_minute(60)),
+        );
         cache.back_fill = RequestRateBackFillProgress::At {
             after: 0,
-            from: at(1),
+            from: test_time_at_minute(1),
         };
-        cache.add_back_filled_counts(&[], at(60));
-        assert_eq!(cache.rates.known_since, Some(at(1)));
+        cache.add_back_filled_counts(&[], test_time_at_minute(60));
+        assert_eq!(cache.rates.known_since, Some(test_time_at_minute(1)));
     }
 
     #[test]
-    fn the_watermark_never_goes_back() {
+    fn request_id_cursor_never_moves_backwards() {
         let mut cache = RequestRateCache::default();
-        cache.start_newest_requests_cursor(1_000, INITIAL_REQUEST_RATE_LOOKBACK.before(at(60)));
-        cache.add_newest_counts(&[line(60, 1, 900)], at(60));
+        cache.start_newest_requests_cursor(
+            1_000,
+            INITIAL_REQUEST_RATE_LOOKBACK.before(test_time_at_minute(60)),
+        );
+        cache.add_newest_counts(
+            &[requests_per_minute_row(60, 1, 900)],
+            test_time_at_minute(60),
+        );
         assert_eq!(cache.tail.map(|tail| tail.after), Some(1_000));
     }
 }

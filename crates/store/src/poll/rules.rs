@@ -19,20 +19,20 @@ use crate::reading::{
     ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 use entry::RuleCheckState;
-pub(crate) use entry::{OlderRowsCheckRange, RowChangeTimeRange};
-use mapping::profile::{PreparedRule, RuleRowCoverage};
-use monitor::snapshot::OperatorAttention;
+pub(crate) use entry::{OlderRowsRangeToCheck, RowChangeTimeRange};
+use mapping::profile::{PreparedRule, RowsCheckedPerRuleRun};
+use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
 use payments::policy::RuleParameters;
-use payments::rule::{Rule, RuleReport, RuleState, RuleViolation};
+use payments::rule::{RuleMetadata, RuleReport, RuleState, RuleViolation};
 use payments::time::{Instant, Seconds};
 
 /// How far back the first poll checks a rule. Background work checks the older rows in slices.
 const FIRST_RULE_CHECK_LOOKBACK: Seconds = Seconds(60);
 
-/// After startup every rule is checked at least this often, for this long. A user who opens the
-/// console during an incident then need not wait for a rule that normally runs once a minute.
-const STARTUP_CHECK_INTERVAL: Seconds = Seconds(10);
+/// The longest interval between two checks of a rule during the first `STARTUP_PHASE_DURATION` after startup. A user
+/// who opens the console during an incident then need not wait for a rule that normally runs once a minute.
+const STARTUP_RULE_CHECK_INTERVAL: Seconds = Seconds(10);
 const STARTUP_PHASE_DURATION: Seconds = Seconds(90);
 
 /// After a rule is checked on the newest rows, it pauses 10 s for each millisecond that the check took, up to this
@@ -43,13 +43,13 @@ const MAX_RULE_CHECK_PAUSE: Seconds = Seconds(40);
 /// timestamp.
 const CHECK_WINDOW_OVERLAP: Seconds = Seconds(3);
 
-/// While nobody uses the console, checking old rows a second time is followed by a rest that is this
-/// many times as long. That is 0.03 % of one core.
-const RECHECK_PAUSE_FACTOR: u32 = 3_000;
+/// While nobody uses the console, each repeated rule check of old rows is followed by a pause of this many times its
+/// duration. That limits the checks to 0.03 % of one core.
+const IDLE_PAUSE_TO_CHECK_TIME_RATIO: u32 = 3_000;
 
-/// Repeated rule checks of old rows stop while they have accumulated this much pause time that has not yet passed. A
-/// small database never accumulates this much.
-const MAX_ACCUMULATED_RECHECK_PAUSE: Duration = Duration::from_mins(15);
+/// Repeated rule checks of old rows add to a pause that is owed, and they are suspended while the owed pause is at
+/// least this long. A small database never reaches this limit.
+const MAX_OUTSTANDING_RULE_RECHECK_PAUSE: Duration = Duration::from_mins(15);
 
 const FIND_UNIQUE_INDEX_SQL: &str = include_str!("rules/proof.sql");
 
@@ -57,14 +57,15 @@ const FIND_UNIQUE_INDEX_SQL: &str = include_str!("rules/proof.sql");
 #[derive(Default)]
 pub(crate) struct RuleCheckTracker {
     entries: BTreeMap<String, RuleCheckState>,
-    /// The time at which this connection first checked the rules on the newest rows. Like `now`, which schedules the
-    /// checks of older rows, it is by the database's clock.
+    /// The time at which this connection first checked the rules on the newest rows. It is by the database's clock,
+    /// like the field `now`, which schedules the checks of older rows.
     began: Option<Instant>,
     now: Instant,
     /// The time spent checking older rows on this connection.
     pub(crate) spent: Duration,
-    attention: OperatorAttention,
-    /// The pause time that repeated checks of old rows have accumulated and that has not yet passed.
+    attention: OperatorAttentionLevel,
+    /// The remaining time for which repeated rule checks of older rows have to pause. Each repeated check adds to it,
+    /// and it shrinks as time passes.
     owed_rest: Duration,
 }
 
@@ -73,16 +74,16 @@ impl RuleCheckTracker {
     pub(crate) fn rule_reports(
         &self,
         rules: &[PreparedRule],
-        off: &[(Rule, String)],
+        off: &[(RuleMetadata, String)],
         policy: &RuleParameters,
     ) -> Vec<RuleReport> {
         let judged = rules.iter().map(|file| {
             let state = match why_rule_cannot_run(file, policy) {
                 Some(why) => RuleState::NotKnown { why },
-                None => self
-                    .entries
-                    .get(&file.rule.id)
-                    .map_or_else(|| RuleCheckState::default().state(), RuleCheckState::state),
+                None => self.entries.get(&file.rule.id).map_or_else(
+                    || RuleCheckState::default().to_rule_state(),
+                    RuleCheckState::to_rule_state,
+                ),
             };
             RuleReport {
                 rule: file.rule.clone(),
@@ -107,17 +108,18 @@ impl RuleCheckTracker {
         reports
     }
 
-    /// Returns the next rule and time range of older rows to check. Rules take turns, so that a slow one does not delay
-    /// the others. A rule that lacks a policy value was not checked on the newest rows, and so gets no range.
-    pub(crate) fn next_older_rows_check<'a>(
+    /// Returns the next consistency rule to check against older rows, with the time range of those rows. Rules take
+    /// turns so that a slow one does not delay the others, and a rule that was not checked on the newest rows because
+    /// it lacks a policy value is skipped.
+    pub(crate) fn next_rule_check_on_older_rows<'a>(
         &self,
         rules: &'a [PreparedRule],
         options: &StoreOptions,
-    ) -> Option<(&'a PreparedRule, OlderRowsCheckRange)> {
-        let may_repeat = self.owed_rest < MAX_ACCUMULATED_RECHECK_PAUSE;
+    ) -> Option<(&'a PreparedRule, OlderRowsRangeToCheck)> {
+        let may_repeat = self.owed_rest < MAX_OUTSTANDING_RULE_RECHECK_PAUSE;
         rules
             .iter()
-            .filter(|file| file.unfit.is_none() && file.coverage == RuleRowCoverage::Window)
+            .filter(|file| file.unfit.is_none() && file.coverage == RowsCheckedPerRuleRun::Window)
             .filter_map(|file| {
                 let entry = self
                     .entries
@@ -133,14 +135,14 @@ impl RuleCheckTracker {
             .map(|(_, file, slice)| (file, slice))
     }
 
-    /// Counts the time that a rule check of older rows took against the budget for repeated checks.
+    /// Charges the duration of a rule check on older rows to the time budget for repeated checks.
     pub(crate) fn record_recheck_time(&mut self, file: &PreparedRule, took: Duration) {
-        if self.attention != OperatorAttention::Close
+        if self.attention != OperatorAttentionLevel::Close
             && self.rule_state_mut(file).has_checked_all_rows()
         {
             self.owed_rest = self
                 .owed_rest
-                .saturating_add(took.saturating_mul(RECHECK_PAUSE_FACTOR));
+                .saturating_add(took.saturating_mul(IDLE_PAUSE_TO_CHECK_TIME_RATIO));
         }
     }
 
@@ -148,7 +150,7 @@ impl RuleCheckTracker {
         self.entries.entry(file.rule.id.clone()).or_default()
     }
 
-    /// Restarts all checks after a lost connection, because the database may be a different one.
+    /// Restarts all rule checks after a lost connection, because the new connection may lead to a different database.
     /// Known violations are kept until they are checked again.
     pub(super) fn restart_all_checks(&mut self) {
         (self.began, self.spent) = (None, Duration::ZERO);
@@ -157,15 +159,19 @@ impl RuleCheckTracker {
             .for_each(RuleCheckState::restart_checks);
     }
 
-    /// Advances the time that schedules the checks of older rows. For a database that is not on the screen it advances
-    /// in steps, so that one batch takes all checks that are due.
-    fn advance_schedule_clock(&mut self, attention: OperatorAttention, now: Instant) {
+    /// Advances the clock by which rule checks of older rows are scheduled. For a database that is not on the screen,
+    /// the clock advances only at intervals, so that all checks that are due run in one batch.
+    fn advance_clock_for_older_row_checks(
+        &mut self,
+        attention: OperatorAttentionLevel,
+        now: Instant,
+    ) {
         self.attention = attention;
-        if attention == OperatorAttention::Close {
+        if attention == OperatorAttentionLevel::Close {
             self.owed_rest = Duration::ZERO;
         }
         if self.began.is_none()
-            || attention != OperatorAttention::Distant
+            || attention != OperatorAttentionLevel::Distant
             || MAX_RULE_CHECK_PAUSE.after(self.now) <= now
         {
             let passed = now
@@ -181,7 +187,7 @@ impl RuleCheckTracker {
     fn is_check_due(
         &self,
         file: &PreparedRule,
-        attention: OperatorAttention,
+        attention: OperatorAttentionLevel,
         now: Instant,
     ) -> bool {
         let Some((tried, rest)) = self
@@ -192,13 +198,13 @@ impl RuleCheckTracker {
             return true;
         };
         let cadence = match attention {
-            OperatorAttention::Distant => MAX_RULE_CHECK_PAUSE.max(file.rule.cadence),
-            OperatorAttention::Close | OperatorAttention::Unattended => {
+            OperatorAttentionLevel::Distant => MAX_RULE_CHECK_PAUSE.max(file.rule.cadence),
+            OperatorAttentionLevel::Close | OperatorAttentionLevel::Unattended => {
                 let eager = self
                     .began
                     .is_none_or(|began| now < STARTUP_PHASE_DURATION.after(began));
                 if eager {
-                    file.rule.cadence.min(STARTUP_CHECK_INTERVAL)
+                    file.rule.cadence.min(STARTUP_RULE_CHECK_INTERVAL)
                 } else {
                     file.rule.cadence.max(rest)
                 }
@@ -207,8 +213,8 @@ impl RuleCheckTracker {
         cadence.after(tried) <= now
     }
 
-    /// Returns the time range of the rows that no poll has checked yet, without the rows that are too recent to be
-    /// checked.
+    /// Returns the time range of the rows that no poll has checked against the consistency rule `id` yet. The range
+    /// ends at `until`, which leaves out the rows that are too recent to be checked.
     fn next_check_window(&self, id: &str, until: Instant) -> RowChangeTimeRange {
         let read = self.entries.get(id).and_then(|entry| entry.read_to);
         RowChangeTimeRange {
@@ -253,11 +259,11 @@ pub(crate) async fn fetch_rule_violations(
     reading: &mut ReadOnlyConnection,
 ) -> Result<Vec<RuleViolation>, StoreError> {
     reading
-        .fetch(&rule_check_request(file, stretch, policy))
+        .fetch(&statement_for_rule_check(file, stretch, policy))
         .await
 }
 
-fn rule_check_request(
+fn statement_for_rule_check(
     file: &PreparedRule,
     stretch: RowChangeTimeRange,
     policy: &RuleParameters,
@@ -310,7 +316,7 @@ pub(crate) async fn check_rules_on_newest_rows(
             attention,
             ..
         } = &mut *lock_ignoring_poison(shared_state);
-        cache.advance_schedule_clock(*attention, now);
+        cache.advance_clock_for_older_row_checks(*attention, now);
         let rules = asking.bound.profile.rules.iter();
         rules
             .filter(|file| {
@@ -335,7 +341,7 @@ pub(crate) async fn check_rules_on_newest_rows(
         requests.extend(
             index
                 .is_none()
-                .then(|| rule_check_request(file, stretch, policy)),
+                .then(|| statement_for_rule_check(file, stretch, policy)),
         );
         checks.push((
             file,
@@ -362,8 +368,10 @@ pub(crate) async fn check_rules_on_newest_rows(
         entry.tried = Some((now, Seconds(rest).min(MAX_RULE_CHECK_PAUSE)));
         let found = found.map_err(|why| why.to_string());
         match file.coverage {
-            RuleRowCoverage::Window => entry.record_newest_rows_result(stretch, found, now),
-            RuleRowCoverage::AllRows => entry.record_full_check_result(stretch.until, found, now),
+            RowsCheckedPerRuleRun::Window => entry.record_newest_rows_result(stretch, found, now),
+            RowsCheckedPerRuleRun::AllRows => {
+                entry.record_full_check_result(stretch.until, found, now);
+            }
         }
         entry.index = index;
     }
@@ -372,16 +380,16 @@ pub(crate) async fn check_rules_on_newest_rows(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use OperatorAttention::{Close, Distant};
+    use OperatorAttentionLevel::{Close, Distant};
     use chrono::DateTime;
     use mapping::profile::{QueryProfile, SchemaInstallLevel};
     use sqlx::postgres::PgConnectOptions;
 
-    fn at(second: i64) -> Instant {
+    fn instant_at_second(second: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + second, 0).unwrap()
     }
 
-    fn reference() -> Vec<PreparedRule> {
+    fn rules_for_reference_schema() -> Vec<PreparedRule> {
         QueryProfile::for_schema(
             &mapping::built_in::reference_schema(),
             SchemaInstallLevel::Current,
@@ -390,9 +398,12 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_policy_value_is_not_known_and_named() {
-        let reports =
-            RuleCheckTracker::default().rule_reports(&reference(), &[], &RuleParameters::default());
+    fn rule_with_missing_setting_is_not_known_and_names_the_setting() {
+        let reports = RuleCheckTracker::default().rule_reports(
+            &rules_for_reference_schema(),
+            &[],
+            &RuleParameters::default(),
+        );
         let i5 = reports
             .iter()
             .find(|report| report.rule.id == "I5")
@@ -406,36 +417,37 @@ mod tests {
     }
 
     #[test]
-    fn a_console_that_was_just_opened_asks_every_rule_often() {
-        let rules = reference();
+    fn rules_are_checked_more_often_just_after_startup() {
+        let rules = rules_for_reference_schema();
         let slow = rules
             .iter()
-            .find(|file| file.rule.cadence > STARTUP_CHECK_INTERVAL)
+            .find(|file| file.rule.cadence > STARTUP_RULE_CHECK_INTERVAL)
             .unwrap();
         let mut cache = RuleCheckTracker {
-            began: Some(at(0)),
+            began: Some(instant_at_second(0)),
             ..RuleCheckTracker::default()
         };
-        cache.rule_state_mut(slow).tried = Some((at(5), Seconds(0)));
+        cache.rule_state_mut(slow).tried = Some((instant_at_second(5), Seconds(0)));
         assert!(
-            !cache.is_check_due(slow, Close, at(14)) && cache.is_check_due(slow, Close, at(15))
+            !cache.is_check_due(slow, Close, instant_at_second(14))
+                && cache.is_check_due(slow, Close, instant_at_second(15))
         );
         assert!(
-            !cache.is_check_due(slow, Distant, at(44)),
+            !cache.is_check_due(slow, Distant, instant_at_second(44)),
             "but not of a database that nobody looks at"
         );
-        cache.rule_state_mut(slow).tried = Some((at(95), Seconds(0)));
+        cache.rule_state_mut(slow).tried = Some((instant_at_second(95), Seconds(0)));
         assert!(
-            !cache.is_check_due(slow, Close, at(110))
-                && cache.is_check_due(slow, Close, slow.rule.cadence.after(at(95)))
+            !cache.is_check_due(slow, Close, instant_at_second(110))
+                && cache.is_check_due(slow, Close, slow.rule.cadence.after(instant_at_second(95)))
         );
         // After a loss it may be another database, and somebody looks because of it.
         cache.restart_all_checks();
-        assert!(cache.is_check_due(slow, Close, at(110)));
+        assert!(cache.is_check_due(slow, Close, instant_at_second(110)));
     }
 
     #[test]
-    fn the_past_of_a_distant_database_comes_due_in_steps() {
+    fn old_row_checks_of_off_screen_database_fall_due_in_batches() {
         let mut cache = RuleCheckTracker::default();
         let ticks = [
             (Distant, 0),
@@ -445,73 +457,81 @@ mod tests {
             (Close, 52),
         ]
         .map(|(attention, now)| {
-            cache.advance_schedule_clock(attention, at(now));
+            cache.advance_clock_for_older_row_checks(attention, instant_at_second(now));
             cache.now
         });
-        assert_eq!(ticks, [0, 0, 40, 40, 52].map(at));
+        assert_eq!(ticks, [0, 0, 40, 40, 52].map(instant_at_second));
         cache.restart_all_checks();
-        cache.advance_schedule_clock(Distant, at(-900));
-        assert_eq!(cache.now, at(-900), "after a jump of the clock");
+        cache.advance_clock_for_older_row_checks(Distant, instant_at_second(-900));
+        assert_eq!(
+            cache.now,
+            instant_at_second(-900),
+            "after a jump of the clock"
+        );
     }
 
     #[test]
-    fn an_idle_console_rations_repeated_checks_but_not_the_first_pass() {
-        let rules: Vec<_> = reference().into_iter().take(1).collect();
+    fn idle_console_throttles_repeated_rule_checks_but_not_the_first_scan() {
+        let rules: Vec<_> = rules_for_reference_schema().into_iter().take(1).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
         let mut cache = RuleCheckTracker::default();
-        let first = cache.next_check_window(&rules[0].rule.id, at(0));
-        cache
-            .rule_state_mut(&rules[0])
-            .record_newest_rows_result(first, Ok(Vec::new()), at(0));
+        let first = cache.next_check_window(&rules[0].rule.id, instant_at_second(0));
+        cache.rule_state_mut(&rules[0]).record_newest_rows_result(
+            first,
+            Ok(Vec::new()),
+            instant_at_second(0),
+        );
         let mut slices_at = |attention, second| {
             let took = Duration::from_millis(20);
             let mut slices = 0;
-            cache.advance_schedule_clock(attention, at(second));
-            while let Some((file, slice)) = cache.next_older_rows_check(&rules, &options) {
+            cache.advance_clock_for_older_row_checks(attention, instant_at_second(second));
+            while let Some((file, slice)) = cache.next_rule_check_on_older_rows(&rules, &options) {
                 cache.record_recheck_time(file, took);
                 cache.rule_state_mut(file).record_older_rows_result(
                     slice,
                     Ok(Vec::new()),
-                    at(second),
+                    instant_at_second(second),
                     took,
                 );
                 slices += 1;
             }
             slices
         };
-        let pass = slices_at(OperatorAttention::Unattended, 0);
+        let pass = slices_at(OperatorAttentionLevel::Unattended, 0);
         assert!(pass > 30, "{pass}");
-        assert_eq!(slices_at(OperatorAttention::Unattended, 600), 15);
-        assert_eq!(slices_at(OperatorAttention::Unattended, 660), 1);
+        assert_eq!(slices_at(OperatorAttentionLevel::Unattended, 600), 15);
+        assert_eq!(slices_at(OperatorAttentionLevel::Unattended, 660), 1);
         assert_eq!(slices_at(Close, 661), pass - 16);
     }
 
     #[test]
-    fn rules_take_turns_until_each_has_passed_everything() {
-        let rules: Vec<_> = reference().into_iter().take(2).collect();
+    fn rules_are_checked_in_turn_until_each_has_covered_all_rows() {
+        let rules: Vec<_> = rules_for_reference_schema().into_iter().take(2).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
         let mut cache = RuleCheckTracker {
-            now: at(0),
+            now: instant_at_second(0),
             ..RuleCheckTracker::default()
         };
         assert!(
-            cache.next_older_rows_check(&rules, &options).is_none(),
+            cache
+                .next_rule_check_on_older_rows(&rules, &options)
+                .is_none(),
             "windows come first"
         );
         for file in &rules {
-            let stretch = cache.next_check_window(&file.rule.id, at(0));
+            let stretch = cache.next_check_window(&file.rule.id, instant_at_second(0));
             cache
                 .entries
                 .entry(file.rule.id.clone())
                 .or_default()
-                .record_newest_rows_result(stretch, Ok(Vec::new()), at(0));
+                .record_newest_rows_result(stretch, Ok(Vec::new()), instant_at_second(0));
         }
         let mut asked = Vec::new();
-        while let Some((file, slice)) = cache.next_older_rows_check(&rules, &options) {
+        while let Some((file, slice)) = cache.next_rule_check_on_older_rows(&rules, &options) {
             cache.rule_state_mut(file).record_older_rows_result(
                 slice,
                 Ok(Vec::new()),
-                at(0),
+                instant_at_second(0),
                 Duration::from_millis(1),
             );
             asked.push(&file.rule.id);
@@ -524,9 +544,17 @@ mod tests {
                     .all(|(one, next)| one != next),
             "{asked:?}"
         );
-        cache.now = at(599);
-        assert!(cache.next_older_rows_check(&rules, &options).is_none());
-        cache.now = at(600);
-        assert!(cache.next_older_rows_check(&rules, &options).is_some());
+        cache.now = instant_at_second(599);
+        assert!(
+            cache
+                .next_rule_check_on_older_rows(&rules, &options)
+                .is_none()
+        );
+        cache.now = instant_at_second(600);
+        assert!(
+            cache
+                .next_rule_check_on_older_rows(&rules, &options)
+                .is_some()
+        );
     }
 }

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use monitor::store_error::StoreError;
-use payments::settlement::{Break, Reconciliation};
+use payments::settlement::{Reconciliation, SettlementBreak};
 use tokio::time::Instant;
 
-use super::lists::{LIST_TIME_BUDGET_DIVISOR, scaled_page_size};
+use super::lists::{POLL_TO_LIST_TIMEOUT_RATIO, scaled_page_size};
 use crate::connect::QueryTransaction;
 use crate::monotonic_now;
 use crate::options::StoreOptions;
@@ -55,7 +55,7 @@ pub(super) async fn read_settlement_reconciliation(
     {
         return Ok(last.insert(recent).value.clone());
     }
-    let allowed = options.poll_within / LIST_TIME_BUDGET_DIVISOR;
+    let allowed = options.poll_within / POLL_TO_LIST_TIMEOUT_RATIO;
     let limit = scaled_page_size(options.page, took, allowed).min(options.longest_page);
     // If the longer read fails, the first page is still a true lower bound.
     if limit > options.page
@@ -73,6 +73,6 @@ pub(super) async fn read_settlement_reconciliation(
         .clone())
 }
 
-fn reaches_row_limit(breaks: &[Break], limit: i64) -> bool {
+fn reaches_row_limit(breaks: &[SettlementBreak], limit: i64) -> bool {
     usize::try_from(limit).is_ok_and(|limit| breaks.len() >= limit)
 }

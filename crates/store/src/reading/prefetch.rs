@@ -23,8 +23,8 @@ pub(super) struct PrefetchedResult {
 
 /// How far the server got through a batch of statements before it failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum BatchFailurePoint {
-    /// The server refused the message as a whole, as it does for a syntax error in any statement.
+enum StatementBatchFailureStage {
+    /// No statement ran, because the server rejected the whole batch. It does so for a syntax error in any statement.
     Nothing,
     /// The batch failed while starting its transaction, before the first requested statement.
     Start,
@@ -56,8 +56,8 @@ impl ReadOnlyConnection {
         }
     }
 
-    /// Sends the first waiting statements in one message, and removes those that were answered or failed from the
-    /// queue. It begins a transaction if there is none.
+    /// Sends the first statements of the queue `waiting` in one message, and removes those that returned a result or
+    /// failed. It begins a transaction if none is open.
     pub(super) async fn send_next_batch(
         &mut self,
         waiting: &mut VecDeque<StatementRequest>,
@@ -82,7 +82,7 @@ impl ReadOnlyConnection {
         let (batch, parts) = script.finish();
         let what = waiting
             .front()
-            .map_or("reading", |first| first.checked.file());
+            .map_or("reading", |first| first.checked.source_file_name());
         let what = what.to_owned();
         let StatementBatchResponse { results, error } =
             batch.send(&mut self.session.connection, "ask", &what).await;
@@ -90,11 +90,16 @@ impl ReadOnlyConnection {
         let Some(error) = error else { return };
         match (reached, waiting.pop_front()) {
             // Sending each request alone shows which of them the server refuses.
-            (BatchFailurePoint::Nothing, Some(_)) if count > 1 && !is_connection_lost(&error) => {
+            (StatementBatchFailureStage::Nothing, Some(_))
+                if count > 1 && !is_connection_lost(&error) =>
+            {
                 waiting.clear();
                 self.roll_back(&what).await;
             }
-            (BatchFailurePoint::Nothing | BatchFailurePoint::Request, Some(request)) => {
+            (
+                StatementBatchFailureStage::Nothing | StatementBatchFailureStage::Request,
+                Some(request),
+            ) => {
                 let rows = Err(self
                     .roll_back_and_explain_error(&error, &request.checked)
                     .await);
@@ -105,10 +110,10 @@ impl ReadOnlyConnection {
                     took,
                 });
             }
-            (BatchFailurePoint::Request, None) if !is_connection_lost(&error) => {
+            (StatementBatchFailureStage::Request, None) if !is_connection_lost(&error) => {
                 self.roll_back(&what).await;
             }
-            (BatchFailurePoint::Start, _) | (_, None) => {
+            (StatementBatchFailureStage::Start, _) | (_, None) => {
                 drop(self.mark_connection_lost(&error, &what));
             }
         }
@@ -119,18 +124,18 @@ impl ReadOnlyConnection {
         parts: &[BatchStatementKind],
         results: Vec<Vec<PgRow>>,
         waiting: &mut VecDeque<StatementRequest>,
-    ) -> BatchFailurePoint {
-        let mut reached = BatchFailurePoint::Nothing;
+    ) -> StatementBatchFailureStage {
+        let mut reached = StatementBatchFailureStage::Nothing;
         let mut timed: Option<Duration> = None;
         for (part, rows) in parts.iter().zip(results) {
             self.prepared.record_completed_statement(part);
             match part {
                 BatchStatementKind::Begin => {
                     self.transaction = ReadTransactionState::Open;
-                    reached = BatchFailurePoint::Start;
+                    reached = StatementBatchFailureStage::Start;
                 }
                 BatchStatementKind::Settings => {
-                    if let Err(error) = self.store_pid_and_server_time(rows.first()) {
+                    if let Err(error) = self.remember_backend_pid_and_server_time(rows.first()) {
                         self.mark_connection_lost(&error, "reading");
                     }
                 }
@@ -144,7 +149,7 @@ impl ReadOnlyConnection {
                     {
                         last.took = spent.saturating_sub(before);
                     }
-                    reached = BatchFailurePoint::Request;
+                    reached = StatementBatchFailureStage::Request;
                 }
                 BatchStatementKind::Result => {
                     self.asked = self.asked.saturating_add(1);

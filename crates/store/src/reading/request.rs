@@ -29,7 +29,7 @@ impl SqlParameter {
     }
 
     /// Returns the SQL parameters for an idempotency record's scope and key, and for a row limit.
-    pub(crate) fn scope_key_and_limit(id: &RecordId, most: i64) -> [Self; 3] {
+    pub(crate) fn for_record_id_and_row_limit(id: &RecordId, most: i64) -> [Self; 3] {
         [
             Self::Text(id.scope.as_str().to_owned()),
             Self::Text(id.key.as_str().to_owned()),
@@ -54,11 +54,11 @@ impl PartialEq for SqlParameter {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StatementExecutionMode {
-    /// The statement is run, and stays prepared.
+    /// The statement is executed, and remains prepared on the connection afterwards.
     Rows,
-    /// The statement is only planned.
+    /// The server computes the statement's query plan, but does not execute the statement.
     Plan,
-    /// The statement is only prepared, which resolves the names in it.
+    /// The statement is prepared but not run, which checks that the tables, columns and other names in it exist.
     Validity,
 }
 
@@ -89,13 +89,14 @@ impl StatementRequest {
         Self::new(StatementExecutionMode::Rows, checked, given)
     }
 
-    /// Requests the rows of a literal statement about the server itself.
+    /// Builds a request for the rows of a static SQL statement that asks about the database server itself, such as its
+    /// catalogue.
     pub(crate) fn catalogue_query(sql: &'static str, given: &[SqlParameter]) -> Self {
         let checked = Checked::from_static_sql("the catalogue", sql);
         Self::fetch_rows(&checked, given)
     }
 
-    pub(crate) fn plan_only(checked: &Checked, given: &[SqlParameter]) -> Self {
+    pub(crate) fn for_query_plan_only(checked: &Checked, given: &[SqlParameter]) -> Self {
         Self::new(StatementExecutionMode::Plan, checked, given)
     }
 

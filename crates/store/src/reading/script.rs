@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use super::request::{SqlParameter, StatementExecutionMode, StatementRequest};
 use crate::batch::StatementBatch;
-use mapping::statement::batchable_sql;
+use mapping::statement::sql_if_safe_to_batch;
 
-/// Runs before and after each request. It returns the microseconds since the message arrived, and
-/// limits the next statement to `$1` ms or to what is left of `$2` ms.
+/// The SQL that runs before and after each query in a batch. It returns the microseconds since the batch reached the
+/// server, and sets the next statement's timeout to `$1` ms or to what is left of `$2` ms, whichever is less.
 const STATEMENT_TIMER_SQL: &str = "SELECT t.spent, pg_catalog.set_config('statement_timeout', \
     greatest(1, least($1, $2 - t.spent / 1000))::text, true) FROM (SELECT (extract(epoch FROM \
     pg_catalog.clock_timestamp() - pg_catalog.statement_timestamp()) * 1000000)::bigint AS spent) t";
@@ -19,8 +19,8 @@ const STATEMENT_TIMER_SQL: &str = "SELECT t.spent, pg_catalog.set_config('statem
 /// The number of statements that stay prepared on one connection.
 const MAX_PREPARED_STATEMENTS: usize = 200;
 
-/// The server stores the whole message with each statement that it prepares. A message with a statement that stays
-/// prepared therefore ends at about this many bytes.
+/// The approximate maximum size of a message that leaves a statement prepared on the server. There is a limit because
+/// the server stores the whole message with each statement that it prepares.
 const MAX_PREPARE_MESSAGE_BYTES: usize = 200_000;
 
 /// A statement and the types of its parameters.
@@ -34,7 +34,7 @@ pub(super) struct StatementSignature {
 #[derive(Debug, Default)]
 pub(super) struct PreparedStatements {
     kept: Vec<(StatementSignature, String)>,
-    /// The names of statements that were needed once, and are not deallocated yet.
+    /// The names of prepared statements that were needed only once and have not been deallocated yet.
     temporary: Vec<String>,
     named: u64,
 }
@@ -45,11 +45,11 @@ pub(super) enum BatchStatementKind {
     Begin,
     /// The statement that applies the transaction's settings.
     Settings,
-    /// Prepares a statement under a name. It has a signature if it stays prepared.
+    /// Prepares a statement under a name. The signature is present if the statement stays prepared after this batch.
     Prepare(String, Option<StatementSignature>),
     Deallocate(String),
     Timer,
-    /// The statement whose rows are the result of the next requested query.
+    /// The statement returns the result rows of the next query that was requested in this batch.
     Result,
     Commit,
 }
@@ -83,8 +83,8 @@ pub(super) struct RequestBatchBuilder<'p> {
 }
 
 impl<'p> RequestBatchBuilder<'p> {
-    /// Starts a message in which one statement may take `limit`, and all of them `left`. With
-    /// `settings`, the message begins a transaction.
+    /// Starts a batch of statements in which each statement may run for `limit`, and all of them together for `left`.
+    /// If `settings` is given, the batch begins a transaction with those settings.
     pub fn new(
         prepared: &'p mut PreparedStatements,
         settings: Option<&StatementRequest>,
@@ -180,7 +180,7 @@ impl<'p> RequestBatchBuilder<'p> {
     ) -> String {
         self.prepared.named += 1;
         let name = format!("unstuck_{}", self.prepared.named);
-        let sql = batchable_sql(&sql).unwrap_or_default();
+        let sql = sql_if_safe_to_batch(&sql).unwrap_or_default();
         self.added
             .extend(lasting.clone().map(|one| (one, name.clone())));
         self.push(

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::ResultRowReader;
-use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeState, StoredPlan};
+use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
     ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
 };
-use payments::live::{OrderPlacedBeforeCapture, PaymentRowState, RowMatchStrength};
+use payments::live::{PaymentRowState, RowMatchStrength, UncapturedOrderState};
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
@@ -21,7 +21,8 @@ use payments::time::Instant;
 use triage::candidates::SearchMatchKind;
 
 pub(crate) trait Column: Sized {
-    /// The expected type for error messages, as PostgreSQL's type name or our own description.
+    /// The name of the expected column type, for use in error messages. It is PostgreSQL's type name or our own
+    /// description.
     const EXPECTED: &'static str;
 
     /// Reads the value of the column. Returns `None` for NULL.
@@ -127,10 +128,10 @@ checked! {
     });
     ApprovalState: String, "an approval state" = |word: &String| word.parse().ok();
     ResumeDecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
-    ResumeState: String, "a state of a retry request" = |word: &String| word.parse().ok();
+    ResumeRequestState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     PaymentRowState: String, "a payment state" = |word: &String| word.parse().ok();
     RowMatchStrength: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
-    OrderPlacedBeforeCapture: String, "a state of an order" = |word: &String| word.parse().ok();
+    UncapturedOrderState: String, "a state of an order" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
 
@@ -177,7 +178,7 @@ impl Column for Totals {
     }
 }
 
-/// Reads a stored plan, or nothing if it is malformed. Any operator can store a plan, and one that cannot be read must
+/// Reads a stored plan, and returns `None` if it is malformed. Any operator can store a plan, so an unreadable one must
 /// not hide the others.
 impl Column for StoredPlan {
     const EXPECTED: &'static str = "jsonb";

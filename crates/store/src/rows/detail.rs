@@ -5,13 +5,15 @@ use serde::Deserialize;
 use super::ResultRowReader;
 use super::column::Field;
 use monitor::store_error::StoreError;
-use payments::evidence::{Absence, Evidence, LookupOutcome, LookupStep, Observed};
+use payments::evidence::{
+    AbsenceCertainty, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge,
+};
 use payments::ids::{Key, PaymentId, ProviderRef, Scope};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::record::SiblingPayment;
 
-/// One element of the column `siblings`.
+/// Another payment of the same order, as one element of the query's result column `siblings`.
 #[derive(Debug, Deserialize)]
 struct SiblingRow {
     payment_id: PaymentId,
@@ -45,14 +47,14 @@ impl Field for Evidence {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         let why = reader.get::<Option<String>>("why")?.unwrap_or_default();
         let absence = if reader.get("definitive")? {
-            Absence::Consistent
+            AbsenceCertainty::Consistent
         } else {
-            Absence::MayHaveMissed
+            AbsenceCertainty::MayHaveMissed
         };
-        let steps: Vec<LookupStep> = reader.read_json_column("steps")?;
+        let steps: Vec<LookupTraceEntry> = reader.read_json_column("steps")?;
         let outcome = match reader.get::<String>("outcome")?.as_str() {
             "found" => {
-                let observed: Vec<Observed> = reader.read_json_column("observed")?;
+                let observed: Vec<ObservedCharge> = reader.read_json_column("observed")?;
                 if observed.is_empty() {
                     return Err(reader.column_mismatch_error(
                         "observed",

@@ -4,25 +4,26 @@ use super::ResultRowReader;
 use super::column::Field;
 use monitor::snapshot::{Signal, SignalCount};
 use monitor::store_error::StoreError;
-use payments::live::NoRiskPaymentCounts;
-use payments::money::{Count, Money, MoneyAtRisk, Totals};
+use payments::live::OpenPaymentCountsWithoutRisk;
+use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk, Totals};
 use payments::rates::ResponseCounts;
 use payments::time::Instant;
 
-/// The health signal, or the group of open payments, that a row of `get_pulse` counts.
+/// What a row of the query `get_pulse` counts: either a monitored health signal, or a group of open payments.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum HealthSignalCategory {
+enum HealthSignalRowKind {
     Signal(Signal),
-    /// Counts the stuck idempotency records that have no payment with an unknown outcome.
+    /// The row counts stuck idempotency records, leaving out those whose payment has an unknown outcome.
     StuckOnly,
     Abandoned,
     Processing,
     Offline,
 }
 
-/// One row of `get_pulse`: the count and the amount of one health signal in one currency.
+/// One result row of the query `get_pulse`: the count and the total amount of one health signal, such as stuck
+/// payments, in one currency.
 pub(crate) struct HealthSignalCountRow {
-    subject: HealthSignalCategory,
+    subject: HealthSignalRowKind,
     oldest: Option<Instant>,
     count: u64,
     /// Whether counting stopped at `count`, so that there may be more.
@@ -34,13 +35,13 @@ impl Field for HealthSignalCountRow {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         let word: String = reader.get("signal")?;
         let subject = match word.as_str() {
-            "stuck_only" => HealthSignalCategory::StuckOnly,
-            "abandoned" => HealthSignalCategory::Abandoned,
-            "processing" => HealthSignalCategory::Processing,
-            "offline" => HealthSignalCategory::Offline,
+            "stuck_only" => HealthSignalRowKind::StuckOnly,
+            "abandoned" => HealthSignalRowKind::Abandoned,
+            "processing" => HealthSignalRowKind::Processing,
+            "offline" => HealthSignalRowKind::Offline,
             signal => {
                 let wrong = |_| reader.column_mismatch_error("signal", "a signal", signal);
-                HealthSignalCategory::Signal(signal.parse().map_err(wrong)?)
+                HealthSignalRowKind::Signal(signal.parse().map_err(wrong)?)
             }
         };
         let (count, more, oldest) = (
@@ -61,13 +62,13 @@ impl Field for HealthSignalCountRow {
 impl HealthSignalCountRow {
     /// Adds this row to a running count and to its money totals. A row that counts nothing does not add a zero total
     /// for its currency.
-    fn add_to_totals(&self, count: &mut Count, money: &mut Totals) {
+    fn add_to_totals(&self, count: &mut ExactOrCappedCount, money: &mut Totals) {
         let all = count.lower_bound().saturating_add(self.count);
-        let more = self.more || matches!(count, Count::MoreThan(_));
+        let more = self.more || matches!(count, ExactOrCappedCount::MoreThan(_));
         *count = if more {
-            Count::MoreThan(all.saturating_sub(1))
+            ExactOrCappedCount::MoreThan(all.saturating_sub(1))
         } else {
-            Count::Exactly(all)
+            ExactOrCappedCount::Exactly(all)
         };
         self.money
             .iter()
@@ -91,10 +92,10 @@ pub(crate) fn aggregate_health_signal_counts(
     for line in lines {
         if matches!(
             line.subject,
-            HealthSignalCategory::StuckOnly | HealthSignalCategory::Signal(Signal::Unknown)
+            HealthSignalRowKind::StuckOnly | HealthSignalRowKind::Signal(Signal::Unknown)
         ) {
             line.add_to_totals(
-                at_risk.count.get_or_insert(Count::Exactly(0)),
+                at_risk.count.get_or_insert(ExactOrCappedCount::Exactly(0)),
                 &mut at_risk.money,
             );
             let unpriced = if line.money.is_none() && !line.more {
@@ -104,7 +105,7 @@ pub(crate) fn aggregate_health_signal_counts(
             };
             at_risk.unpriced = at_risk.unpriced.saturating_add(unpriced);
         }
-        let HealthSignalCategory::Signal(signal) = line.subject else {
+        let HealthSignalRowKind::Signal(signal) = line.subject else {
             continue;
         };
         let known = pulses
@@ -113,7 +114,7 @@ pub(crate) fn aggregate_health_signal_counts(
             .map(|place| pulses.swap_remove(place));
         let mut pulse = known.unwrap_or(SignalCount {
             signal,
-            count: Count::Exactly(0),
+            count: ExactOrCappedCount::Exactly(0),
             money: Totals::default(),
             oldest: None,
         });
@@ -128,22 +129,25 @@ pub(crate) fn aggregate_health_signal_counts(
         pulses,
         lines
             .iter()
-            .any(|line| line.subject == HealthSignalCategory::StuckOnly)
+            .any(|line| line.subject == HealthSignalRowKind::StuckOnly)
             .then_some(at_risk),
     )
 }
 
-/// Sums up the rows of `get_pulse` about open payments that put no money at risk.
-pub(crate) fn count_payments_not_at_risk(lines: &[HealthSignalCountRow]) -> NoRiskPaymentCounts {
+/// Counts the open payments that put no money at risk, by adding up the result rows of the query `get_pulse` that
+/// describe them.
+pub(crate) fn count_payments_not_at_risk(
+    lines: &[HealthSignalCountRow],
+) -> OpenPaymentCountsWithoutRisk {
     let of = |subject| lines.iter().filter(move |line| line.subject == subject);
     let count = |subject| of(subject).map(|line| line.count).sum();
-    NoRiskPaymentCounts {
-        abandoned: count(HealthSignalCategory::Abandoned),
-        abandoned_money: of(HealthSignalCategory::Abandoned)
+    OpenPaymentCountsWithoutRisk {
+        abandoned: count(HealthSignalRowKind::Abandoned),
+        abandoned_money: of(HealthSignalRowKind::Abandoned)
             .filter_map(|line| line.money.clone())
             .collect(),
-        processing: count(HealthSignalCategory::Processing),
-        offline: count(HealthSignalCategory::Offline),
+        processing: count(HealthSignalRowKind::Processing),
+        offline: count(HealthSignalRowKind::Offline),
     }
 }
 

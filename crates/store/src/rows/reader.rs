@@ -161,9 +161,9 @@ impl<'r> ResultRowReader<'r> {
             .map(|minor| Money::new(minor, currency)))
     }
 
-    /// Reads a sum of amounts. Its own type is always `numeric`, so the type of the column `largest` shows whether it
-    /// counts major or minor units. A sum of minor units that overflows is clamped to an obviously absurd limit,
-    /// because one odd row must not hide all the others.
+    /// Reads a sum of amounts, whose SQL type is always `numeric`, so the type of the column `largest` tells whether
+    /// the sum is in major or minor units. A sum of minor units that overflows is clamped to an obviously absurd limit,
+    /// so that one odd row does not hide all the others.
     pub(crate) fn read_amount_sum(&self) -> Result<Option<Money>, StoreError> {
         if self.is_in_major_units("largest") || !self.is_in_major_units("amount") {
             return self.get("amount");
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn infinity_is_the_end_of_time_and_no_error() {
+    fn infinite_timestamps_decode_as_min_or_max_instant() {
         assert_eq!(instant_from_postgres_micros(i64::MAX), Instant::MAX_UTC);
         assert_eq!(instant_from_postgres_micros(i64::MIN), Instant::MIN_UTC);
         assert_eq!(instant_from_postgres_micros(i64::MAX - 1), Instant::MAX_UTC);

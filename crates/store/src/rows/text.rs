@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_time_that_postgresql_prints_is_read() {
+    fn timestamptz_text_is_parsed_including_bc_years_and_infinity() {
         let micros = |text| parse_timestamptz(text).map(|at| at.timestamp_micros());
         assert_eq!(micros("1970-01-01 00:00:01.5+00"), Some(1_500_000));
         assert_eq!(micros("1969-12-31 23:59:59+00"), Some(-1_000_000));
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_keeps_every_digit() {
+    fn numeric_text_is_parsed_without_losing_digits() {
         assert_eq!(parse_numeric("9999.990"), Some((999_999, 2)));
         assert_eq!(parse_numeric("-0.05"), Some((-5, 2)));
         assert_eq!(parse_numeric("30000"), Some((30_000, 0)));

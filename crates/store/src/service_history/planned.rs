@@ -9,9 +9,9 @@ use crate::reading::SqlParameter;
 use mapping::finish::{self, DryRunColumnQuery, DryRunStatementQueries};
 use mapping::{Relation, Schema};
 use monitor::store_error::StoreError;
-use rehearsal::history::{OperationRowKind, RehearsedRecoveryStep};
+use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
 use rehearsal::writes::{
-    PlannedColumn, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
+    ColumnValuesToWrite, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
 };
 
 impl PgStore {
@@ -39,12 +39,14 @@ impl PgStore {
             ..PlannedRecoveryWrites::default()
         };
         if step == RehearsedRecoveryStep::Adopt {
-            planned.omitted = self.event_tables_not_written(&bound.schema, inputs).await;
+            planned.omitted = self
+                .event_tables_skipped_by_mark_as_paid(&bound.schema, inputs)
+                .await;
         }
         for statement in statements {
             planned
                 .rows
-                .push(self.preview_written_row(statement, &given).await?);
+                .push(self.dry_run_write_statement(statement, &given).await?);
         }
         Ok(Some(planned))
     }
@@ -59,15 +61,15 @@ impl PgStore {
             .map(str::to_owned))
     }
 
-    async fn preview_written_row(
+    async fn dry_run_write_statement(
         &self,
         statement: DryRunStatementQueries,
         given: &[SqlParameter],
     ) -> Result<PlannedRow, StoreError> {
         let target = match statement.target {
-            finish::WriteTarget::Update(Relation::IdempotencyKeys) => PlannedWriteTarget::Update(OperationRowKind::Record),
-            finish::WriteTarget::Update(Relation::Orders) => PlannedWriteTarget::Update(OperationRowKind::Order),
-            finish::WriteTarget::Update(_) => PlannedWriteTarget::Update(OperationRowKind::Payment),
+            finish::WriteTarget::Update(Relation::IdempotencyKeys) => PlannedWriteTarget::Update(PaymentOperationRowKind::Record),
+            finish::WriteTarget::Update(Relation::Orders) => PlannedWriteTarget::Update(PaymentOperationRowKind::Order),
+            finish::WriteTarget::Update(_) => PlannedWriteTarget::Update(PaymentOperationRowKind::Payment),
             finish::WriteTarget::InsertPayment => PlannedWriteTarget::InsertPayment,
             finish::WriteTarget::Insert(_) => PlannedWriteTarget::Insert(match &statement.service_rows {
                 Some(query) => self
@@ -87,8 +89,8 @@ impl PgStore {
                 Err(why @ StoreError::Database { .. }) => Err(why.to_string()),
                 Err(why) => return Err(why),
             };
-            columns.push(PlannedColumn {
-                nature: classify_column_value(&column),
+            columns.push(ColumnValuesToWrite {
+                nature: classify_planned_column_value(&column),
                 name: column.name,
                 values,
             });
@@ -101,9 +103,9 @@ impl PgStore {
         })
     }
 
-    /// Returns the mapped event tables to which `[finish.adopt]` adds no row. Each comes with whether the service
-    /// itself added a row for each payment.
-    async fn event_tables_not_written(
+    /// Returns the mapped event tables into which `[finish.adopt]` inserts no row. Each table comes with one flag per
+    /// payment, which says whether the service itself inserted a row for that payment.
+    async fn event_tables_skipped_by_mark_as_paid(
         &self,
         schema: &Schema,
         inputs: &[Value],
@@ -134,7 +136,7 @@ impl PgStore {
     }
 }
 
-fn classify_column_value(column: &DryRunColumnQuery) -> PlannedValueKind {
+fn classify_planned_column_value(column: &DryRunColumnQuery) -> PlannedValueKind {
     if column.is_about_resume {
         PlannedValueKind::AboutResume
     } else if column.needs_charge {

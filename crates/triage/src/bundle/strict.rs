@@ -6,7 +6,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 
-/// A document without duplicate keys.
+/// A JSON document whose objects have been checked to have no duplicate keys.
 pub(super) struct JsonWithUniqueKeys(pub(super) Value);
 
 impl<'de> Deserialize<'de> for JsonWithUniqueKeys {

@@ -1,12 +1,14 @@
 //! Adds the results of look-ups to a case.
 
 use super::file::MAX_LIST_ITEMS_PER_ROW;
-use super::{Case, Charge};
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
+use super::{Charge, SupportCase};
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+};
 use payments::ids::RecordId;
 
-impl Case {
-    /// Adds a provider look-up that was made for one of the support case's idempotency keys; see
+impl SupportCase {
+    /// Adds the result of a provider look-up for one of the support case's idempotency keys. The charges are added with
     /// [`Self::add_charges_from_lookup`].
     pub fn add_provider_lookup_for_key(&mut self, id: &RecordId, evidence: &Evidence) {
         self.add_charges_from_lookup(evidence);
@@ -15,7 +17,7 @@ impl Case {
                 unanswered: None, ..
             }
             | LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 ..
             } => true,
             LookupOutcome::Found {
@@ -23,7 +25,7 @@ impl Case {
                 ..
             }
             | LookupOutcome::NotFound {
-                absence: Absence::MayHaveMissed,
+                absence: AbsenceCertainty::MayHaveMissed,
                 ..
             }
             | LookupOutcome::Unreachable { .. } => false,
@@ -62,13 +64,13 @@ impl Case {
                 }
             }
             LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 ..
             } => {
                 self.charges.get_or_insert_default();
             }
             LookupOutcome::NotFound {
-                absence: Absence::MayHaveMissed,
+                absence: AbsenceCertainty::MayHaveMissed,
                 ..
             }
             | LookupOutcome::Unreachable { .. } => {}
@@ -82,7 +84,10 @@ fn is_same_charge_with_new_id(one: &Charge, other: &Charge) -> bool {
     let became = |earlier: &Charge, later: &Charge| {
         earlier.asked_at < later.asked_at
             && earlier.aliases.is_empty()
-            && matches!(earlier.class, Some(Class::Open | Class::Pending))
+            && matches!(
+                earlier.class,
+                Some(ChargeStatusClass::Open | ChargeStatusClass::Pending)
+            )
             && earlier
                 .provider_ref
                 .as_ref()
@@ -91,8 +96,8 @@ fn is_same_charge_with_new_id(one: &Charge, other: &Charge) -> bool {
     became(one, other) || became(other, one)
 }
 
-impl From<&Observed> for Charge {
-    fn from(seen: &Observed) -> Self {
+impl From<&ObservedCharge> for Charge {
+    fn from(seen: &ObservedCharge) -> Self {
         Self {
             provider_ref: Some(seen.provider_ref.clone()),
             aliases: seen.aliases.clone(),

@@ -7,7 +7,7 @@ use serde_ignored::Path;
 use serde_json::Value;
 use serde_path_to_error::{Deserializer, Track};
 
-use super::Case;
+use super::SupportCase;
 
 /// The maximum number of rows in one table of an evidence bundle.
 pub const MAX_ROWS_PER_TABLE: usize = 10_000;
@@ -17,7 +17,7 @@ pub const MAX_TEXT_BYTES: usize = 16 * 1024;
 pub(super) const MAX_LIST_ITEMS_PER_ROW: usize = 20;
 /// The maximum number of unknown table and field names in an evidence bundle that are reported individually.
 const MAX_REPORTED_UNKNOWN_NAMES: usize = 20;
-const EVIDENCE_TABLE_NAMES: [&str; 7] = [
+const CASE_FILE_TABLE_NAMES: [&str; 7] = [
     "request",
     "record",
     "payment",
@@ -30,7 +30,7 @@ const EVIDENCE_TABLE_NAMES: [&str; 7] = [
 /// A parsed support case, and warnings about the unknown names in its file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ParsedSupportCaseFile {
-    pub case: Case,
+    pub case: SupportCase,
     /// A warning for each table or field name that was ignored, and for each charge state that is not known.
     pub passed_over: Vec<String>,
 }
@@ -46,12 +46,12 @@ pub enum SupportCaseParseError {
         /// The unknown table and field names that were ignored. One may be a misspelt table.
         passed_over: Vec<String>,
     },
-    /// A value has the wrong type or size.
+    /// A value in the support case file has the wrong type or size.
     #[error("{place}: {why}")]
     Wrong {
-        /// The position of the wrong value: its table, row (counted from 1) and field.
+        /// The location of the invalid value in the case file: its table, its row (counted from 1) and its field.
         place: String,
-        /// The expected and the actual value.
+        /// A description of the value that was expected and the value that was found.
         why: String,
     },
 }
@@ -95,7 +95,7 @@ pub fn parse_support_case_document(
     // Test cases keep their expected result here. It is not evidence.
     tables.remove("expect");
     check_size_limits(&document, &mut Vec::new())?;
-    let has_evidence = EVIDENCE_TABLE_NAMES
+    let has_evidence = CASE_FILE_TABLE_NAMES
         .iter()
         .any(|table| document.get(table).is_some_and(|rows| !rows.is_null()));
     let (mut passed_over, mut more) = (unknown_charge_state_warnings(&document), 0_usize);
@@ -220,6 +220,6 @@ fn truncate_for_message(text: &str) -> String {
 
 /// Returns the support case as JSON, with customers masked and a final newline. The same case always gives the same
 /// text.
-pub fn case_to_masked_json(case: &Case) -> Result<String, serde_json::Error> {
+pub fn case_to_masked_json(case: &SupportCase) -> Result<String, serde_json::Error> {
     serde_json::to_string_pretty(&case.clone().with_personal_data_masked()).map(|text| text + "\n")
 }

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use super::Case;
-use payments::calibration::Calibration;
+use super::SupportCase;
+use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
 use payments::mask::SensitiveDataMasker;
 
@@ -18,14 +18,14 @@ macro_rules! hide_ids {
     )*};
 }
 
-impl Case {
+impl SupportCase {
     /// Returns the case with its customers masked. Each customer gets a distinct mask, and masking
     /// twice changes nothing.
     #[must_use]
     pub fn with_personal_data_masked(mut self) -> Self {
         let mut masks = SensitiveDataMasker::default();
-        self.texts_with_mask_placeholders()
-            .for_each(|text| masks.reserve_existing_mask_numbers(text));
+        self.texts_that_may_contain_masks()
+            .for_each(|text| masks.reserve_mask_numbers_used_in_text(text));
         let mut customers: Vec<(String, String)> = Vec::new();
         for customer in self
             .payments
@@ -68,7 +68,7 @@ impl Case {
     }
 
     /// Returns every text of the support case that may already contain a placeholder for masked data.
-    fn texts_with_mask_placeholders(&self) -> impl Iterator<Item = &str> {
+    fn texts_that_may_contain_masks(&self) -> impl Iterator<Item = &str> {
         let customers = self
             .payments
             .iter()
@@ -185,7 +185,7 @@ impl Case {
                 *text = masks.mask_text(text).into_owned();
             }
         }
-        if let Some(Calibration::Failed { why }) = &mut self.calibration {
+        if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();
         }
     }

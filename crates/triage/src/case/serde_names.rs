@@ -32,19 +32,19 @@ pub(super) mod class {
     use serde::de::value::{Error, StrDeserializer};
     use serde::{Deserialize, Deserializer};
 
-    use payments::evidence::Class;
+    use payments::evidence::ChargeStatusClass;
 
     pub(in crate::case) fn deserialize<'de, D: Deserializer<'de>>(
         from: D,
-    ) -> Result<Option<Class>, D::Error> {
+    ) -> Result<Option<ChargeStatusClass>, D::Error> {
         let word = Option::<String>::deserialize(from)?;
         // An unknown state is never final.
-        Ok(word.map(|word| parse(&word).unwrap_or(Class::Unrecognised)))
+        Ok(word.map(|word| parse(&word).unwrap_or(ChargeStatusClass::Unrecognised)))
     }
 
-    pub(in crate::case) fn parse(word: &str) -> Option<Class> {
+    pub(in crate::case) fn parse(word: &str) -> Option<ChargeStatusClass> {
         let word = word.trim().to_ascii_lowercase().replace([' ', '-'], "_");
         let word: StrDeserializer<'_, Error> = word.as_str().into_deserializer();
-        Class::deserialize(word).ok()
+        ChargeStatusClass::deserialize(word).ok()
     }
 }

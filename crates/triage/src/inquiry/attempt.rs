@@ -3,15 +3,17 @@
 //! The recovery table answers another question: whether a row may be changed. That takes more proof than telling a
 //! customer that a checkout of last week took nothing.
 
-use super::{KeyRecordAndLookups, latest_lookup_with_response};
-use crate::case::{Case, RecordRecoveryStep, UnpaidAttemptState};
-use crate::verdict::Next;
-use payments::calibration::Calibration;
-use payments::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed};
+use super::{IdempotencyKeyEvidence, latest_lookup_with_response};
+use crate::case::{RecommendedRecoveryStep, SupportCase, UnpaidAttemptState};
+use crate::verdict::SupportNextStep;
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::{
+    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+};
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::time::{Instant, Seconds, age};
 
 /// A customer who has done nothing for this long has left the checkout.
@@ -23,19 +25,19 @@ pub(super) struct UnpaidAttempt<'a> {
     latest: &'a Evidence,
     policy: &'a Policy,
     terms: ProviderGuarantees,
-    /// The operation's own charges, and those of its order that no other payment stores.
-    charges: Vec<&'a Observed>,
-    /// Whether the service may still retry this payment attempt. Only the recovery table's rules can end such an
-    /// attempt.
+    /// The charges of this payment attempt, and those charges of its order that no other payment row stores.
+    charges: Vec<&'a ObservedCharge>,
+    /// Whether the service may still retry this payment attempt. If so, only the recovery decision table can declare
+    /// the attempt over.
     may_be_retried: bool,
 }
 
 impl<'a> UnpaidAttempt<'a> {
-    /// Returns the unpaid attempt of a key, or `None` if money moved or still may, or if the evidence is too weak to
-    /// say.
-    pub(super) fn from_evidence(
-        case: &Case,
-        key: &KeyRecordAndLookups<'a>,
+    /// Returns the unpaid payment attempt of an idempotency key. Returns `None` if money moved or still may, or if the
+    /// provider look-ups are not enough to tell.
+    pub(super) fn from_latest_provider_lookup(
+        case: &SupportCase,
+        key: &IdempotencyKeyEvidence<'a>,
         policy: &'a Policy,
         terms: ProviderGuarantees,
         now: Instant,
@@ -44,8 +46,8 @@ impl<'a> UnpaidAttempt<'a> {
         let record = &detail.record;
         let latest = latest_lookup_with_response(key)?;
         let is_calibrated = matches!(
-            latest.calibration(),
-            Some(Calibration::Confirmed | Calibration::NoPaidRows)
+            latest.provider_calibration_result(),
+            Some(LookUpCalibrationResult::Confirmed | LookUpCalibrationResult::NoPaidRows)
         );
         let is_fresh = age(latest.started_at, now) <= policy.evidence_freshness
             && detail
@@ -61,12 +63,17 @@ impl<'a> UnpaidAttempt<'a> {
         if !(is_calibrated && is_fresh && is_unpaid) || is_disputed || record.lease.is_live(now) {
             return None;
         }
-        let charges: Vec<&Observed> = latest
+        let charges: Vec<&ObservedCharge> = latest
             .charges()
             .iter()
             .filter(|hit| may_belong_to_attempt(hit, detail))
             .collect();
-        let took_nothing = |hit: &&Observed| matches!(hit.class, Class::Failed | Class::Open);
+        let took_nothing = |hit: &&ObservedCharge| {
+            matches!(
+                hit.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Open
+            )
+        };
         let stored = record.provider_ref.as_ref();
         let knows_stored_id =
             stored.is_none_or(|id| charges.iter().any(|hit| hit.is_known_by_id(id)));
@@ -88,32 +95,44 @@ impl<'a> UnpaidAttempt<'a> {
         })
     }
 
-    /// Records in `step` whether the payment attempt is over or can still be paid, and replaces a recommended action
-    /// that would lead nowhere.
-    pub(super) fn update_recommended_action(&self, decided: &Step, step: &mut RecordRecoveryStep) {
-        let open = self.charges.iter().find(|hit| hit.class == Class::Open);
+    /// Records in `step` whether the payment attempt is over or can still be paid, and replaces the recommended action
+    /// if following it would not resolve the attempt.
+    pub(super) fn update_recommended_action(
+        &self,
+        decided: &RecoveryStep,
+        step: &mut RecommendedRecoveryStep,
+    ) {
+        let open = self
+            .charges
+            .iter()
+            .find(|hit| hit.class == ChargeStatusClass::Open);
         if matches!(
             decided,
-            Step::FinishAsFailed { .. } | Step::FinishAsNotCharged
+            RecoveryStep::FinishAsFailed { .. } | RecoveryStep::FinishAsNotCharged
         ) {
             step.attempt = Some(UnpaidAttemptState::Over);
         } else if self.may_be_retried {
             step.attempt = open.map(|_| UnpaidAttemptState::Payable);
             let is_abandoned =
-                |open: &&Observed| self.latest.started_at > self.checkout_abandoned_at(open);
-            if step.next == Some(Next::Wait) && open.is_some_and(is_abandoned) {
-                set_recommended_action(step, Some(Next::Escalate), None, None);
+                |open: &&ObservedCharge| self.latest.started_at > self.checkout_abandoned_at(open);
+            if step.next == Some(SupportNextStep::Wait) && open.is_some_and(is_abandoned) {
+                set_recommended_action(step, Some(SupportNextStep::Escalate), None, None);
             }
         } else if let Some(open) = open {
-            self.advise_on_open_checkout(open, step);
+            self.recommend_step_for_unfinished_checkout(open, step);
         } else if self.is_lookup_complete() {
-            self.advise_on_ended_checkout(step);
+            self.set_advice_for_ended_checkout(step);
         }
     }
 
-    fn advise_on_open_checkout(&self, open: &Observed, step: &mut RecordRecoveryStep) {
-        let was_declined =
-            |hit: &&Observed| hit.class == Class::Failed || hit.details.declined_because.is_some();
+    fn recommend_step_for_unfinished_checkout(
+        &self,
+        open: &ObservedCharge,
+        step: &mut RecommendedRecoveryStep,
+    ) {
+        let was_declined = |hit: &&ObservedCharge| {
+            hit.class == ChargeStatusClass::Failed || hit.details.declined_because.is_some()
+        };
         if self.is_payment_failed()
             && self.is_lookup_complete()
             && self.charges.iter().all(was_declined)
@@ -123,21 +142,27 @@ impl<'a> UnpaidAttempt<'a> {
         let abandoned_at = self.checkout_abandoned_at(open);
         step.attempt = Some(UnpaidAttemptState::Payable);
         if self.latest.started_at > abandoned_at || self.is_payment_failed() {
-            set_recommended_action(step, Some(Next::Escalate), None, None);
+            set_recommended_action(step, Some(SupportNextStep::Escalate), None, None);
         } else {
             let why = "The customer may still be in the checkout.";
-            set_recommended_action(step, Some(Next::Wait), Some(why), Some(abandoned_at));
+            set_recommended_action(
+                step,
+                Some(SupportNextStep::Wait),
+                Some(why),
+                Some(abandoned_at),
+            );
         }
     }
 
-    fn checkout_abandoned_at(&self, open: &Observed) -> Instant {
+    fn checkout_abandoned_at(&self, open: &ObservedCharge) -> Instant {
         let changed_at = self.detail.record.changed_at;
         CHECKOUT_ABANDONED_AFTER.after(open.created_at.map_or(changed_at, |at| at.max(changed_at)))
     }
 
-    fn advise_on_ended_checkout(&self, step: &mut RecordRecoveryStep) {
+    fn set_advice_for_ended_checkout(&self, step: &mut RecommendedRecoveryStep) {
         let settles_at = self.all_charges_visible_at();
-        let knows_the_account = self.latest.calibration() == Some(Calibration::Confirmed)
+        let knows_the_account = self.latest.provider_calibration_result()
+            == Some(LookUpCalibrationResult::Confirmed)
             || self
                 .latest
                 .charges()
@@ -146,14 +171,19 @@ impl<'a> UnpaidAttempt<'a> {
         if self.latest.started_at <= settles_at {
             if !self.is_payment_failed() {
                 let why = "The provider shows no payment so far, but the checkout is recent.";
-                set_recommended_action(step, Some(Next::Wait), Some(why), Some(settles_at));
+                set_recommended_action(
+                    step,
+                    Some(SupportNextStep::Wait),
+                    Some(why),
+                    Some(settles_at),
+                );
             }
         } else if knows_the_account {
             mark_attempt_not_charged(step);
         } else if step.not_charged != Some(true) {
             let why = "The provider found no charge, but there is no paid payment with which to test \
              the API key and account. Look for the charge in the provider's dashboard.";
-            set_recommended_action(step, Some(Next::Escalate), Some(why), None);
+            set_recommended_action(step, Some(SupportNextStep::Escalate), Some(why), None);
         }
     }
 
@@ -163,7 +193,7 @@ impl<'a> UnpaidAttempt<'a> {
         let has_final_no = self
             .charges
             .iter()
-            .any(|hit| hit.owning_payment_or_order(self.detail) == ChargeOwner::ThisPayment);
+            .any(|hit| hit.determine_charge_owner(self.detail) == ChargeOwner::ThisPayment);
         let last_sign = if has_final_no {
             record.changed_at
         } else {
@@ -192,28 +222,28 @@ impl<'a> UnpaidAttempt<'a> {
         matches!(
             self.latest.outcome,
             LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 ..
             } | LookupOutcome::Found {
                 unanswered: None,
-                others: Absence::Consistent,
+                others: AbsenceCertainty::Consistent,
                 ..
             }
         )
     }
 }
 
-fn belongs_to_payment_or_order(hit: &Observed, detail: &RecordDetail) -> bool {
+fn belongs_to_payment_or_order(hit: &ObservedCharge, detail: &RecordDetail) -> bool {
     matches!(
-        hit.owning_payment_or_order(detail),
+        hit.determine_charge_owner(detail),
         ChargeOwner::ThisPayment | ChargeOwner::ThisOrder
     )
 }
 
 /// Whether the charge may be the outcome of this payment attempt. The verdict separately handles charges that no id
 /// links to a payment.
-fn may_belong_to_attempt(hit: &Observed, detail: &RecordDetail) -> bool {
-    match hit.owning_payment_or_order(detail) {
+fn may_belong_to_attempt(hit: &ObservedCharge, detail: &RecordDetail) -> bool {
+    match hit.determine_charge_owner(detail) {
         ChargeOwner::ThisPayment | ChargeOwner::Contested { .. } => true,
         ChargeOwner::ThisOrder => !detail.siblings.iter().any(|sibling| {
             sibling
@@ -226,15 +256,15 @@ fn may_belong_to_attempt(hit: &Observed, detail: &RecordDetail) -> bool {
     }
 }
 
-fn mark_attempt_not_charged(step: &mut RecordRecoveryStep) {
+fn mark_attempt_not_charged(step: &mut RecommendedRecoveryStep) {
     step.attempt = Some(UnpaidAttemptState::Over);
     step.not_charged = Some(true);
     set_recommended_action(step, None, None, None);
 }
 
 fn set_recommended_action(
-    step: &mut RecordRecoveryStep,
-    next: Option<Next>,
+    step: &mut RecommendedRecoveryStep,
+    next: Option<SupportNextStep>,
     why: Option<&str>,
     at: Option<Instant>,
 ) {

@@ -2,24 +2,27 @@
 
 use std::collections::BTreeSet;
 
-use super::KeyRecordAndLookups;
-use crate::case::{Case, Charge};
+use super::IdempotencyKeyEvidence;
+use crate::case::{Charge, SupportCase};
 use crate::verdict::contains_known_idempotency_key;
-use payments::evidence::{ChargeOwner, Evidence, Observed};
+use payments::evidence::{ChargeOwner, Evidence, ObservedCharge};
 use payments::ids::{OrderId, ProviderRef};
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ChargeLinkToSupportCase {
-    /// An id ties the charge to a row of the case, or names the order that the charge belongs to.
+    /// An id links the charge to a row of the support case, or identifies the order that the charge belongs to.
     Tied,
-    /// The database shows that the charge belongs to a payment outside the case.
+    /// Our database shows that the charge belongs to a payment outside the support case.
     Foreign,
     Unattributed,
 }
 
 /// Moves unattributed charges from `case.charges` to `case.unattributed`, and drops those of other customers.
-pub(super) fn separate_unattributed_charges(case: &mut Case, keys: &[KeyRecordAndLookups<'_>]) {
+pub(super) fn separate_unattributed_charges(
+    case: &mut SupportCase,
+    keys: &[IdempotencyKeyEvidence<'_>],
+) {
     let Some(charges) = case.charges.clone() else {
         return;
     };
@@ -32,12 +35,12 @@ pub(super) fn separate_unattributed_charges(case: &mut Case, keys: &[KeyRecordAn
             ChargeLinkToSupportCase::Foreign => {}
         }
     }
-    let own: Vec<&Observed> = tied
+    let own: Vec<&ObservedCharge> = tied
         .iter()
         .flat_map(|charge| lookup_results_for_charge(keys, charge))
         .collect();
     for charge in &mut unattributed {
-        let differs = |hit: &Observed| own.iter().all(|own| !own.may_be_same_payer_as(hit));
+        let differs = |hit: &ObservedCharge| own.iter().all(|own| !own.may_have_same_payer_as(hit));
         charge.warning = None;
         charge.other_payer =
             !own.is_empty() && lookup_results_for_charge(keys, charge).any(differs);
@@ -50,9 +53,9 @@ pub(super) fn separate_unattributed_charges(case: &mut Case, keys: &[KeyRecordAn
 
 /// Returns this charge as each provider look-up reported it.
 fn lookup_results_for_charge<'a>(
-    keys: &'a [KeyRecordAndLookups<'a>],
+    keys: &'a [IdempotencyKeyEvidence<'a>],
     charge: &'a Charge,
-) -> impl Iterator<Item = &'a Observed> {
+) -> impl Iterator<Item = &'a ObservedCharge> {
     keys.iter()
         .flat_map(|key| key.evidence)
         .flat_map(Evidence::charges)
@@ -60,8 +63,8 @@ fn lookup_results_for_charge<'a>(
 }
 
 fn classify_charge_ownership(
-    case: &Case,
-    keys: &[KeyRecordAndLookups<'_>],
+    case: &SupportCase,
+    keys: &[IdempotencyKeyEvidence<'_>],
     charge: &Charge,
 ) -> ChargeLinkToSupportCase {
     // A charge that no look-up returned was supplied with the case, so it belongs to the case.
@@ -73,7 +76,7 @@ fn classify_charge_ownership(
     }
     let details = || keys.iter().filter_map(|key| key.detail);
     let owners: Vec<ChargeOwner> = lookup_results_for_charge(keys, charge)
-        .flat_map(|hit| details().map(|detail| hit.owning_payment_or_order(detail)))
+        .flat_map(|hit| details().map(|detail| hit.determine_charge_owner(detail)))
         .collect();
     let is_ours =
         |owner: &ChargeOwner| !matches!(owner, ChargeOwner::Unnamed | ChargeOwner::Another { .. });
@@ -104,7 +107,7 @@ fn classify_charge_ownership(
 }
 
 /// Whether a payment, an idempotency record or a settlement line of the support case has one of the charge's ids.
-fn is_charge_id_stored(case: &Case, charge: &Charge) -> bool {
+fn is_charge_id_stored(case: &SupportCase, charge: &Charge) -> bool {
     let payments = case.payments.iter().flatten();
     let records = case.records.iter().flatten();
     let lines = case.settlements.iter().flatten();
@@ -116,8 +119,8 @@ fn is_charge_id_stored(case: &Case, charge: &Charge) -> bool {
     charge.ids().any(|id| stored.contains(id))
 }
 
-/// Whether the charge names a payment or an order of the case.
-fn is_charge_for_case_purchase(case: &Case, charge: &Charge) -> bool {
+/// Whether the charge carries the id of a payment or an order of the support case.
+fn is_charge_for_case_purchase(case: &SupportCase, charge: &Charge) -> bool {
     let reference = charge.reference.as_deref();
     let named = charge.order.as_ref().map(OrderId::as_str).or(reference);
     let named = named.filter(|named| !named.trim().is_empty());

@@ -1,8 +1,8 @@
 //! Finds the payments that cannot be looked up at any configured provider.
 
-use crate::case::{Case, ProviderNotQueryableReason};
+use crate::case::{ProviderNotQueryableReason, SupportCase};
 use payments::ids::ProviderName;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 
 /// Parts of the names that shops give to methods which involve no payment provider.
 const OFFLINE_METHOD_SUBSTRINGS: &[&str] = &[
@@ -22,12 +22,13 @@ const OFFLINE_METHOD_SUBSTRINGS: &[&str] = &[
 
 /// Names of offline payment methods that must match exactly, because they are too short to look for inside another
 /// name: `cash` is also part of `cashfree`.
-const OFFLINE_METHOD_NAMES: &[&str] = &[
+const EXACT_OFFLINE_PAYMENT_METHOD_NAMES: &[&str] = &[
     "cash", "cod", "free", "check", "cheque", "bacs", "wire", "invoice",
 ];
 
-/// Marks each payment that cannot be looked up, because its provider has no adapter or its method involves no provider.
-pub(super) fn mark_payments_not_queryable(case: &mut Case, context: &Context) {
+/// Marks each payment of the support case that cannot be looked up at a provider, because its provider has no adapter
+/// or its payment method, such as cash, involves no provider.
+pub(super) fn mark_payments_not_queryable(case: &mut SupportCase, context: &OperatorContext) {
     for row in case.payments.iter_mut().flatten() {
         row.coverage = row
             .provider
@@ -46,7 +47,7 @@ pub(super) fn mark_payments_not_queryable(case: &mut Case, context: &Context) {
 fn is_offline_payment_method(name: &ProviderName) -> bool {
     let mut name = name.as_str().to_ascii_lowercase();
     name.retain(|letter| letter.is_ascii_alphabetic());
-    OFFLINE_METHOD_NAMES.contains(&name.as_str())
+    EXACT_OFFLINE_PAYMENT_METHOD_NAMES.contains(&name.as_str())
         || OFFLINE_METHOD_SUBSTRINGS
             .iter()
             .any(|part| name.contains(part))

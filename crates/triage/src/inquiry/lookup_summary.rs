@@ -1,20 +1,21 @@
 //! Summarises the look-ups that were just made for a support question.
 
-use super::KeyRecordAndLookups;
-use crate::case::{Case, ProviderLookupResult, ProviderLookupSummary};
-use payments::evidence::{Absence, Evidence, LookupOutcome};
-use payments::policy::Context;
+use super::IdempotencyKeyEvidence;
+use crate::case::{ProviderLookupResult, ProviderLookupSummary, SupportCase};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
+use payments::policy::OperatorContext;
 
 /// Summarises the provider look-ups in `keys`. `case` is the support case that already includes their results.
 pub fn summarise_provider_lookups(
-    case: &Case,
-    keys: &[KeyRecordAndLookups<'_>],
-    context: &Context,
+    case: &SupportCase,
+    keys: &[IdempotencyKeyEvidence<'_>],
+    context: &OperatorContext,
 ) -> ProviderLookupSummary {
-    let is_asked_about = |key: &&KeyRecordAndLookups<'_>| {
-        !case.is_key_of_nearby_order(key.id) && !case.is_offline_payment_key(key.id)
+    let is_asked_about = |key: &&IdempotencyKeyEvidence<'_>| {
+        !case.is_key_of_customers_other_order(key.id)
+            && !case.are_all_payments_of_key_offline(key.id)
     };
-    let keys: Vec<&KeyRecordAndLookups<'_>> = keys.iter().filter(is_asked_about).collect();
+    let keys: Vec<&IdempotencyKeyEvidence<'_>> = keys.iter().filter(is_asked_about).collect();
     let is_answer = |one: &Evidence| !matches!(one.outcome, LookupOutcome::Unreachable { .. });
     let has_charge = keys
         .iter()
@@ -38,19 +39,23 @@ pub fn summarise_provider_lookups(
         counts_as_proof: outcome == ProviderLookupResult::NotFound
             && keys
                 .iter()
-                .all(|key| counts_as_proof_of_no_charge(key, context)),
+                .all(|key| has_lookup_usable_as_no_charge_proof(key, context)),
     }
 }
 
-/// Whether this key's provider look-up could be one of the two that are needed to prove that no charge exists.
-fn counts_as_proof_of_no_charge(key: &KeyRecordAndLookups<'_>, context: &Context) -> bool {
+/// Whether a provider look-up of this idempotency key found no charge and qualifies as one of the two look-ups that are
+/// needed to prove that no charge exists.
+fn has_lookup_usable_as_no_charge_proof(
+    key: &IdempotencyKeyEvidence<'_>,
+    context: &OperatorContext,
+) -> bool {
     let Some(detail) = key
         .detail
         .filter(|detail| detail.record.provider_ref.is_none())
     else {
         return false;
     };
-    let Some(last_attempt) = detail.last_possible_attempt(&context.policy) else {
+    let Some(last_attempt) = detail.latest_possible_charge_request_time(&context.policy) else {
         return false;
     };
     let settle = context
@@ -63,7 +68,7 @@ fn counts_as_proof_of_no_charge(key: &KeyRecordAndLookups<'_>, context: &Context
             && matches!(
                 one.outcome,
                 LookupOutcome::NotFound {
-                    absence: Absence::Consistent,
+                    absence: AbsenceCertainty::Consistent,
                     ..
                 }
             )

@@ -1,16 +1,16 @@
 //! Computes a separate verdict for each other order that the customer placed within minutes.
 
-use super::{KeyRecordAndLookups, answer_support_question};
-use crate::case::{Case, NearbyCustomerOrder};
-use payments::policy::Context;
+use super::{IdempotencyKeyEvidence, answer_support_question};
+use crate::case::{NearbyCustomerOrder, SupportCase};
+use payments::policy::OperatorContext;
 use payments::time::Instant;
 
-/// Computes the verdict on each other order that the customer placed within minutes, unless its provider has still to
-/// be asked.
-pub(super) fn judge_nearby_orders(
-    case: &mut Case,
-    keys: &[KeyRecordAndLookups<'_>],
-    context: &Context,
+/// Computes a separate verdict for each other order that the customer placed within minutes. An order is skipped if it
+/// still has to be looked up at its provider.
+pub(super) fn judge_orders_placed_within_minutes(
+    case: &mut SupportCase,
+    keys: &[IdempotencyKeyEvidence<'_>],
+    context: &OperatorContext,
     now: Instant,
 ) {
     let all = case.nearby.clone();
@@ -20,14 +20,14 @@ pub(super) fn judge_nearby_orders(
             .iter()
             .filter(same_order)
             .map(|other| other.payment.clone());
-        let mut alone = Case {
+        let mut alone = SupportCase {
             payments: Some(rows.collect()),
             order_paid: case.order_paid,
-            ..Case::default()
+            ..SupportCase::default()
         };
         alone.not_asked = alone.idempotency_keys().into_iter().collect();
         alone.found.clone_from(&alone.not_asked);
-        let its_keys: Vec<KeyRecordAndLookups<'_>> = keys
+        let its_keys: Vec<IdempotencyKeyEvidence<'_>> = keys
             .iter()
             .filter(|key| alone.found.contains(key.id))
             .copied()

@@ -4,7 +4,7 @@ use super::{
     MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_date_range, format_timeline_timestamp,
     unrefunded_charge_labels,
 };
-use crate::case::Case;
+use crate::case::SupportCase;
 use crate::inquiry::application_recovery_instructions;
 use crate::lanes::{CaseTimeline, TimelineLane};
 use crate::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
@@ -14,10 +14,10 @@ use payments::ids::ProviderRef;
 use payments::text::glyphs::Charset;
 use payments::text::page::ExportDocument;
 
-/// Builds the page that answers a support question, with the reply in the customer's language. `link` is the command
-/// that shows the page again.
-pub fn build_support_answer_page(
-    case: &Case,
+/// Builds the export page with the verdict on a support case and the customer reply in the given language. `link` is
+/// the command line that shows the page again.
+pub fn build_support_verdict_page(
+    case: &SupportCase,
     triage: &SupportCaseVerdict,
     language: &ReplyLanguage,
     link: &str,
@@ -70,7 +70,7 @@ pub fn build_support_answer_page(
     page.add_section("Tell the customer");
     page.add_quotation(customer_reply_text(case, triage, language));
     page.add_section("Next");
-    page.add_labelled_value("Action", triage.next.as_str());
+    page.add_labelled_value("Action", triage.next.description());
     for step in application_recovery_instructions(case, triage) {
         page.add_labelled_value("Your step", step);
     }
@@ -104,11 +104,11 @@ fn format_order_verdict(one: &OrderVerdict) -> String {
     format!(
         "{order}: {}{stands}. {}.",
         one.verdict.as_str(),
-        one.next.as_str()
+        one.next.description()
     )
 }
 
-fn add_timeline_section(case: &Case, page: &mut ExportDocument) {
+fn add_timeline_section(case: &SupportCase, page: &mut ExportDocument) {
     let lanes = CaseTimeline::from_case(case);
     page.add_section(format!(
         "Timeline{}",

@@ -8,7 +8,7 @@ use std::sync::{Arc, LazyLock};
 use serde::Deserialize;
 use strum::VariantArray;
 
-use crate::zone::{ShopZone, shop_local_time};
+use crate::zone::{ShopTimeZone, shop_local_time};
 use payments::money::Money;
 use payments::text::safe_text;
 use payments::time::Instant;
@@ -98,7 +98,7 @@ impl ReplyLanguage {
     }
 
     /// Formats a date for a reply. `UTC` in the language's date format is replaced with the name of the time zone.
-    pub(super) fn format_date(&self, at: Instant, zone: Option<&ShopZone>) -> Option<String> {
+    pub(super) fn format_date(&self, at: Instant, zone: Option<&ShopTimeZone>) -> Option<String> {
         let (at, name) = shop_local_time(zone, at);
         let mut day = String::new();
         write!(day, "{}", at.format(&self.date)).ok()?;
@@ -195,7 +195,12 @@ impl ReplyLanguages {
 
     /// Returns the language at this position, wrapping around after the last.
     pub fn language_at_wrapped_index(&self, place: usize) -> &ReplyLanguage {
-        static EMPTY_LANGUAGE: LazyLock<ReplyLanguage> = LazyLock::new(ReplyLanguage::default);
-        self.0.iter().cycle().nth(place).unwrap_or(&EMPTY_LANGUAGE)
+        static EMPTY_FALLBACK_LANGUAGE: LazyLock<ReplyLanguage> =
+            LazyLock::new(ReplyLanguage::default);
+        self.0
+            .iter()
+            .cycle()
+            .nth(place)
+            .unwrap_or(&EMPTY_FALLBACK_LANGUAGE)
     }
 }

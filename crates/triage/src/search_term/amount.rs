@@ -10,7 +10,7 @@ use payments::money::{Currency, Money};
 /// The maximum number of amounts that are searched for. A text with more is a pasted bank statement.
 const MAX_SEARCHED_AMOUNTS: usize = 12;
 
-/// Signs and words that name exactly one currency.
+/// The currency symbols and names that stand for exactly one currency, each with its ISO 4217 code.
 const CURRENCY_CODES_BY_NAME: &[(&str, &str)] = &[
     ("€", "EUR"),
     ("euro", "EUR"),
@@ -39,12 +39,12 @@ const DEFAULT_CURRENCY_DECIMALS: u32 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchedAmount {
-    /// In minor units.
+    /// The amount to search for, in minor units.
     pub minor: i64,
     /// The currency. Without one, any currency with the same exponent matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<Currency>,
-    /// Digits of the minor unit.
+    /// The number of decimal places of the currency's minor unit.
     #[serde(default)]
     exponent: u32,
 }
@@ -238,7 +238,8 @@ fn is_followed_by_number(text: &str, end: usize) -> bool {
     after_digits.len() < rest.len() && !after_digits.starts_with(':')
 }
 
-/// Whether letters are a word of their own: `EUR 5`, but not the end of `order 5`.
+/// Whether the currency name between `start` and `end` of `text` is a word of its own, as in `EUR 5`, and not the end
+/// of a longer word, as in `order 5`.
 fn is_separate_word(text: &str, start: usize, end: usize, word: &str) -> bool {
     let is_sign = !word.starts_with(|c: char| c.is_ascii_alphabetic());
     let letter = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_');
@@ -247,7 +248,8 @@ fn is_separate_word(text: &str, start: usize, end: usize, word: &str) -> bool {
             || letter(text.get(end..).and_then(|t| t.chars().next())))
 }
 
-/// Whether digits are a part of something else: `ord_88213`, `v1.20`, `10.0.0.1`.
+/// Whether the digits from `start` to `end` are part of a longer word, such as `ord_88213`, `v1.20` or `10.0.0.1`, and
+/// so are not an amount.
 fn is_inside_a_word(text: &str, start: usize, end: usize) -> bool {
     let joins = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || "_-:/.,".contains(c));
     let before = text.get(..start).and_then(|t| t.chars().next_back());

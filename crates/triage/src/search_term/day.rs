@@ -21,7 +21,7 @@ const DEFAULT_LOOKBACK_DAYS: u64 = 7;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchPeriod {
     pub from: Instant,
-    /// The first moment after the period.
+    /// The end of the search period, which is exclusive.
     pub to: Instant,
 }
 

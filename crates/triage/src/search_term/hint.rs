@@ -1,7 +1,7 @@
 //! E-mail addresses and the last four digits of a card in a text.
 
-/// Words that introduce the last four digits of a card. Four digits belong to a card if they follow one of these words,
-/// with only the filler words of the next constant in between.
+/// The words that introduce the last four digits of a card. Four digits belong to a card if they follow one of these
+/// words, with only words from `CARD_FILLER_WORDS` in between.
 const CARD_KEYWORDS: &str =
     "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi duoi";
 const CARD_FILLER_WORDS: &str = "in with is are number no nr endet auf terminada en số";

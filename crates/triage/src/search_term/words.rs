@@ -4,7 +4,7 @@
 const MIN_DIGITLESS_ID_LENGTH: usize = 4;
 const MAX_SEARCHED_WORDS: usize = 40;
 
-/// A number with at most this many digits may as well be a quantity.
+/// A number with at most this many digits could be a quantity rather than an id.
 const MAX_QUANTITY_DIGITS: usize = 2;
 
 /// Words that mark the number after them as an order number.
@@ -25,7 +25,7 @@ const VERBS_BEFORE_ID_NUMBER: &str = "is ist lautet est es là";
 /// "order".
 const MIN_ORDER_NUMBER_DIGITS: usize = 4;
 
-/// Words after which a number is not one of our ids.
+/// A number that follows one of these words, as in "ticket 123", is not one of our ids.
 const WORDS_BEFORE_UNRELATED_NUMBER: &str = "ticket case issue thread chat request phone mobile tel card account tracking \
     seat room flat house apartment apt unit suite floor street road zip postcode item sku attempt";
 
@@ -47,20 +47,20 @@ const WORDS_AFTER_ORDER_NUMBER: &str = "was is has had got and but for from on a
 enum PossibleIdKind {
     AnyId,
     Order,
-    /// The word may be an id or a quantity, so a person has to choose.
+    /// The word could be either an id or a quantity, so a person has to decide whether to search for it.
     Unclear,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct PossibleIdWord {
+pub(super) struct CandidateIdInMessage {
     pub text: String,
     meaning: PossibleIdKind,
 }
 
-impl PossibleIdWord {
-    /// Returns this word as it is used in a search in other spellings. Idempotency keys and provider ids that differ in
-    /// case are different ids, so only a match on an order is trusted.
-    pub(super) fn for_alternative_spelling_search(&self) -> Self {
+impl CandidateIdInMessage {
+    /// Returns a copy of this word for a search in alternative spellings, which may match only an order. Idempotency
+    /// keys and provider ids that differ in letter case are different ids, so matches on them are not trusted.
+    pub(super) fn restrict_to_order_match(&self) -> Self {
         let meaning = match self.meaning {
             PossibleIdKind::AnyId | PossibleIdKind::Order => PossibleIdKind::Order,
             PossibleIdKind::Unclear => PossibleIdKind::Unclear,
@@ -71,9 +71,9 @@ impl PossibleIdWord {
         }
     }
 
-    /// Whether the word can be trusted to identify a row that it matched as this kind of id, such as `order` or
-    /// `customer`.
-    pub(super) fn is_trusted_as_id_kind(&self, role: &str) -> bool {
+    /// Whether this word of the customer's message reliably identifies a row that it matched. `role` is the kind of id
+    /// that it matched, such as `order` or `customer`.
+    pub(super) fn is_reliable_match_for_id_kind(&self, role: &str) -> bool {
         match self.meaning {
             PossibleIdKind::AnyId => true,
             PossibleIdKind::Order => role == "order" || role == "charge in a settlement report",
@@ -90,12 +90,12 @@ struct MessageToken<'a> {
     ends_clause: bool,
 }
 
-/// Returns the words that may be ids, each once. `whole` is the message before amounts and days
-/// were removed. If it is a single word, that word is an id whatever it looks like.
-pub(super) fn extract_id_words(text: &str, whole: &str) -> Vec<PossibleIdWord> {
+/// Returns the distinct words of `text` that may be ids. `whole` is the customer's message before amounts and dates
+/// were removed. A message that is a single word is treated as an id, whatever it looks like.
+pub(super) fn extract_id_words(text: &str, whole: &str) -> Vec<CandidateIdInMessage> {
     let is_alone = !whole.contains(char::is_whitespace) && split_into_tokens(whole).len() == 1;
     let tokens = split_into_tokens(text);
-    let mut words: Vec<PossibleIdWord> = Vec::new();
+    let mut words: Vec<CandidateIdInMessage> = Vec::new();
     for (place, token) in tokens.iter().enumerate() {
         let before = tokens.get(..place).unwrap_or_default();
         let after = tokens.get(place.saturating_add(1));
@@ -106,7 +106,7 @@ pub(super) fn extract_id_words(text: &str, whole: &str) -> Vec<PossibleIdWord> {
             .or(alone)
             .filter(|_| is_new)
         {
-            words.push(PossibleIdWord {
+            words.push(CandidateIdInMessage {
                 text: token.text.to_owned(),
                 meaning,
             });
@@ -118,7 +118,7 @@ pub(super) fn extract_id_words(text: &str, whole: &str) -> Vec<PossibleIdWord> {
     words
 }
 
-/// Returns the numbers of a text that are too long for a quantity.
+/// Returns the numbers in a text that have too many digits to be a quantity.
 pub(super) fn extract_long_numbers(text: &str) -> Vec<&str> {
     let is_number = |word: &&str| {
         word.len() > MAX_QUANTITY_DIGITS && word.bytes().all(|byte| byte.is_ascii_digit())

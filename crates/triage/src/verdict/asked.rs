@@ -4,18 +4,18 @@ use super::case_facts::{EvidenceByPurchase, Purchase};
 use crate::search_term::extract_possible_ids;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
-pub(super) enum PurchasesAskedAbout<'a, 'b> {
+pub(super) enum SelectedCasePurchases<'a, 'b> {
     Purchases(Vec<&'b Purchase<'a>>),
-    /// The support question names this order, but the evidence does not contain it.
+    /// The support case asks about this order, but the collected evidence does not contain it.
     Absent(String),
 }
 
-/// Selects the purchases that a support question names. It tries the records that the search found,
-/// then exact order, key, payment, charge and customer ids, then other spellings of an order. A
-/// question that names nothing covers all purchases.
-pub(super) fn select_purchases_asked_about<'a, 'b>(
+/// Selects the purchases that a support request is about, trying first the records that the search found, then exact
+/// order, key, payment, charge and customer ids, and then other spellings of an order id. A request that names no id
+/// covers all purchases.
+pub(super) fn select_purchases_named_in_case<'a, 'b>(
     case_facts: &'b EvidenceByPurchase<'a>,
-) -> PurchasesAskedAbout<'a, 'b> {
+) -> SelectedCasePurchases<'a, 'b> {
     let real = |purchase: &&Purchase<'_>| {
         !purchase.charges.is_empty()
             || !purchase.payments.is_empty()
@@ -35,7 +35,7 @@ pub(super) fn select_purchases_asked_about<'a, 'b>(
         .collect();
     if !case_facts.case.found.is_empty() {
         // All rows were read for the found records, so use them all if none has one of their keys.
-        return PurchasesAskedAbout::Purchases(if found.is_empty() {
+        return SelectedCasePurchases::Purchases(if found.is_empty() {
             all().collect()
         } else {
             found
@@ -44,7 +44,7 @@ pub(super) fn select_purchases_asked_about<'a, 'b>(
     let asked = case_facts.case.asked.as_deref().unwrap_or_default();
     let mut ids = extract_possible_ids(asked);
     // "An order 12 hours ago" names no order.
-    let order = order_named_in_question(asked).filter(|word| {
+    let order = extract_order_from_support_question(asked).filter(|word| {
         let number = word.trim_start_matches('#');
         !number.bytes().all(|byte| byte.is_ascii_digit())
             || ids.iter().any(|id| id == number || id == word)
@@ -59,10 +59,10 @@ pub(super) fn select_purchases_asked_about<'a, 'b>(
         })
         .collect();
     if !exact.is_empty() {
-        return PurchasesAskedAbout::Purchases(exact.into_iter().filter(real).collect());
+        return SelectedCasePurchases::Purchases(exact.into_iter().filter(real).collect());
     }
     let Some(order) = order.filter(|order| order.bytes().any(|byte| byte.is_ascii_digit())) else {
-        return PurchasesAskedAbout::Purchases(all().collect());
+        return SelectedCasePurchases::Purchases(all().collect());
     };
     let similar = |purchase: &&Purchase<'_>| {
         purchase
@@ -72,16 +72,17 @@ pub(super) fn select_purchases_asked_about<'a, 'b>(
     };
     let spelled: Vec<&Purchase<'_>> = all().filter(similar).collect();
     if !spelled.is_empty() {
-        PurchasesAskedAbout::Purchases(spelled)
+        SelectedCasePurchases::Purchases(spelled)
     } else if all().count() > 1 || all().any(|purchase| purchase.order.is_some()) {
-        PurchasesAskedAbout::Absent(order.to_owned())
+        SelectedCasePurchases::Absent(order.to_owned())
     } else {
-        PurchasesAskedAbout::Purchases(all().collect())
+        SelectedCasePurchases::Purchases(all().collect())
     }
 }
 
-/// Returns the order that a question names: its only word, or the word after "order".
-fn order_named_in_question(asked: &str) -> Option<&str> {
+/// Returns the order id in the text of a support request, which is the text's only word or the word after a keyword
+/// such as "order".
+fn extract_order_from_support_question(asked: &str) -> Option<&str> {
     const ORDER_KEYWORDS: [&str; 4] = ["order", "invoice", "đơn", "hàng"];
     let mut words = asked
         .split(|c: char| c.is_whitespace() || "\"',;()?!".contains(c))

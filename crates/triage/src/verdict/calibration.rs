@@ -3,9 +3,9 @@
 
 use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Verdict};
-use payments::calibration::Calibration;
+use super::next::SupportFollowUpAction;
+use super::{Confidence, DoubleChargeVerdict};
+use payments::calibration::LookUpCalibrationResult;
 
 pub(super) fn weaken_verdict_if_uncalibrated(
     case_facts: &EvidenceByPurchase<'_>,
@@ -13,19 +13,21 @@ pub(super) fn weaken_verdict_if_uncalibrated(
     judged: &mut PurchaseVerdict,
 ) {
     match &case_facts.case.calibration {
-        None | Some(Calibration::Confirmed) => {}
-        Some(Calibration::NoPaidRows) => {
-            judged.cap_confidence(Confidence::Medium);
+        None | Some(LookUpCalibrationResult::Confirmed) => {}
+        Some(LookUpCalibrationResult::NoPaidRows) => {
+            judged.lower_confidence_to(Confidence::Medium);
             judged.because.push(
                 "There is no paid payment with which to test the provider's API key and \
                  account, so an empty response is weaker evidence."
                     .to_owned(),
             );
         }
-        Some(Calibration::Failed { why }) => judged.mark_further_charge_possible(format!(
-            "An empty response from the provider proves nothing in this case. {}.",
-            why.trim_end_matches('.')
-        )),
+        Some(LookUpCalibrationResult::Failed { why }) => {
+            judged.note_unseen_charge_may_exist(format!(
+                "An empty response from the provider proves nothing in this case. {}.",
+                why.trim_end_matches('.')
+            ));
+        }
     }
     for step in purchase.recovery_steps(case_facts.case) {
         if let Some(id) = &step.unknown_id {
@@ -39,10 +41,10 @@ pub(super) fn weaken_verdict_if_uncalibrated(
             });
             // The recovery table may have given the same reason.
             judged.because.retain(|known| *known != why);
-            judged.mark_further_charge_possible(why);
+            judged.note_unseen_charge_may_exist(why);
         }
         if let Some(why) = &step.unanswered
-            && judged.verdict == Verdict::NotKnown
+            && judged.verdict == DoubleChargeVerdict::NotKnown
             && step.why.is_none()
         {
             let sentence = format!(
@@ -53,7 +55,7 @@ pub(super) fn weaken_verdict_if_uncalibrated(
             if !judged.because.contains(&sentence) {
                 judged.because.push(sentence);
             }
-            judged.needs.insert(FollowUpNeed::Lookup);
+            judged.needs.insert(SupportFollowUpAction::Lookup);
         }
     }
 }

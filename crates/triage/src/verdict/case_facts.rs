@@ -4,18 +4,19 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::charge_state::{self, ChargeState, ChargeStateSource, Contradiction, MergedCharge};
 use super::names::{ChargeAliases, IdPrefixMatch, MAX_PROVIDER_CLOCK_SKEW, compare_id_prefixes};
-use super::place::{CaseRowIndex, ChargeAttribution, PurchaseIdentity};
+use super::place::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
 use super::same_purchase::split_into_lowercase_words;
 use crate::case::{
-    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
-    ProviderNotQueryableReason, RecordRecoveryStep, UnpaidAttemptState, Webhook,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    ProviderNotQueryableReason, RecommendedRecoveryStep, SupportCase, UnpaidAttemptState, Webhook,
     is_keyless_payment_id,
 };
 use payments::ids::{OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
-/// A purchase: one order of one client, or one idempotency key if there is no order.
+/// The rows and charges of one purchase. A purchase is one order of one client or, if there is no order, one
+/// idempotency key.
 #[derive(Debug, Default)]
 pub(super) struct Purchase<'a> {
     /// The purchase's name as it appears in sentences, such as `order A1`.
@@ -31,11 +32,11 @@ pub(super) struct Purchase<'a> {
     pub attempts: BTreeMap<RecordId, UnpaidAttemptState>,
     pub keys: BTreeSet<RecordId>,
     pub records: Vec<&'a IdempotencyKeyRecord>,
-    /// The requests that used one of the purchase's keys, or that named its order.
+    /// The logged API requests that used one of the purchase's idempotency keys, or that named its order.
     pub requests: Vec<&'a LoggedApiRequest>,
     /// The purchase's payments that store the provider id of another purchase's charge, each with that charge.
     pub claims: Vec<(&'a PaymentRow, String)>,
-    /// Indexes into `charges`, by provider id and by payment.
+    /// Maps each provider id to the index of its charge in `charges`. `by_payment` does the same for payment rows.
     by_name: HashMap<String, usize>,
     by_payment: HashMap<*const PaymentRow, usize>,
 }
@@ -48,12 +49,12 @@ pub(super) struct LinkedCharge<'a> {
     pub key: Option<RecordId>,
     /// The payment that records the charge.
     pub payment: Option<&'a PaymentRow>,
-    /// Whether the charge is an authorisation hold whose capture is listed under another id.
+    /// Whether the charge is an authorisation hold whose capture appears as a separate charge with another id.
     pub is_authorisation: bool,
 }
 
 impl LinkedCharge<'_> {
-    /// Returns the charge's key, unless it is the placeholder for a payment without a key.
+    /// Returns the charge's idempotency key, unless it is only the placeholder for a payment that has no key.
     pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
         self.key.as_ref().filter(|key| !is_keyless_payment_id(key))
     }
@@ -61,7 +62,7 @@ impl LinkedCharge<'_> {
 
 #[derive(Debug)]
 pub(super) struct EvidenceByPurchase<'a> {
-    pub case: &'a Case,
+    pub case: &'a SupportCase,
     pub purchases: Vec<Purchase<'a>>,
     /// The groups of provider ids that name the same charge.
     pub names: ChargeAliases<'a>,
@@ -73,7 +74,7 @@ pub(super) struct EvidenceByPurchase<'a> {
     pub loose_events: Vec<&'a Webhook>,
 }
 
-pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
+pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_> {
     let mut contradictions = Vec::new();
     let mut names = ChargeAliases::new(case);
     let mut loose_events = Vec::new();
@@ -84,7 +85,7 @@ pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
         &mut contradictions,
     );
     let index = CaseRowIndex::new(case, &names, &payments);
-    let mut purchases: BTreeMap<PurchaseIdentity, Purchase<'_>> = BTreeMap::new();
+    let mut purchases: BTreeMap<PurchaseGroupingKey, Purchase<'_>> = BTreeMap::new();
 
     for payment in &payments {
         let purchase = purchases
@@ -113,9 +114,11 @@ pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
     }
     let mut orders = purchases
         .keys()
-        .filter(|at| matches!(at, PurchaseIdentity::Order(..)));
+        .filter(|at| matches!(at, PurchaseGroupingKey::Order(..)));
     let only_order = match (orders.next(), orders.next()) {
-        (Some(PurchaseIdentity::Order(scope, order)), None) => Some((scope.clone(), order.clone())),
+        (Some(PurchaseGroupingKey::Order(scope, order)), None) => {
+            Some((scope.clone(), order.clone()))
+        }
         _ => None,
     };
     for record in case.records.as_deref().unwrap_or_default() {
@@ -124,10 +127,10 @@ pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
         };
         let at = match (index.purchase_of_idempotency_key(&id), &only_order) {
             // If the case has only one order, records of the same scope belong to it.
-            (PurchaseIdentity::Key(mine, _), Some((of, order)))
+            (PurchaseGroupingKey::Key(mine, _), Some((of, order)))
                 if of.as_ref().is_none_or(|of| *of == mine) =>
             {
-                PurchaseIdentity::Order(of.clone(), order.clone())
+                PurchaseGroupingKey::Order(of.clone(), order.clone())
             }
             (at, _) => at,
         };
@@ -166,8 +169,8 @@ pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
         let at = at
             .or_else(|| only.clone())
             .unwrap_or_else(|| match one.name.as_str() {
-                "" => PurchaseIdentity::Charge(format!("without a provider id ({nth})")),
-                name => PurchaseIdentity::Charge(name.to_owned()),
+                "" => PurchaseGroupingKey::Charge(format!("without a provider id ({nth})")),
+                name => PurchaseGroupingKey::Charge(name.to_owned()),
             });
         purchases.entry(at).or_default().charges.push(LinkedCharge {
             seen: one,
@@ -192,10 +195,10 @@ pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
             .filter_map(|step| step.record_id().zip(step.attempt))
             .collect();
         purchase.order = match at {
-            PurchaseIdentity::Order(_, order) => Some(order.clone()),
-            PurchaseIdentity::Key(..)
-            | PurchaseIdentity::Payment(_)
-            | PurchaseIdentity::Charge(_) => None,
+            PurchaseGroupingKey::Order(_, order) => Some(order.clone()),
+            PurchaseGroupingKey::Key(..)
+            | PurchaseGroupingKey::Payment(_)
+            | PurchaseGroupingKey::Charge(_) => None,
         };
         purchase
             .payments
@@ -231,7 +234,11 @@ pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
 }
 
 /// Assigns an idempotency key or a payment to each charge that names none, if there is only one candidate.
-fn assign_unlinked_charges(case: &Case, purchase: &mut Purchase<'_>, index: &CaseRowIndex<'_>) {
+fn assign_unlinked_charges(
+    case: &SupportCase,
+    purchase: &mut Purchase<'_>,
+    index: &CaseRowIndex<'_>,
+) {
     // If the provider receives our keys, a different provider key belongs to a key that is not in
     // this case.
     let reported = purchase.charges.iter().any(|charge| {
@@ -324,7 +331,7 @@ fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
     }
 }
 
-fn status_changes_by_payment(case: &Case) -> BTreeMap<&str, Vec<&PaymentStatusChange>> {
+fn status_changes_by_payment(case: &SupportCase) -> BTreeMap<&str, Vec<&PaymentStatusChange>> {
     let mut all: BTreeMap<&str, Vec<&PaymentStatusChange>> = BTreeMap::new();
     for change in case.transitions.as_deref().unwrap_or_default() {
         if let Some(payment) = &change.payment {
@@ -390,26 +397,32 @@ impl<'a> Purchase<'a> {
     /// Returns the recovery steps for this purchase's idempotency records.
     pub(super) fn recovery_steps<'c>(
         &'c self,
-        case: &'c Case,
-    ) -> impl Iterator<Item = &'c RecordRecoveryStep> {
-        let is_own =
-            |step: &&RecordRecoveryStep| step.record_id().is_some_and(|id| self.keys.contains(&id));
+        case: &'c SupportCase,
+    ) -> impl Iterator<Item = &'c RecommendedRecoveryStep> {
+        let is_own = |step: &&RecommendedRecoveryStep| {
+            step.record_id().is_some_and(|id| self.keys.contains(&id))
+        };
         case.steps.iter().filter(is_own)
     }
 
     /// Returns the state of the payment attempt with this idempotency key, if it is known to have taken no money.
-    pub(super) fn unpaid_attempt_state(&self, id: Option<RecordId>) -> Option<UnpaidAttemptState> {
+    pub(super) fn attempt_state_if_known_unpaid(
+        &self,
+        id: Option<RecordId>,
+    ) -> Option<UnpaidAttemptState> {
         self.attempts.get(&id?).copied()
     }
 
-    /// The payments without a final state, except those whose attempt is known to be over.
+    /// Returns the purchase's payments that have no final status, except those whose payment attempt is known to have
+    /// ended unpaid.
     pub(super) fn open_payments(&self) -> impl Iterator<Item = &'a PaymentRow> + '_ {
         self.payments
             .iter()
             .copied()
             .filter(|row| !row.is_refunded())
             .filter(|row| {
-                self.unpaid_attempt_state(row.record_id()) != Some(UnpaidAttemptState::Over)
+                self.attempt_state_if_known_unpaid(row.record_id())
+                    != Some(UnpaidAttemptState::Over)
             })
             .filter(|payment| match &payment.status {
                 Some(
@@ -430,7 +443,8 @@ impl<'a> Purchase<'a> {
                 .status
                 .as_deref()
                 .is_some_and(|status| status != "done")
-                && self.unpaid_attempt_state(record.record_id()) != Some(UnpaidAttemptState::Over)
+                && self.attempt_state_if_known_unpaid(record.record_id())
+                    != Some(UnpaidAttemptState::Over)
         })
     }
 

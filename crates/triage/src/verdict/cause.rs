@@ -21,10 +21,10 @@ mod unstable_provider_key;
 /// The cause of a double charge. If several apply, the first in this order is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Cause {
-    /// The time between the attempts reached the retention of keys.
+pub enum DoubleChargeCause {
+    /// The time between the payment attempts was at least the retention period of idempotency keys.
     KeyExpired,
-    /// The record was removed and the retry charged again.
+    /// The idempotency record was deleted, so the retry charged the customer again.
     RecordDeleted,
     /// A timeout was treated as a failure, and the customer tried again.
     TimeoutMarkedFailed,
@@ -35,14 +35,14 @@ pub enum Cause {
     NoProviderKey,
     NewKeyPerAttempt,
     ChargeWithoutPayment,
-    /// None of the above can be shown.
+    /// The evidence shows none of the known causes of a double charge.
     Unknown,
-    /// A key without a scope let one tenant receive another's response. This is reported whatever
-    /// the verdict.
+    /// An idempotency key that was not scoped to a tenant let one tenant receive another's response. This is reported
+    /// even if nobody was charged twice.
     GlobalKey,
 }
 
-impl Cause {
+impl DoubleChargeCause {
     /// Returns every cause of a double charge that can be detected, and so searched for.
     pub fn detectable_causes() -> impl Iterator<Item = Self> {
         CAUSE_DETECTORS
@@ -106,42 +106,42 @@ impl Cause {
 type DoubleChargeCauseDetector = fn(&DoubleChargedPurchase<'_, '_>) -> Option<String>;
 
 /// The detector for each cause of a double charge, in order of precedence.
-const CAUSE_DETECTORS: &[(Cause, DoubleChargeCauseDetector)] = &[
+const CAUSE_DETECTORS: &[(DoubleChargeCause, DoubleChargeCauseDetector)] = &[
     (
-        Cause::KeyExpired,
+        DoubleChargeCause::KeyExpired,
         key_expired::detect_expired_idempotency_key,
     ),
     (
-        Cause::RecordDeleted,
+        DoubleChargeCause::RecordDeleted,
         record_deleted::detect_deleted_idempotency_record,
     ),
     (
-        Cause::TimeoutMarkedFailed,
+        DoubleChargeCause::TimeoutMarkedFailed,
         timeout_marked_failed::detect_timeout_marked_failed,
     ),
     (
-        Cause::LeaseTooShort,
+        DoubleChargeCause::LeaseTooShort,
         lease_too_short::detect_lease_too_short,
     ),
     (
-        Cause::UnstableProviderKey,
+        DoubleChargeCause::UnstableProviderKey,
         unstable_provider_key::explain_unstable_provider_key,
     ),
     (
-        Cause::NoProviderKey,
+        DoubleChargeCause::NoProviderKey,
         no_provider_key::detect_missing_provider_key,
     ),
     (
-        Cause::NewKeyPerAttempt,
+        DoubleChargeCause::NewKeyPerAttempt,
         new_key_per_attempt::detect_new_key_per_attempt,
     ),
     (
-        Cause::ChargeWithoutPayment,
+        DoubleChargeCause::ChargeWithoutPayment,
         charge_without_payment::detect_charge_without_payment,
     ),
 ];
 
-/// The maximum difference between our own clocks.
+/// The maximum difference that is assumed between the clocks of our own systems.
 pub(super) const MAX_INTERNAL_CLOCK_SKEW: Seconds = Seconds(5);
 
 /// A purchase with several charges that are not refunded.
@@ -170,11 +170,11 @@ impl<'a> DoubleChargedPurchase<'a, '_> {
 /// Returns the cause of a double charge, and a sentence that describes the sequence of events.
 pub(super) fn find_double_charge_cause(
     twice: &DoubleChargedPurchase<'_, '_>,
-) -> (Cause, Option<String>) {
+) -> (DoubleChargeCause, Option<String>) {
     let shown = CAUSE_DETECTORS
         .iter()
         .find_map(|(cause, shows)| Some((*cause, Some(shows(twice)?))));
-    shown.unwrap_or((Cause::Unknown, None))
+    shown.unwrap_or((DoubleChargeCause::Unknown, None))
 }
 
 /// Formats a time for a sentence, even if it is not known.

@@ -3,9 +3,9 @@
 use super::case_facts::Purchase;
 use super::charge_state::ChargeState;
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Verdict};
-use payments::evidence::Class;
+use super::next::SupportFollowUpAction;
+use super::{Confidence, DoubleChargeVerdict};
+use payments::evidence::ChargeStatusClass;
 
 pub(super) fn apply_provider_caveats(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     let charges = || {
@@ -17,12 +17,14 @@ pub(super) fn apply_provider_caveats(purchase: &Purchase<'_>, judged: &mut Purch
         let all = purchase.charges.iter().map(|placed| &placed.seen);
         all.filter(|seen| matches!(seen.state, ChargeState::Refunded | ChargeState::ChargedBack))
             .filter_map(|seen| seen.charge)
-            .filter(|charge| charge.class != Some(Class::Succeeded) && !charge.caveats.is_empty())
+            .filter(|charge| {
+                charge.class != Some(ChargeStatusClass::Succeeded) && !charge.caveats.is_empty()
+            })
     };
     // The merchant may still have a part of such a charge.
     if returned().next().is_some() {
-        judged.cap_confidence(Confidence::Medium);
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.lower_confidence_to(Confidence::Medium);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
     for caveat in charges()
         .chain(returned())
@@ -37,24 +39,24 @@ pub(super) fn apply_provider_caveats(purchase: &Purchase<'_>, judged: &mut Purch
         .charges
         .iter()
         .filter_map(|placed| placed.seen.charge);
-    if judged.verdict == Verdict::InDoubt
-        && judged.needs.contains(&FollowUpNeed::Person)
-        && all.any(|charge| charge.class == Some(Class::Unrecognised))
+    if judged.verdict == DoubleChargeVerdict::InDoubt
+        && judged.needs.contains(&SupportFollowUpAction::Person)
+        && all.any(|charge| charge.class == Some(ChargeStatusClass::Unrecognised))
     {
-        judged.verdict = Verdict::NotKnown;
-        judged.cap_confidence(Confidence::Medium);
+        judged.verdict = DoubleChargeVerdict::NotKnown;
+        judged.lower_confidence_to(Confidence::Medium);
     }
     // "Charged once" stays true after a refund, but these two verdicts claim that the merchant
     // still has the money.
     let claims_money = matches!(
         judged.verdict,
-        Verdict::PaidNotRecorded | Verdict::ChargedTwice
+        DoubleChargeVerdict::PaidNotRecorded | DoubleChargeVerdict::ChargedTwice
     );
     if claims_money && charges().any(|charge| !charge.refund_visibility.is_shown()) {
-        judged.cap_confidence(Confidence::Medium);
+        judged.lower_confidence_to(Confidence::Medium);
         // One of the charges may have been refunded already.
-        if judged.needs.remove(&FollowUpNeed::RefundOne) {
-            judged.needs.insert(FollowUpNeed::Person);
+        if judged.needs.remove(&SupportFollowUpAction::RefundOne) {
+            judged.needs.insert(SupportFollowUpAction::Person);
         }
     }
 }

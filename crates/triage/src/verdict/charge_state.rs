@@ -6,15 +6,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::super::case::{Case, Charge, SettlementLine, Webhook};
+use super::super::case::{Charge, SettlementLine, SupportCase, Webhook};
 use super::names::{
     ChargeAliases, IdPrefixMatch, SettlementMatchCandidate, compare_id_prefixes,
     non_empty_provider_ref,
 };
 use super::report::{ChargeSettlementLines, group_lines_by_charge};
 use super::{events, merge_rows};
-use payments::evidence::reported::{ChargeChangeKind, charge_change_for_event_name};
-use payments::evidence::{Class, DisputeState, RefundState};
+use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
+use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
@@ -49,7 +49,7 @@ impl Contradiction {
 pub(super) enum ChargeState {
     /// Captured, and not fully refunded.
     Taken,
-    /// Captured, with a refund in progress.
+    /// The charge was captured, and a refund is in progress.
     Refunding,
     /// Captured, and disputed by the customer.
     Disputed,
@@ -86,13 +86,13 @@ pub(super) enum ChargeStateSource {
     Database,
 }
 
-/// One charge, merged from all sources.
+/// One charge, with the data that all evidence sources of the support case have about it merged together.
 #[derive(Debug, Clone)]
 pub(super) struct MergedCharge<'a> {
     /// The provider's id of the charge, or an empty string if the charge has none.
     pub name: String,
-    /// The provider's row, if there is one. Of several rows for one charge, this is the most
-    /// complete.
+    /// The charge as the provider reported it, if it did. If the provider reported it several times, this is the most
+    /// complete version.
     pub charge: Option<&'a Charge>,
     /// The charge's line in the settlement report, if there is one.
     pub line: Option<&'a SettlementLine>,
@@ -105,7 +105,7 @@ pub(super) struct MergedCharge<'a> {
     pub currency: Option<&'a String>,
     pub at: Option<Instant>,
     pub asked_at: Option<Instant>,
-    /// An uncertainty about the charge that is not a contradiction.
+    /// A warning that something about the charge is uncertain, although its sources do not contradict each other.
     pub warning: Option<&'a str>,
 }
 
@@ -133,7 +133,7 @@ impl MergedCharge<'_> {
             && self.source == ChargeStateSource::Provider
             && self
                 .charge
-                .is_some_and(|row| row.class == Some(Class::Open))
+                .is_some_and(|row| row.class == Some(ChargeStatusClass::Open))
     }
 
     pub(super) fn decline_reason(&self) -> Option<&str> {
@@ -163,7 +163,7 @@ impl MergedCharge<'_> {
 
 /// Returns each charge of a case once, with its state.
 pub(super) fn merge_case_charges<'a>(
-    case: &'a Case,
+    case: &'a SupportCase,
     names: &mut ChargeAliases<'a>,
     contradictions: &mut Vec<Contradiction>,
     loose_events: &mut Vec<&'a Webhook>,
@@ -204,7 +204,7 @@ pub(super) fn merge_case_charges<'a>(
 
 /// Adds the charges that our database stores, for a support case without a provider look-up.
 fn add_charges_from_database<'a>(
-    case: &'a Case,
+    case: &'a SupportCase,
     names: &ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
 ) {
@@ -248,9 +248,9 @@ fn add_charges_from_database<'a>(
     }
 }
 
-/// Applies the settlement report, which is written after the money has moved.
+/// Updates the state of each charge from the settlement report, which the provider writes after the money has moved.
 fn apply_settlement_report<'a>(
-    case: &'a Case,
+    case: &'a SupportCase,
     names: &mut ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
@@ -325,7 +325,7 @@ fn apply_settlement_lines<'a>(
     if is_reversed_as_failed(seen, lines) {
         if seen.state.merchant_has_money()
             && seen.source == ChargeStateSource::Provider
-            && is_lookup_newer_than_report(seen, lines)
+            && is_lookup_after_last_deduction(seen, lines)
         {
             seen.state = ChargeState::Open;
             return Some(format!(
@@ -392,11 +392,15 @@ fn is_reversed_as_failed(seen: &MergedCharge<'_>, lines: &ChargeSettlementLines<
 }
 
 /// Whether the provider was asked about the charge after the last settlement report line that takes money back.
-fn is_lookup_newer_than_report(seen: &MergedCharge<'_>, lines: &ChargeSettlementLines<'_>) -> bool {
+fn is_lookup_after_last_deduction(
+    seen: &MergedCharge<'_>,
+    lines: &ChargeSettlementLines<'_>,
+) -> bool {
     (seen.asked_at.zip(lines.changed_at)).is_some_and(|(asked, changed)| asked >= changed)
 }
 
-/// Subtracts the report's refunds and chargebacks, but not those that the provider has explained since.
+/// Subtracts the settlement report's refunds and chargebacks from the charge's amount, except those that a later
+/// provider look-up has explained, such as a failed refund or a won dispute.
 fn subtract_refunds_and_chargebacks(
     seen: &mut MergedCharge<'_>,
     lines: &ChargeSettlementLines<'_>,
@@ -410,9 +414,11 @@ fn subtract_refunds_and_chargebacks(
         let not_captured = not_captured.map_or(0, |(listed, taken)| listed.saturating_sub(taken));
         refunded = refunded.saturating_sub(not_captured.max(0));
     }
-    if is_lookup_newer_than_report(seen, lines) {
+    if is_lookup_after_last_deduction(seen, lines) {
         refunded = refunded.saturating_sub(seen.failed_refund_amount());
-        if lines.refunds_are_a_credit() && seen.charge.is_some_and(|row| !row.refunds.is_empty()) {
+        if lines.has_net_credit_from_refund_lines()
+            && seen.charge.is_some_and(|row| !row.refunds.is_empty())
+        {
             refunded = 0;
         }
         if seen.has_won_dispute() {
@@ -449,7 +455,7 @@ fn apply_refund_or_chargeback(
 /// Applies the provider's events to the charges. An event may use an id of its own, such as a refund's. If there is
 /// only one charge, the event applies to that charge.
 fn apply_webhook_events<'a>(
-    case: &'a Case,
+    case: &'a SupportCase,
     names: &ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
@@ -475,7 +481,10 @@ fn apply_webhook_events<'a>(
         .flatten()
         .map(|event| {
             (
-                event.kind.as_deref().and_then(charge_change_for_event_name),
+                event
+                    .kind
+                    .as_deref()
+                    .and_then(charge_change_from_webhook_name),
                 event,
             )
         })
@@ -548,8 +557,8 @@ fn apply_webhook_events<'a>(
     }
 }
 
-/// Whether a known charge has an id with a different prefix, so that both ids may name one charge, as `ch_1` and `pi_1`
-/// can.
+/// Whether a known charge has an id whose prefix differs from that of the id `name`. Both ids may then identify the
+/// same charge, as `ch_1` and `pi_1` can.
 fn has_id_with_other_prefix(all: &BTreeMap<&str, MergedCharge<'_>>, name: &str) -> bool {
     all.keys()
         .any(|known| compare_id_prefixes(known, name) == IdPrefixMatch::Different)

@@ -2,32 +2,35 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::asked::{PurchasesAskedAbout, select_purchases_asked_about};
+use super::asked::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
-use super::next::{FollowUpNeed, next};
+use super::next::{SupportFollowUpAction, next};
 use super::to_refund::surplus_charges_to_refund;
-use super::{Confidence, Next, OrderVerdict, SupportCaseVerdict, Verdict, nearby, unattributed};
+use super::{
+    Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
+    unattributed,
+};
 use crate::case::LoggedApiRequest;
-use payments::calibration::Calibration;
+use payments::calibration::LookUpCalibrationResult;
 use payments::money::{Currency, Money, Totals};
 use payments::time::{Seconds, age};
 
 /// Two orders this close together may be one purchase that was sent twice.
-const DUPLICATE_ORDER_WINDOW: Seconds = Seconds(60);
+const POSSIBLE_DUPLICATE_ORDER_MAX_GAP: Seconds = Seconds(60);
 
 const MAX_REASON_SENTENCES: usize = 24;
 
 /// Returns the verdict of the most urgent purchase, merged with all others that have the same
 /// verdict.
 pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> SupportCaseVerdict {
-    let purchases = match select_purchases_asked_about(case_facts) {
-        PurchasesAskedAbout::Purchases(purchases) => purchases,
-        PurchasesAskedAbout::Absent(order) => {
+    let purchases = match select_purchases_named_in_case(case_facts) {
+        SelectedCasePurchases::Purchases(purchases) => purchases,
+        SelectedCasePurchases::Absent(order) => {
             let why = format!(
                 "Order {order} was not checked: the data of this case covers only other orders."
             );
-            return triage_from_verdict(
+            return case_verdict_from_purchase_verdict(
                 PurchaseVerdict::not_known(why),
                 Vec::new(),
                 Totals::default(),
@@ -44,7 +47,7 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         .map(|(purchase, one)| summarise_order_verdict(purchase, one))
         .collect();
     let Some(verdict) = ones.first().map(|(_, one)| one.verdict) else {
-        return triage_from_verdict(
+        return case_verdict_from_purchase_verdict(
             judge_case_without_purchase(case_facts),
             orders,
             Totals::default(),
@@ -55,7 +58,7 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         .partition(|(_, one)| one.verdict == verdict);
     let twice = same
         .iter()
-        .filter(|(_, one)| one.verdict == Verdict::ChargedTwice);
+        .filter(|(_, one)| one.verdict == DoubleChargeVerdict::ChargedTwice);
     let too_much = twice
         .flat_map(|(purchase, _)| overcharged_amounts(purchase))
         .collect();
@@ -64,7 +67,8 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         .iter()
         .flat_map(|(_, one)| one.charges.iter().cloned())
         .collect();
-    let several = verdict == Verdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
+    let several =
+        verdict == DoubleChargeVerdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
     let mut one = merge_equal_verdicts(same);
     if several && !are_distinct_purchases(&paid) {
         let why = "There are several unrefunded charges. An order id is missing, so it is not known \
@@ -74,22 +78,22 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
             ..PurchaseVerdict::not_known(why.to_owned())
         };
     } else if several {
-        one.verdict = Verdict::TwoOrders;
+        one.verdict = DoubleChargeVerdict::TwoOrders;
         one.note = None;
         one.because
             .insert(0, format!("{} purchases were paid, each once.", paid.len()));
         if let Some(why) = explain_possible_duplicate_order(&paid) {
             one.because.insert(0, why);
-            one.needs.insert(FollowUpNeed::Person);
-            one.cap_confidence(Confidence::Medium);
+            one.needs.insert(SupportFollowUpAction::Person);
+            one.lower_confidence_to(Confidence::Medium);
         }
     }
     nearby::report_similar_customer_orders(case_facts.case, &mut one);
     one.because.truncate(MAX_REASON_SENTENCES);
-    triage_from_verdict(one, orders, too_much)
+    case_verdict_from_purchase_verdict(one, orders, too_much)
 }
 
-fn triage_from_verdict(
+fn case_verdict_from_purchase_verdict(
     one: PurchaseVerdict,
     orders: Vec<OrderVerdict>,
     too_much: Totals,
@@ -124,7 +128,7 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
             .filter_map(net_captured_amount)
             .collect(),
         next,
-        to_refund: if next == Next::RefundOne {
+        to_refund: if next == SupportNextStep::RefundOne {
             surplus_charges_to_refund(purchase)
         } else {
             Vec::new()
@@ -133,7 +137,7 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
     }
 }
 
-/// Merges purchases that have the same verdict.
+/// Merges the verdicts on several purchases, which all have the same conclusion, into one verdict.
 fn merge_equal_verdicts(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseVerdict {
     let mut all = all.into_iter().map(|(_, one)| one);
     let Some(mut first) = all.next() else {
@@ -162,7 +166,7 @@ fn merge_equal_verdicts(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseV
 /// Returns the verdict for a support case in which no purchase was found.
 fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseVerdict {
     let case = case_facts.case;
-    if let Some(Calibration::Failed { why }) = &case.calibration {
+    if let Some(LookUpCalibrationResult::Failed { why }) = &case.calibration {
         PurchaseVerdict::not_known(why.clone())
     } else if !case.unattributed.is_empty() {
         let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
@@ -171,9 +175,9 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
                 .map(unattributed::describe_unattributed_charge)
                 .collect(),
             ..PurchaseVerdict::new(
-                Verdict::NotKnown,
+                DoubleChargeVerdict::NotKnown,
                 Confidence::Medium,
-                [FollowUpNeed::Person],
+                [SupportFollowUpAction::Person],
             )
         }
     } else if case.charges.is_some() && case.payments.is_some() {
@@ -181,7 +185,7 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
             vec!["Neither the provider nor our database has a charge or a payment.".to_owned()];
         PurchaseVerdict {
             because,
-            ..PurchaseVerdict::new(Verdict::NotCharged, Confidence::Medium, [])
+            ..PurchaseVerdict::new(DoubleChargeVerdict::NotCharged, Confidence::Medium, [])
         }
     } else {
         PurchaseVerdict::not_known(
@@ -191,16 +195,16 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
 }
 
 /// Ranks verdicts. The most urgent one represents a case with several purchases.
-fn verdict_urgency_rank(verdict: Verdict) -> u8 {
+fn verdict_urgency_rank(verdict: DoubleChargeVerdict) -> u8 {
     match verdict {
-        Verdict::ChargedTwice => 0,
-        Verdict::LatentDouble => 1,
-        Verdict::PaidNotRecorded => 2,
-        Verdict::NotKnown => 3,
-        Verdict::InDoubt => 4,
-        Verdict::TwoOrders => 5,
-        Verdict::ChargedOnce => 6,
-        Verdict::NotCharged => 7,
+        DoubleChargeVerdict::ChargedTwice => 0,
+        DoubleChargeVerdict::LatentDouble => 1,
+        DoubleChargeVerdict::PaidNotRecorded => 2,
+        DoubleChargeVerdict::NotKnown => 3,
+        DoubleChargeVerdict::InDoubt => 4,
+        DoubleChargeVerdict::TwoOrders => 5,
+        DoubleChargeVerdict::ChargedOnce => 6,
+        DoubleChargeVerdict::NotCharged => 7,
     }
 }
 
@@ -246,13 +250,13 @@ fn explain_possible_duplicate_order(paid: &[&Purchase<'_>]) -> Option<String> {
             .seen
             .at
             .zip(other.seen.at)
-            .is_some_and(|(one, other)| age(one, other) <= DUPLICATE_ORDER_WINDOW);
+            .is_some_and(|(one, other)| age(one, other) <= POSSIBLE_DUPLICATE_ORDER_MAX_GAP);
         let failed = first
             .requests
             .iter()
             .copied()
             .any(got_server_error_or_timeout)
-            && !first.requests.iter().copied().any(got_success_response);
+            && !first.requests.iter().copied().any(has_2xx_response);
         let why = match (same, soon, failed) {
             (true, _, true) => "the customer was shown an error for the first purchase",
             (true, true, false) => "they have the same amount and were paid within seconds",
@@ -272,7 +276,7 @@ fn got_server_error_or_timeout(request: &LoggedApiRequest) -> bool {
         .is_some_and(|status| status >= 500 || status == 408)
 }
 
-fn got_success_response(request: &LoggedApiRequest) -> bool {
+fn has_2xx_response(request: &LoggedApiRequest) -> bool {
     request
         .status
         .is_some_and(|status| (200..300).contains(&status))

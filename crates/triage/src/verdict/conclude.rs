@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::cause::{self, DoubleChargedPurchase};
 use super::charge_state::{ChargeState, ChargeStateSource};
-use super::next::FollowUpNeed;
+use super::next::SupportFollowUpAction;
 use super::same_purchase::{
     ChargeRelation, SamePurchaseCertainty, classify_charge_relation, is_card_verification,
 };
 use super::{
-    Cause, ChargedOnceNote, Confidence, Verdict, caveats, contradictions, findings, labels, note,
-    order, proof,
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, caveats, contradictions,
+    findings, labels, note, order, proof,
 };
 use crate::case::OTHER_DATABASE_CHARGE_WARNING;
 use crate::case::{PaymentRow, UnpaidAttemptState};
@@ -27,10 +27,10 @@ const ABANDONED_CHECKOUT_AGE: Seconds = Seconds(900);
 
 #[derive(Debug, Clone)]
 pub(super) struct PurchaseVerdict {
-    pub verdict: Verdict,
+    pub verdict: DoubleChargeVerdict,
     pub confidence: Confidence,
-    pub needs: BTreeSet<FollowUpNeed>,
-    pub cause: Option<Cause>,
+    pub needs: BTreeSet<SupportFollowUpAction>,
+    pub cause: Option<DoubleChargeCause>,
     pub note: Option<ChargedOnceNote>,
     pub story: Option<String>,
     pub because: Vec<String>,
@@ -40,9 +40,9 @@ pub(super) struct PurchaseVerdict {
 
 impl PurchaseVerdict {
     pub(super) fn new(
-        verdict: Verdict,
+        verdict: DoubleChargeVerdict,
         confidence: Confidence,
-        needs: impl IntoIterator<Item = FollowUpNeed>,
+        needs: impl IntoIterator<Item = SupportFollowUpAction>,
     ) -> Self {
         Self {
             verdict,
@@ -60,33 +60,40 @@ impl PurchaseVerdict {
     pub(super) fn not_known(why: String) -> Self {
         Self {
             because: vec![why],
-            ..Self::new(Verdict::NotKnown, Confidence::Low, [FollowUpNeed::Person])
+            ..Self::new(
+                DoubleChargeVerdict::NotKnown,
+                Confidence::Low,
+                [SupportFollowUpAction::Person],
+            )
         }
     }
 
     /// Lowers the confidence to `confidence` if it is currently higher.
-    pub(super) fn cap_confidence(&mut self, confidence: Confidence) {
+    pub(super) fn lower_confidence_to(&mut self, confidence: Confidence) {
         self.confidence = self.confidence.max(confidence);
     }
 
-    /// Withdraws a verdict that rules out a charge, or a second charge, when neither waiting nor another provider
-    /// look-up would help. Verdicts that rest only on found charges are kept.
-    pub(super) fn mark_further_charge_possible(&mut self, why: String) {
+    /// Records that there may be another charge, where neither waiting nor another provider look-up would settle it. A
+    /// verdict that rules out a charge or a second charge becomes "not known", and verdicts that rest only on charges
+    /// that were found are kept.
+    pub(super) fn note_unseen_charge_may_exist(&mut self, why: String) {
         match self.verdict {
-            Verdict::ChargedTwice => return self.because.push(why),
-            Verdict::PaidNotRecorded | Verdict::LatentDouble => self.because.push(why),
-            Verdict::ChargedOnce
-            | Verdict::NotCharged
-            | Verdict::TwoOrders
-            | Verdict::InDoubt
-            | Verdict::NotKnown => {
-                self.verdict = Verdict::NotKnown;
+            DoubleChargeVerdict::ChargedTwice => return self.because.push(why),
+            DoubleChargeVerdict::PaidNotRecorded | DoubleChargeVerdict::LatentDouble => {
+                self.because.push(why);
+            }
+            DoubleChargeVerdict::ChargedOnce
+            | DoubleChargeVerdict::NotCharged
+            | DoubleChargeVerdict::TwoOrders
+            | DoubleChargeVerdict::InDoubt
+            | DoubleChargeVerdict::NotKnown => {
+                self.verdict = DoubleChargeVerdict::NotKnown;
                 self.note = None;
-                self.needs.insert(FollowUpNeed::Person);
+                self.needs.insert(SupportFollowUpAction::Person);
                 self.because.insert(0, why);
             }
         }
-        self.cap_confidence(Confidence::Medium);
+        self.lower_confidence_to(Confidence::Medium);
     }
 }
 
@@ -127,15 +134,15 @@ pub(super) fn judge_purchase(
     if !odd.is_empty() {
         // Two unrefunded charges remain a double charge despite a contradiction, but someone has to
         // check before refunding.
-        if judged.verdict != Verdict::ChargedTwice {
+        if judged.verdict != DoubleChargeVerdict::ChargedTwice {
             judged = PurchaseVerdict {
                 because: judged.because,
                 charges: judged.charges,
-                ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [])
+                ..PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, Confidence::Low, [])
             };
         }
-        judged.needs.remove(&FollowUpNeed::RefundOne);
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.remove(&SupportFollowUpAction::RefundOne);
+        judged.needs.insert(SupportFollowUpAction::Person);
         judged.confidence = Confidence::Low;
     }
     if judged.because.is_empty() {
@@ -147,8 +154,8 @@ pub(super) fn judge_purchase(
              double charge, but it was not refunded.",
             small.seen.name
         ));
-        judged.cap_confidence(Confidence::Medium);
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.lower_confidence_to(Confidence::Medium);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
     if let (Some(event), false) = (case_facts.loose_events.first(), standing.is_empty()) {
         let kind = event.kind.as_deref().unwrap_or("an event");
@@ -156,20 +163,20 @@ pub(super) fn judge_purchase(
             "The provider reported {kind}, but it is not known for which charge. Check with \
              the provider first."
         ));
-        judged.cap_confidence(Confidence::Medium);
-        judged.needs.remove(&FollowUpNeed::RefundOne);
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.lower_confidence_to(Confidence::Medium);
+        judged.needs.remove(&SupportFollowUpAction::RefundOne);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
     let odd = odd
         .into_iter()
         .map(|what| format!("The evidence contradicts itself: {what}."));
     judged.because.splice(0..0, odd);
-    if judged.verdict == Verdict::ChargedOnce
+    if judged.verdict == DoubleChargeVerdict::ChargedOnce
         && let [charge] = standing.as_slice()
         && let Some(what) = contradictions::describe_amount_mismatch(charge)
     {
         judged.because.insert(0, what);
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.insert(SupportFollowUpAction::Person);
         judged.confidence = Confidence::Low;
     }
     add_charge_warnings(case_facts, purchase, &mut judged);
@@ -180,7 +187,7 @@ pub(super) fn judge_purchase(
     judged
 }
 
-/// Adds each uncertainty about the purchase's charges once.
+/// Adds each distinct warning about the purchase's charges to the reasons for the verdict.
 fn add_charge_warnings(
     case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
@@ -195,7 +202,7 @@ fn add_charge_warnings(
         judged
             .because
             .push(format!("The verdict is not certain, because {warning}."));
-        judged.cap_confidence(Confidence::Medium);
+        judged.lower_confidence_to(Confidence::Medium);
     }
     let oldest = purchase
         .charges
@@ -206,13 +213,13 @@ fn add_charge_warnings(
         && age(asked, now) > MAX_FRESH_LOOKUP_AGE
     {
         // One of the charges may have been refunded since.
-        judged.needs.remove(&FollowUpNeed::RefundOne);
+        judged.needs.remove(&SupportFollowUpAction::RefundOne);
         judged.because.push(format!(
             "The last look-up was at {}. Look the payment up again to be sure.",
             format_time_of_day(asked)
         ));
-        judged.cap_confidence(Confidence::Medium);
-        judged.needs.insert(FollowUpNeed::Lookup);
+        judged.lower_confidence_to(Confidence::Medium);
+        judged.needs.insert(SupportFollowUpAction::Lookup);
     }
 }
 
@@ -232,29 +239,35 @@ fn apply_recovery_steps(
         .collect();
     if steps.iter().any(|step| step.next.is_some()) {
         for need in [
-            FollowUpNeed::Lookup,
-            FollowUpNeed::Time,
-            FollowUpNeed::Recovery,
+            SupportFollowUpAction::Lookup,
+            SupportFollowUpAction::Time,
+            SupportFollowUpAction::Recovery,
         ] {
             judged.needs.remove(&need);
         }
     }
     for step in &steps {
         let need = match step.next {
-            Some(super::Next::Lookup) => FollowUpNeed::Lookup,
-            Some(super::Next::Wait) => FollowUpNeed::Time,
-            Some(super::Next::Resume) => FollowUpNeed::Recovery,
-            Some(super::Next::Escalate | super::Next::RefundOne) => FollowUpNeed::Person,
-            Some(super::Next::TellCustomer) | None => continue,
+            Some(super::SupportNextStep::Lookup) => SupportFollowUpAction::Lookup,
+            Some(super::SupportNextStep::Wait) => SupportFollowUpAction::Time,
+            Some(super::SupportNextStep::Resume) => SupportFollowUpAction::Recovery,
+            Some(super::SupportNextStep::Escalate | super::SupportNextStep::RefundOne) => {
+                SupportFollowUpAction::Person
+            }
+            Some(super::SupportNextStep::TellCustomer) | None => continue,
         };
         judged.needs.insert(need);
         // A worker is running or a look-up is needed, so the state may change at any moment.
-        if matches!(need, FollowUpNeed::Lookup | FollowUpNeed::Time) {
-            judged.cap_confidence(Confidence::Medium);
+        if matches!(
+            need,
+            SupportFollowUpAction::Lookup | SupportFollowUpAction::Time
+        ) {
+            judged.lower_confidence_to(Confidence::Medium);
         }
         if let Some(why) = &step.why {
             let is_ahead = |at: &_| {
-                need == FollowUpNeed::Time && case_facts.case.now.is_some_and(|now| *at > now)
+                need == SupportFollowUpAction::Time
+                    && case_facts.case.now.is_some_and(|now| *at > now)
             };
             judged.because.push(match step.look_again.filter(is_ahead) {
                 Some(at) if !why.contains(&format_time_of_day(at)) => {
@@ -269,17 +282,17 @@ fn apply_recovery_steps(
         .iter()
         .filter(|step| step.not_charged == Some(false) && step.unknown_id.is_none())
         .max_by_key(|step| step.look_again);
-    if let (Some(step), true) = (open, judged.verdict == Verdict::NotCharged) {
-        judged.verdict = Verdict::NotKnown;
-        judged.cap_confidence(Confidence::Medium);
+    if let (Some(step), true) = (open, judged.verdict == DoubleChargeVerdict::NotCharged) {
+        judged.verdict = DoubleChargeVerdict::NotKnown;
+        judged.lower_confidence_to(Confidence::Medium);
         let waits = step
             .look_again
             .zip(case_facts.case.now)
             .is_some_and(|(again, now)| again > now);
         judged.needs.insert(if waits {
-            FollowUpNeed::Time
+            SupportFollowUpAction::Time
         } else {
-            FollowUpNeed::Lookup
+            SupportFollowUpAction::Lookup
         });
         let until = step
             .look_again
@@ -296,9 +309,9 @@ fn apply_recovery_steps(
 fn add_refund_and_dispute_follow_ups(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     for charge in &purchase.charges {
         match charge.seen.state {
-            ChargeState::Refunding => judged.needs.insert(FollowUpNeed::RefundOnItsWay),
+            ChargeState::Refunding => judged.needs.insert(SupportFollowUpAction::RefundOnItsWay),
             ChargeState::Disputed | ChargeState::ChargedBack => {
-                judged.needs.insert(FollowUpNeed::Disputed)
+                judged.needs.insert(SupportFollowUpAction::Disputed)
             }
             ChargeState::Taken
             | ChargeState::Refunded
@@ -331,21 +344,28 @@ fn judge_no_charge(
         || (has(ChargeState::Open) && (open || !has_purchase_ended(case_facts, purchase)))
     {
         return PurchaseVerdict::new(
-            Verdict::InDoubt,
+            DoubleChargeVerdict::InDoubt,
             confidence_from_sources(case_facts),
-            [FollowUpNeed::Time],
+            [SupportFollowUpAction::Time],
         );
     }
     if open && purchase.has_active_lease(case_facts.case.now) {
-        return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [FollowUpNeed::Time]);
+        return PurchaseVerdict::new(
+            DoubleChargeVerdict::InDoubt,
+            Confidence::Medium,
+            [SupportFollowUpAction::Time],
+        );
     }
     let refunded = purchase
         .charges
         .iter()
         .find(|charge| charge.seen.state == ChargeState::Refunded);
     if let Some(charge) = refunded.filter(|_| case_facts.case.charges.is_some()) {
-        let mut judged =
-            PurchaseVerdict::new(Verdict::NotCharged, confidence_from_sources(case_facts), []);
+        let mut judged = PurchaseVerdict::new(
+            DoubleChargeVerdict::NotCharged,
+            confidence_from_sources(case_facts),
+            [],
+        );
         // Our database knows about a refund only through the lines of a loaded report.
         let paid = purchase
             .payments
@@ -364,8 +384,8 @@ fn judge_no_charge(
                  decide what happens to the order.",
                 charge.seen.name
             ));
-            judged.needs.insert(FollowUpNeed::Person);
-            judged.cap_confidence(Confidence::Medium);
+            judged.needs.insert(SupportFollowUpAction::Person);
+            judged.lower_confidence_to(Confidence::Medium);
         }
         return judged;
     }
@@ -374,11 +394,11 @@ fn judge_no_charge(
         let refused = |charge: &LinkedCharge<'_>| charge.seen.state == ChargeState::Refused;
         let answered = !purchase.charges.is_empty() && purchase.charges.iter().all(refused);
         let need = if answered {
-            FollowUpNeed::Recovery
+            SupportFollowUpAction::Recovery
         } else {
-            FollowUpNeed::Lookup
+            SupportFollowUpAction::Lookup
         };
-        return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [need]);
+        return PurchaseVerdict::new(DoubleChargeVerdict::InDoubt, Confidence::Medium, [need]);
     }
     if let Some((payment, charge)) = purchase.claims.first() {
         return judge_shared_charge(case_facts, purchase, payment, charge);
@@ -390,16 +410,21 @@ fn judge_no_charge(
     }
     if case_facts.case.charges.is_none() {
         return PurchaseVerdict::new(
-            Verdict::NotKnown,
+            DoubleChargeVerdict::NotKnown,
             Confidence::Medium,
-            [FollowUpNeed::Lookup],
+            [SupportFollowUpAction::Lookup],
         );
     }
-    PurchaseVerdict::new(Verdict::NotCharged, confidence_from_sources(case_facts), [])
+    PurchaseVerdict::new(
+        DoubleChargeVerdict::NotCharged,
+        confidence_from_sources(case_facts),
+        [],
+    )
 }
 
-/// Whether the purchase has ended although the provider would still accept a payment: it was declined and our row
-/// says failed, its debit bounced, or it was paid otherwise and refunded.
+/// Whether the purchase is over although the provider would still accept a payment for it. That is so if it was
+/// declined and our payment row says failed, if its direct debit bounced, or if it was paid in another way and
+/// refunded.
 fn has_purchase_ended(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let mut open = purchase
         .charges
@@ -448,9 +473,9 @@ fn judge_shared_charge(
         Some(_) => PurchaseVerdict {
             because: vec![why],
             ..PurchaseVerdict::new(
-                Verdict::ChargedOnce,
+                DoubleChargeVerdict::ChargedOnce,
                 Confidence::Medium,
-                [FollowUpNeed::Person],
+                [SupportFollowUpAction::Person],
             )
         },
         None => PurchaseVerdict::not_known(why),
@@ -468,9 +493,9 @@ fn judge_single_charge(
     // Our database alone cannot rule out a second charge.
     if case_facts.case.charges.is_none() && charge.seen.source == ChargeStateSource::Database {
         return PurchaseVerdict::new(
-            Verdict::NotKnown,
+            DoubleChargeVerdict::NotKnown,
             Confidence::Medium,
-            [FollowUpNeed::Lookup],
+            [SupportFollowUpAction::Lookup],
         );
     }
     let status = charge.payment.map(|row| row.status.as_ref());
@@ -485,18 +510,18 @@ fn judge_single_charge(
     if !recorded {
         let mut judged = judge_unrecorded_charge(case_facts, charge, status.flatten());
         if note::has_timed_out_attempt(case_facts, purchase) {
-            judged.cap_confidence(Confidence::Medium);
+            judged.lower_confidence_to(Confidence::Medium);
         }
         return judged;
     }
     let mut judged = PurchaseVerdict::new(
-        Verdict::ChargedOnce,
+        DoubleChargeVerdict::ChargedOnce,
         confidence_in_charge(case_facts, charge),
         [],
     );
     judged.note = note::find_bank_statement_note(case_facts, purchase);
     if note::has_timed_out_attempt(case_facts, purchase) {
-        judged.cap_confidence(Confidence::Medium);
+        judged.lower_confidence_to(Confidence::Medium);
         // A late charge would still appear.
         let row = purchase
             .payments
@@ -507,7 +532,7 @@ fn judge_single_charge(
             .zip(case_facts.case.now)
             .is_some_and(|(at, now)| age(at, now) <= MAX_FRESH_LOOKUP_AGE)
         {
-            judged.needs.insert(FollowUpNeed::Lookup);
+            judged.needs.insert(SupportFollowUpAction::Lookup);
         }
         judged.because = labels::describe_purchase_rows(purchase);
         judged.because.push(
@@ -536,7 +561,9 @@ fn judge_possible_double_charge(
     let own = |row: &&&PaymentRow| charge.payment.is_some_and(|of| std::ptr::eq(of, **row));
     // A payment whose charge was declined or refunded cannot become a second charge.
     let ended = |row: &PaymentRow| {
-        purchase.unpaid_attempt_state(row.record_id()).is_some()
+        purchase
+            .attempt_state_if_known_unpaid(row.record_id())
+            .is_some()
             || purchase.charge_for_payment(row).is_some_and(|placed| {
                 is_abandoned(placed)
                     || matches!(
@@ -564,11 +591,15 @@ fn judge_possible_double_charge(
     });
     (others || pending || stuck).then(|| {
         let need = if pending {
-            FollowUpNeed::Time
+            SupportFollowUpAction::Time
         } else {
-            FollowUpNeed::Lookup
+            SupportFollowUpAction::Lookup
         };
-        let mut judged = PurchaseVerdict::new(Verdict::LatentDouble, Confidence::Medium, [need]);
+        let mut judged = PurchaseVerdict::new(
+            DoubleChargeVerdict::LatentDouble,
+            Confidence::Medium,
+            [need],
+        );
         judged.story = Some(format!(
             "{} was paid once, and another attempt has no known outcome. If that attempt \
              succeeded, this is a double charge.",
@@ -588,17 +619,17 @@ fn judge_unrecorded_charge(
         _ if charge.seen.source != ChargeStateSource::Provider
             && case_facts.case.charges.is_some() =>
         {
-            FollowUpNeed::Lookup
+            SupportFollowUpAction::Lookup
         }
         Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown) => {
-            FollowUpNeed::Recovery
+            SupportFollowUpAction::Recovery
         }
         // An unrecognised status may mean `succeeded`, so someone has to check it.
         Some(PaymentStatus::Succeeded | PaymentStatus::Failed | PaymentStatus::Unrecognised(_))
-        | None => FollowUpNeed::Person,
+        | None => SupportFollowUpAction::Person,
     };
     let mut judged = PurchaseVerdict::new(
-        Verdict::PaidNotRecorded,
+        DoubleChargeVerdict::PaidNotRecorded,
         confidence_in_charge(case_facts, charge),
         [need],
     );
@@ -613,8 +644,8 @@ fn judge_unrecorded_charge(
     ));
     if let Some(what) = contradictions::describe_amount_mismatch(charge) {
         judged.because.push(what);
-        judged.needs = BTreeSet::from([FollowUpNeed::Person]);
-        judged.cap_confidence(Confidence::Medium);
+        judged.needs = BTreeSet::from([SupportFollowUpAction::Person]);
+        judged.lower_confidence_to(Confidence::Medium);
     }
     judged
 }
@@ -635,7 +666,7 @@ fn judge_several_charges(
             PurchaseVerdict {
                 note,
                 because,
-                ..PurchaseVerdict::new(Verdict::ChargedOnce, Confidence::Medium, [])
+                ..PurchaseVerdict::new(DoubleChargeVerdict::ChargedOnce, Confidence::Medium, [])
             }
         }
         ChargeRelation::NotKnown(decides) => {
@@ -648,14 +679,18 @@ fn judge_several_charges(
             );
             PurchaseVerdict {
                 because,
-                ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [FollowUpNeed::Person])
+                ..PurchaseVerdict::new(
+                    DoubleChargeVerdict::NotKnown,
+                    Confidence::Low,
+                    [SupportFollowUpAction::Person],
+                )
             }
         }
         ChargeRelation::Separate(why) => {
             because.insert(0, format!("{why}, so each charge is a separate purchase."));
             PurchaseVerdict {
                 because,
-                ..PurchaseVerdict::new(Verdict::TwoOrders, Confidence::Medium, [])
+                ..PurchaseVerdict::new(DoubleChargeVerdict::TwoOrders, Confidence::Medium, [])
             }
         }
         ChargeRelation::Same(proof) => judge_double_charge(case_facts, purchase, standing, proof),
@@ -669,9 +704,9 @@ fn judge_double_charge(
     proof: SamePurchaseCertainty,
 ) -> PurchaseVerdict {
     let mut judged = PurchaseVerdict::new(
-        Verdict::ChargedTwice,
+        DoubleChargeVerdict::ChargedTwice,
         confidence_from_sources(case_facts),
-        [FollowUpNeed::RefundOne],
+        [SupportFollowUpAction::RefundOne],
     );
     if proof == SamePurchaseCertainty::Likely {
         judged.because = labels::describe_purchase_rows(purchase);
@@ -680,15 +715,15 @@ fn judge_double_charge(
              total."
                 .to_owned(),
         );
-        judged.cap_confidence(Confidence::Medium);
+        judged.lower_confidence_to(Confidence::Medium);
     }
     // The provider has to confirm the charges before anything is refunded.
     if standing
         .iter()
         .any(|charge| charge.seen.source != ChargeStateSource::Provider)
     {
-        judged.cap_confidence(Confidence::Medium);
-        judged.needs = BTreeSet::from([FollowUpNeed::Lookup]);
+        judged.lower_confidence_to(Confidence::Medium);
+        judged.needs = BTreeSet::from([SupportFollowUpAction::Lookup]);
     }
     let (cause, story) = cause::find_double_charge_cause(&DoubleChargedPurchase {
         case_facts,
@@ -696,16 +731,16 @@ fn judge_double_charge(
         standing: standing.to_vec(),
     });
     // Charges that a calibrated look-up tied to the order by id are a double charge, whatever caused it.
-    if cause == Cause::Unknown && case_facts.case.calibration.is_none() {
-        judged.cap_confidence(Confidence::Medium);
+    if cause == DoubleChargeCause::Unknown && case_facts.case.calibration.is_none() {
+        judged.lower_confidence_to(Confidence::Medium);
     }
     judged.cause = Some(cause);
     judged.story = story;
     judged
 }
 
-/// Returns the verdict's confidence according to which sources were read, or medium if the provider does not list the
-/// charge.
+/// Returns the confidence of a verdict that rests on this charge. It is medium if the provider itself did not report
+/// the charge, and otherwise depends on which evidence sources were read.
 fn confidence_in_charge(
     case_facts: &EvidenceByPurchase<'_>,
     charge: &LinkedCharge<'_>,

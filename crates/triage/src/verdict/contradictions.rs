@@ -73,7 +73,7 @@ pub(super) fn find_contradictions(
     all
 }
 
-/// Returns the contradictions between rows that affect this purchase's charges or payments.
+/// Returns those contradictions among the support case's evidence rows that affect this purchase's charges or payments.
 fn contradictions_between_rows(
     case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,

@@ -2,7 +2,7 @@
 
 use super::charge_state::{ChargeState, ChargeStateSource, MergedCharge};
 use crate::case::Webhook;
-use payments::evidence::reported::{ChargeChangeKind, charge_change_for_event_name};
+use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
 use payments::time::format_time_of_day;
 
 /// Applies the webhook events of a charge to its state, earliest first. Returns a contradiction, if there is one.
@@ -13,7 +13,11 @@ pub(super) fn apply_charge_events(
     let mut odd = None;
     let (state, source) = (seen.state, seen.source);
     for event in events {
-        let Some(says) = event.kind.as_deref().and_then(charge_change_for_event_name) else {
+        let Some(says) = event
+            .kind
+            .as_deref()
+            .and_then(charge_change_from_webhook_name)
+        else {
             continue;
         };
         // A look-up that began after the event already reflects it.

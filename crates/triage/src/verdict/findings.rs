@@ -1,11 +1,11 @@
 //! States plainly where a payment row differs from what the provider says, and what else became of a charge.
 
-use super::Verdict;
+use super::DoubleChargeVerdict;
 use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::cause::format_optional_time;
 use super::charge_state::{ChargeState, ChargeStateSource};
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
+use super::next::SupportFollowUpAction;
 use crate::case::{Charge, PaymentRow, money_if_known};
 use payments::evidence::{DisputeState, Refund, RefundState};
 use payments::payment::PaymentStatus;
@@ -14,9 +14,9 @@ use payments::time::{Seconds, age, format_timestamp};
 /// Two equal refunds this close together may be one request that was sent twice.
 const DUPLICATE_REFUND_WINDOW: Seconds = Seconds(600);
 
-/// Whether a calibrated provider look-up saw the charge after the payment row last changed. The provider's state then
-/// takes precedence, and a row that differs is a finding and not a contradiction.
-pub(super) fn provider_overrules_payment_row(
+/// Whether a provider look-up that passed calibration saw the charge after the payment row last changed. The provider's
+/// state then takes precedence, and a row that differs is reported as a mismatch instead of as contradictory evidence.
+pub(super) fn is_provider_state_newer_than_row(
     case_facts: &EvidenceByPurchase<'_>,
     charge: &LinkedCharge<'_>,
     row: &PaymentRow,
@@ -36,7 +36,7 @@ pub(super) fn paid_row_without_capture<'a>(
         row.status == Some(PaymentStatus::Succeeded)
             && !charge.seen.state.was_ever_captured()
             && !charge.is_authorisation
-            && provider_overrules_payment_row(case_facts, charge, row)
+            && is_provider_state_newer_than_row(case_facts, charge, row)
     })
 }
 
@@ -49,14 +49,14 @@ pub(super) fn add_charge_findings(
         if let Some(row) = paid_row_without_capture(case_facts, charge) {
             report_paid_without_capture(charge, row, judged);
         } else if case_facts.case.calibration.is_some() && charge.seen.awaits_customer() {
-            let place = if judged.verdict == Verdict::InDoubt {
+            let place = if judged.verdict == DoubleChargeVerdict::InDoubt {
                 0
             } else {
                 judged.because.len()
             };
             judged
                 .because
-                .insert(place, describe_payable_charge(charge));
+                .insert(place, describe_charge_still_open_for_payment(charge));
         }
         report_missing_refund(charge, judged);
         if let Some(row) = charge.seen.charge {
@@ -76,22 +76,22 @@ fn report_paid_without_capture(
     let (finding, need) = if charge.seen.state == ChargeState::Held {
         (
             format!("{name} is only an authorisation hold. Nothing was captured"),
-            FollowUpNeed::Person,
+            SupportFollowUpAction::Person,
         )
     } else if charge.seen.is_declined() {
         let finding = format!(
             "no money was received: {name} failed, bounced or expired{reason}. The order is \
              not paid"
         );
-        (finding, FollowUpNeed::Person)
+        (finding, SupportFollowUpAction::Person)
     } else if charge.seen.awaits_customer() {
         (
             format!("the customer never completed {name}. No money was received"),
-            FollowUpNeed::Person,
+            SupportFollowUpAction::Person,
         )
     } else {
         let finding = format!("the provider is still processing {name}, and it can still fail");
-        (finding, FollowUpNeed::Time)
+        (finding, SupportFollowUpAction::Time)
     };
     let sentence = format!(
         "Our database says that payment {} is paid, but {finding}.",
@@ -101,7 +101,7 @@ fn report_paid_without_capture(
     judged.needs.insert(need);
 }
 
-fn describe_payable_charge(charge: &LinkedCharge<'_>) -> String {
+fn describe_charge_still_open_for_payment(charge: &LinkedCharge<'_>) -> String {
     let state = charge.seen.decline_reason().map_or_else(
         || "has not been paid so far".to_owned(),
         |why| format!("was declined ({why})"),
@@ -123,7 +123,7 @@ fn report_missing_refund(charge: &LinkedCharge<'_>, judged: &mut PurchaseVerdict
             seen.name
         );
         judged.because.insert(0, sentence);
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
 }
 
@@ -151,13 +151,13 @@ fn add_charge_details(charge: &LinkedCharge<'_>, row: &Charge, judged: &mut Purc
         .partition(|refund| refund.state == RefundState::Failed);
     let was_made_again = |failed: &&Refund| made.iter().any(|other| other.amount == failed.amount);
     if charge.seen.state.merchant_has_money() && !failed.iter().all(was_made_again) {
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
     if has_repeated_refund(&made) {
         judged.because.push(format!(
             "{name} has two refunds of the same amount within minutes. One refund may have been sent twice."
         ));
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
 }
 

@@ -80,7 +80,7 @@ pub(super) fn describe_payment(row: &PaymentRow) -> String {
     )
 }
 
-/// Describes the rows of a purchase: its charges, then the payments that no charge names.
+/// Describes each charge of a purchase, and then each of its payments that has no matching charge.
 pub(super) fn describe_purchase_rows(purchase: &Purchase<'_>) -> Vec<String> {
     let unnamed = purchase
         .payments

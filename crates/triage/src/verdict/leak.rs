@@ -11,21 +11,26 @@ use payments::ids::{Key, PaymentId, Scope};
 /// Records which scopes (tenants) used each idempotency key, and which scope owns each payment.
 struct KeyAndPaymentScopes<'a> {
     payments: HashMap<&'a PaymentId, &'a Scope>,
-    /// The scopes in which an idempotency key has a record, a payment, or a response that was not a replay.
+    /// For each idempotency key, the scopes in which it has an idempotency record, a payment, or a response that was
+    /// not a replay.
     stored: HashMap<&'a Key, BTreeSet<&'a Scope>>,
 }
 
 /// Describes, in one sentence, the first request that got the response of another scope (tenant).
-pub(super) fn find_cross_scope_leak(case_facts: &EvidenceByPurchase<'_>) -> Option<String> {
+pub(super) fn describe_cross_tenant_response_leak(
+    case_facts: &EvidenceByPurchase<'_>,
+) -> Option<String> {
     let mut requests: Vec<&LoggedApiRequest> = case_facts.case.requests.iter().flatten().collect();
     requests.sort_by_key(|request| (request.at, &request.scope, &request.key));
-    let users = KeyAndPaymentScopes::from_case_facts(case_facts);
+    let users = KeyAndPaymentScopes::from_support_case_evidence(case_facts);
     let sources = case_facts.case.records.is_some() || case_facts.case.payments.is_some();
     requests.into_iter().find_map(|request| {
         let scope = request.scope.as_ref()?;
-        let from = users
-            .logged_response_scope(request)
-            .or_else(|| users.inferred_response_scope(request).filter(|_| sources))?;
+        let from = users.scope_that_owns_response(request).or_else(|| {
+            users
+                .infer_scope_of_replayed_response(request)
+                .filter(|_| sources)
+        })?;
         (from != scope).then(|| {
             format!(
                 "The request from {scope} at {}{} got a response that belongs to {from}, \
@@ -42,7 +47,7 @@ pub(super) fn find_cross_scope_leak(case_facts: &EvidenceByPurchase<'_>) -> Opti
 }
 
 impl<'a> KeyAndPaymentScopes<'a> {
-    fn from_case_facts(case_facts: &EvidenceByPurchase<'a>) -> Self {
+    fn from_support_case_evidence(case_facts: &EvidenceByPurchase<'a>) -> Self {
         let case = case_facts.case;
         let mut users = Self {
             payments: HashMap::new(),
@@ -81,8 +86,9 @@ impl<'a> KeyAndPaymentScopes<'a> {
         users
     }
 
-    /// Returns the scope that the response belonged to, if the service logs it.
-    fn logged_response_scope(&self, request: &'a LoggedApiRequest) -> Option<&'a Scope> {
+    /// Returns the idempotency scope (the tenant) that owns the response which this request received, if the service
+    /// logs it.
+    fn scope_that_owns_response(&self, request: &'a LoggedApiRequest) -> Option<&'a Scope> {
         let of_payment = || {
             request
                 .answered_payment
@@ -92,9 +98,9 @@ impl<'a> KeyAndPaymentScopes<'a> {
         request.answered_scope.as_ref().or_else(of_payment)
     }
 
-    /// Infers the owner of a replayed response when nothing is stored under the request's own
-    /// scope.
-    fn inferred_response_scope(&self, request: &'a LoggedApiRequest) -> Option<&'a Scope> {
+    /// Infers the idempotency scope that a replayed response came from, if nothing is stored for the key under the
+    /// request's own scope.
+    fn infer_scope_of_replayed_response(&self, request: &'a LoggedApiRequest) -> Option<&'a Scope> {
         let stored = self.stored.get(request.key.as_ref()?)?;
         let mine = request
             .scope

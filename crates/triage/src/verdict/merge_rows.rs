@@ -7,26 +7,32 @@ use std::collections::BTreeSet;
 
 use super::super::case::Charge;
 use super::charge_state::{ChargeState, ChargeStateSource, Contradiction, MergedCharge};
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 
 /// Returns the state of a charge from the class of its provider status and its captured and refunded amounts.
-fn derive_charge_state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
+fn derive_charge_state(class: ChargeStatusClass, taken: Option<i64>, returned: i64) -> ChargeState {
     let rest = taken.is_some_and(|taken| taken > returned);
     match class {
-        Class::Succeeded if taken == Some(0) => ChargeState::Held,
-        Class::Succeeded if rest || taken.is_none() => ChargeState::Taken,
+        ChargeStatusClass::Succeeded if taken == Some(0) => ChargeState::Held,
+        ChargeStatusClass::Succeeded if rest || taken.is_none() => ChargeState::Taken,
         // The amounts show a partial refund.
-        Class::Reversed if rest && returned > 0 => ChargeState::Taken,
-        Class::Succeeded | Class::Reversed => ChargeState::Refunded,
-        Class::Refunding => ChargeState::Refunding,
-        Class::Disputed => ChargeState::Disputed,
-        Class::ChargedBack => ChargeState::ChargedBack,
+        ChargeStatusClass::Reversed if rest && returned > 0 => ChargeState::Taken,
+        ChargeStatusClass::Succeeded | ChargeStatusClass::Reversed => ChargeState::Refunded,
+        ChargeStatusClass::Refunding => ChargeState::Refunding,
+        ChargeStatusClass::Disputed => ChargeState::Disputed,
+        ChargeStatusClass::ChargedBack => ChargeState::ChargedBack,
         // Captured in part: the rest is still a hold.
-        Class::Authorised if taken.is_some_and(|taken| taken > 0) && rest => ChargeState::Taken,
-        Class::Authorised if taken.is_some_and(|taken| taken > 0) => ChargeState::Refunded,
-        Class::Authorised => ChargeState::Held,
-        Class::Pending | Class::Open | Class::Unrecognised => ChargeState::Open,
-        Class::Failed => ChargeState::Refused,
+        ChargeStatusClass::Authorised if taken.is_some_and(|taken| taken > 0) && rest => {
+            ChargeState::Taken
+        }
+        ChargeStatusClass::Authorised if taken.is_some_and(|taken| taken > 0) => {
+            ChargeState::Refunded
+        }
+        ChargeStatusClass::Authorised => ChargeState::Held,
+        ChargeStatusClass::Pending | ChargeStatusClass::Open | ChargeStatusClass::Unrecognised => {
+            ChargeState::Open
+        }
+        ChargeStatusClass::Failed => ChargeState::Refused,
     }
 }
 
@@ -39,13 +45,13 @@ pub(super) fn merge_charge_rows<'a>(
     let main = *rows.iter().max_by_key(|row| row_completeness_rank(row))?;
     let mut odd =
         |what: String| contradictions.push(Contradiction::about_charge_or_payment(name, what));
-    let classes: Vec<Class> = rows.iter().filter_map(|row| row.class).collect();
+    let classes: Vec<ChargeStatusClass> = rows.iter().filter_map(|row| row.class).collect();
     let class = classes
         .iter()
         .copied()
         .max_by_key(|class| charge_lifecycle_rank(*class))
-        .unwrap_or(Class::Unrecognised);
-    let unclear = (classes.contains(&Class::Failed)
+        .unwrap_or(ChargeStatusClass::Unrecognised);
+    let unclear = (classes.contains(&ChargeStatusClass::Failed)
         && classes.iter().any(|class| class.has_ever_moved_money()))
         || has_differing_values(rows.iter().filter_map(|row| row.amount))
         || has_differing_values(
@@ -92,10 +98,10 @@ pub(super) fn merge_charge_rows<'a>(
             "charge {name} has {returned} refunded but only {taken} captured (in minor units)"
         ));
     }
-    if class == Class::Failed && captured.is_some_and(|taken| taken > 0) {
+    if class == ChargeStatusClass::Failed && captured.is_some_and(|taken| taken > 0) {
         odd(format!(
             "charge {name} is {} but has a captured amount",
-            class.as_str()
+            class.display_label()
         ));
     }
     let state = if unclear {
@@ -122,8 +128,8 @@ pub(super) fn merge_charge_rows<'a>(
     })
 }
 
-/// Ranks the provider's rows about a charge by how many of our ids they carry. The other fields only make the choice
-/// deterministic.
+/// Ranks one of the provider's rows for a charge by how many of our ids it carries. The row's other fields only break
+/// ties, so that the choice is deterministic.
 fn row_completeness_rank(row: &Charge) -> impl Ord + use<> {
     (
         (
@@ -144,18 +150,18 @@ fn row_completeness_rank(row: &Charge) -> impl Ord + use<> {
 }
 
 /// Ranks the states of a charge in the order in which they can occur.
-fn charge_lifecycle_rank(class: Class) -> u8 {
+fn charge_lifecycle_rank(class: ChargeStatusClass) -> u8 {
     match class {
-        Class::Unrecognised => 0,
-        Class::Open => 1,
-        Class::Pending => 2,
-        Class::Authorised => 3,
-        Class::Failed => 4,
-        Class::Succeeded => 5,
-        Class::Refunding => 6,
-        Class::Disputed => 7,
-        Class::ChargedBack => 8,
-        Class::Reversed => 9,
+        ChargeStatusClass::Unrecognised => 0,
+        ChargeStatusClass::Open => 1,
+        ChargeStatusClass::Pending => 2,
+        ChargeStatusClass::Authorised => 3,
+        ChargeStatusClass::Failed => 4,
+        ChargeStatusClass::Succeeded => 5,
+        ChargeStatusClass::Refunding => 6,
+        ChargeStatusClass::Disputed => 7,
+        ChargeStatusClass::ChargedBack => 8,
+        ChargeStatusClass::Reversed => 9,
     }
 }
 

@@ -1,9 +1,9 @@
 //! Lists the sources that a case lacks, and what each would show.
 
-use crate::case::Case;
+use crate::case::SupportCase;
 
 /// Returns a sentence for each source of evidence that the support case lacks. An empty source is not missing.
-pub(super) fn describe_missing_sources(case: &Case) -> Vec<String> {
+pub(super) fn describe_missing_sources(case: &SupportCase) -> Vec<String> {
     let table = [
         (
             case.charges.is_none(),

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::super::case::{Case, SettlementLine};
-use payments::evidence::Class;
+use super::super::case::{SettlementLine, SupportCase};
+use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::time::{Instant, Seconds, age};
 
@@ -14,7 +14,7 @@ const MAX_SETTLEMENT_DELAY: Seconds = Seconds(14 * 24 * 3_600);
 /// The maximum difference between the provider's clock and ours.
 pub(super) const MAX_PROVIDER_CLOCK_SKEW: Seconds = Seconds(120);
 
-/// The ids that name the same charge.
+/// Groups the different provider ids that refer to the same charge.
 #[derive(Debug, Default)]
 pub(super) struct ChargeAliases<'a> {
     /// Maps each charge id to the id that it was merged with. The last id of a chain represents them all.
@@ -24,14 +24,14 @@ pub(super) struct ChargeAliases<'a> {
 /// Whether two ids can name the same charge, judging by their prefixes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum IdPrefixMatch {
-    /// The ids have the same prefix, as `ch_1` and `ch_2` do, so they name two charges.
+    /// The two ids have the same prefix, as `ch_1` and `ch_2` do, so they must name different charges.
     Same,
-    /// The ids have different prefixes, as `pi_1` and `ch_1` do, so they may name one charge.
+    /// The ids have different prefixes, as `pi_1` and `ch_1` do, so they may be two ids of the same charge.
     Different,
     NotKnown,
 }
 
-/// A charge that we know by one id, and whose settlement report line may carry another id.
+/// A known charge to be matched with a settlement report line, which may list the charge under a different id.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SettlementMatchCandidate<'a> {
     pub name: &'a str,
@@ -43,7 +43,8 @@ pub(super) struct SettlementMatchCandidate<'a> {
 }
 
 impl SettlementMatchCandidate<'_> {
-    /// Whether a report line may describe this charge under another id.
+    /// Whether a settlement report line may describe this charge under another id, judging by amount, currency, time
+    /// and id prefix.
     fn may_match_settlement_line(&self, name: &str, line: &SettlementLine) -> bool {
         let soon = self.at.zip(line.at).is_none_or(|(made, at)| {
             crate::verdict::names::MAX_PROVIDER_CLOCK_SKEW.before(made) <= at
@@ -61,7 +62,8 @@ impl SettlementMatchCandidate<'_> {
     }
 }
 
-/// The ids that are preferred as a charge's main id.
+/// The ids that are preferred when a charge's main id is chosen: those under which the provider lists charges, and
+/// those that payment rows store.
 struct PreferredChargeIds<'a> {
     listed: BTreeSet<&'a str>,
     stored: BTreeSet<&'a str>,
@@ -100,8 +102,8 @@ fn assign_aliases_to_charges<'a>(
 }
 
 impl<'a> ChargeAliases<'a> {
-    /// Groups the ids that the sources list as aliases of one charge.
-    pub(super) fn new(case: &'a Case) -> Self {
+    /// Groups the ids that the support case's charges and settlement lines list as aliases of the same charge.
+    pub(super) fn new(case: &'a SupportCase) -> Self {
         let charges = case.charges.iter().flatten();
         let lines = case.settlements.iter().flatten();
         let preferred = PreferredChargeIds {
@@ -114,7 +116,9 @@ impl<'a> ChargeAliases<'a> {
                 .collect(),
         };
         let of_charges = charges.map(|row| ChargeRowWithAliases {
-            took_no_money: !row.class.is_some_and(Class::has_ever_moved_money),
+            took_no_money: !row
+                .class
+                .is_some_and(ChargeStatusClass::has_ever_moved_money),
             at: row.created_at,
             own: non_empty_provider_ref(row.provider_ref.as_ref()),
             aliases: &row.aliases,

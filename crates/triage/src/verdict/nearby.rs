@@ -5,12 +5,12 @@
 
 use super::cause::format_optional_time;
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Verdict};
-use crate::case::{Case, NearbyCustomerOrder};
+use super::next::SupportFollowUpAction;
+use super::{Confidence, DoubleChargeVerdict};
+use crate::case::{NearbyCustomerOrder, SupportCase};
 use payments::ids::ProviderRef;
 
-pub(super) fn report_similar_customer_orders(case: &Case, judged: &mut PurchaseVerdict) {
+pub(super) fn report_similar_customer_orders(case: &SupportCase, judged: &mut PurchaseVerdict) {
     let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
     // Skip orders that are already part of the case, as when a customer asks about all their
     // orders.
@@ -30,36 +30,43 @@ pub(super) fn report_similar_customer_orders(case: &Case, judged: &mut PurchaseV
         );
         let charges: Vec<&str> = nearby.charges.iter().map(ProviderRef::as_str).collect();
         let (finding, need) = match nearby.verdict {
-            Some(Verdict::NotCharged) => ("That order was not charged.".to_owned(), None),
-            Some(Verdict::InDoubt) => (
+            Some(DoubleChargeVerdict::NotCharged) => {
+                ("That order was not charged.".to_owned(), None)
+            }
+            Some(DoubleChargeVerdict::InDoubt) => (
                 "That order has not been charged so far, and is still open.".to_owned(),
                 None,
             ),
-            Some(verdict) if verdict != Verdict::NotKnown => (
+            Some(verdict) if verdict != DoubleChargeVerdict::NotKnown => (
                 format!(
                     "That order was charged with {} ({}). The customer may not have wanted \
                      both orders.",
                     charges.join(", "),
                     verdict.as_str().replace('_', " ")
                 ),
-                Some(FollowUpNeed::Person),
+                Some(SupportFollowUpAction::Person),
             ),
             Some(_) => (
                 "It is not known whether that order was charged.".to_owned(),
-                Some(FollowUpNeed::Person),
+                Some(SupportFollowUpAction::Person),
             ),
             None => (
                 "That order was not looked up at the provider.".to_owned(),
-                Some(FollowUpNeed::Lookup),
+                Some(SupportFollowUpAction::Lookup),
             ),
         };
         let sentence = format!("{opening} {finding}");
         match need {
             // A verdict that already needs action is not delayed by another order.
-            Some(need) if matches!(judged.verdict, Verdict::ChargedOnce | Verdict::NotCharged) => {
+            Some(need)
+                if matches!(
+                    judged.verdict,
+                    DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::NotCharged
+                ) =>
+            {
                 judged.because.insert(0, sentence);
                 judged.needs.insert(need);
-                judged.cap_confidence(Confidence::Medium);
+                judged.lower_confidence_to(Confidence::Medium);
             }
             Some(_) | None => judged.because.push(sentence),
         }

@@ -2,36 +2,41 @@
 
 use std::collections::BTreeSet;
 
-use super::Next;
+use super::SupportNextStep;
 
-/// A follow-up action that the evidence calls for. Of several, the variant that is declared first decides what support
-/// should do next.
+/// A follow-up action that the evidence of a support case calls for. If several apply, the variant that is declared
+/// first decides what support should do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum FollowUpNeed {
+pub(super) enum SupportFollowUpAction {
     /// A refund is in progress. Another one would pay the customer twice.
     RefundOnItsWay,
     /// A charge is disputed or was charged back: the bank decides, and a refund on top would pay twice.
     Disputed,
     /// One purchase was charged more than once, and that is proven.
     RefundOne,
-    /// A person has to decide, because the recovery decision table refuses to act or the sources contradict each other.
+    /// A person has to decide what to do, because the recovery decision table refuses to act or the evidence sources
+    /// contradict each other.
     Person,
     /// A provider look-up is needed, because there is none or it is too old.
     Lookup,
-    /// Support has to wait, because something is not final yet.
+    /// The support team has to wait, because some state in the evidence is not final yet.
     Time,
     /// The recovery decision table has a recovery step to take for the payment.
     Recovery,
 }
 
-/// Chooses what support should do next from the follow-up need with the highest priority.
-pub(super) fn next(needs: &BTreeSet<FollowUpNeed>) -> Next {
+/// Chooses the next action for support staff, according to the most urgent of the case's follow-up needs.
+pub(super) fn next(needs: &BTreeSet<SupportFollowUpAction>) -> SupportNextStep {
     match needs.first() {
-        Some(FollowUpNeed::RefundOnItsWay | FollowUpNeed::Time) => Next::Wait,
-        Some(FollowUpNeed::Disputed | FollowUpNeed::Person) => Next::Escalate,
-        Some(FollowUpNeed::RefundOne) => Next::RefundOne,
-        Some(FollowUpNeed::Lookup) => Next::Lookup,
-        Some(FollowUpNeed::Recovery) => Next::Resume,
-        None => Next::TellCustomer,
+        Some(SupportFollowUpAction::RefundOnItsWay | SupportFollowUpAction::Time) => {
+            SupportNextStep::Wait
+        }
+        Some(SupportFollowUpAction::Disputed | SupportFollowUpAction::Person) => {
+            SupportNextStep::Escalate
+        }
+        Some(SupportFollowUpAction::RefundOne) => SupportNextStep::RefundOne,
+        Some(SupportFollowUpAction::Lookup) => SupportNextStep::Lookup,
+        Some(SupportFollowUpAction::Recovery) => SupportNextStep::Resume,
+        None => SupportNextStep::TellCustomer,
     }
 }

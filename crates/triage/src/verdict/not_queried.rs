@@ -2,15 +2,15 @@
 
 use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Next, Verdict};
-use crate::case::Case;
+use super::next::SupportFollowUpAction;
+use super::{Confidence, DoubleChargeVerdict, SupportNextStep};
+use crate::case::SupportCase;
 use payments::ids::RecordId;
 
 const MAX_LISTED_KEYS: usize = 6;
 
-/// Withdraws the claims that incomplete evidence cannot support. Two unrefunded charges remain a
-/// double charge.
+/// Weakens a purchase's verdict where the evidence is too incomplete to support it. Two unrefunded charges still count
+/// as a double charge.
 pub(super) fn weaken_for_incomplete_evidence(
     case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
@@ -27,41 +27,44 @@ pub(super) fn weaken_for_incomplete_evidence(
     };
     let can_resume = |id: &RecordId| {
         let mut steps = case.steps.iter();
-        steps.any(|step| step.belongs_to_record(id) && step.next == Some(Next::Resume))
+        steps.any(|step| step.belongs_to_record(id) && step.next == Some(SupportNextStep::Resume))
     };
     if case.not_asked.iter().any(|id| mine(&id)) {
-        judged.cap_confidence(Confidence::Medium);
+        judged.lower_confidence_to(Confidence::Medium);
         match judged.verdict {
-            Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders => {
-                judged.verdict = Verdict::NotKnown;
+            DoubleChargeVerdict::ChargedOnce
+            | DoubleChargeVerdict::NotCharged
+            | DoubleChargeVerdict::TwoOrders => {
+                judged.verdict = DoubleChargeVerdict::NotKnown;
                 judged.note = None;
-                judged.needs.insert(FollowUpNeed::Lookup);
+                judged.needs.insert(SupportFollowUpAction::Lookup);
             }
             // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
-            Verdict::PaidNotRecorded if case.not_asked.iter().filter(mine).all(can_resume) => {}
-            Verdict::PaidNotRecorded => {
-                judged.needs.insert(FollowUpNeed::Lookup);
+            DoubleChargeVerdict::PaidNotRecorded
+                if case.not_asked.iter().filter(mine).all(can_resume) => {}
+            DoubleChargeVerdict::PaidNotRecorded => {
+                judged.needs.insert(SupportFollowUpAction::Lookup);
             }
-            Verdict::ChargedTwice
-            | Verdict::InDoubt
-            | Verdict::LatentDouble
-            | Verdict::NotKnown => {}
+            DoubleChargeVerdict::ChargedTwice
+            | DoubleChargeVerdict::InDoubt
+            | DoubleChargeVerdict::LatentDouble
+            | DoubleChargeVerdict::NotKnown => {}
         }
     }
     if !case.cut.is_empty() {
-        if judged.verdict != Verdict::ChargedTwice {
-            judged.verdict = Verdict::NotKnown;
+        if judged.verdict != DoubleChargeVerdict::ChargedTwice {
+            judged.verdict = DoubleChargeVerdict::NotKnown;
             judged.note = None;
         }
-        judged.needs.insert(FollowUpNeed::Person);
-        judged.needs.remove(&FollowUpNeed::RefundOne);
+        judged.needs.insert(SupportFollowUpAction::Person);
+        judged.needs.remove(&SupportFollowUpAction::RefundOne);
         judged.confidence = Confidence::Low;
     }
 }
 
 /// Returns sentences about the idempotency keys that were not looked up at the provider, and the rows that were not
 /// read.
-pub(super) fn describe_incomplete_evidence(case: &Case) -> Vec<String> {
+pub(super) fn describe_incomplete_evidence(case: &SupportCase) -> Vec<String> {
     let mut keys: Vec<String> = case
         .not_asked
         .iter()

@@ -19,7 +19,10 @@ pub(super) fn find_bank_statement_note(
     let rules: [(ChargedOnceNote, StatementNotePredicate); 5] = [
         (ChargedOnceNote::Refunded, has_refund_or_chargeback),
         (ChargedOnceNote::HoldOnly, has_uncaptured_hold),
-        (ChargedOnceNote::EventAppliedTwice, event_applied_twice),
+        (
+            ChargedOnceNote::EventAppliedTwice,
+            was_webhook_applied_twice,
+        ),
         (ChargedOnceNote::DeclinedBefore, has_declined_attempt),
         (ChargedOnceNote::Replayed, has_replayed_request),
     ];
@@ -45,7 +48,7 @@ fn has_uncaptured_hold(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> b
         .any(|charge| charge.seen.state == ChargeState::Held && !charge.is_authorisation)
 }
 
-fn event_applied_twice(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
+fn was_webhook_applied_twice(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let hooks = case_facts.case.webhooks.as_deref().unwrap_or_default();
     let ours = hooks.iter().filter(|hook| {
         hook.provider_ref.as_ref().is_none_or(|of| {
@@ -76,7 +79,8 @@ fn has_declined_attempt(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase
         .any(|charge| charge.seen.is_declined());
     refused
         || purchase.payments.iter().any(|row| {
-            row.status == Some(PaymentStatus::Failed) && !failed_by_time_out(case_facts, row)
+            row.status == Some(PaymentStatus::Failed)
+                && !was_marked_failed_by_timeout(case_facts, row)
         })
 }
 
@@ -86,11 +90,11 @@ pub(super) fn has_timed_out_attempt(
     purchase: &Purchase<'_>,
 ) -> bool {
     purchase.payments.iter().any(|row| {
-        purchase.charge_for_payment(row).is_none() && failed_by_time_out(case_facts, row)
+        purchase.charge_for_payment(row).is_none() && was_marked_failed_by_timeout(case_facts, row)
     })
 }
 
-fn failed_by_time_out(case_facts: &EvidenceByPurchase<'_>, row: &PaymentRow) -> bool {
+fn was_marked_failed_by_timeout(case_facts: &EvidenceByPurchase<'_>, row: &PaymentRow) -> bool {
     let changes = row
         .id
         .as_ref()

@@ -4,9 +4,9 @@
 use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::charge_state::ChargeState;
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Verdict};
-use crate::case::{OrderStateDespitePayment, PaymentRow};
+use super::next::SupportFollowUpAction;
+use super::{Confidence, DoubleChargeVerdict};
+use crate::case::{OrderStateAfterSuccessfulPayment, PaymentRow};
 use payments::time::{Instant, Seconds, format_time_of_day};
 
 /// The time that an application gets to update the order after its payment succeeds. Rule I17 allows the same time.
@@ -31,28 +31,30 @@ pub(super) fn report_order_state(
     let finding = describe_order_state(state, row);
     if matches!(
         state,
-        OrderStateDespitePayment::PartlyPaid | OrderStateDespitePayment::LaterStatus
+        OrderStateAfterSuccessfulPayment::PartlyPaid
+            | OrderStateAfterSuccessfulPayment::LaterStatus
     ) {
         judged.because.push(finding);
         return;
     }
-    if let Some(end) = order_update_deadline(row, case_facts.case.now) {
+    if let Some(end) = pending_order_update_deadline(row, case_facts.case.now) {
         let sentence = format!(
             "{finding} Your application may still be updating it. Check again at {}.",
             format_time_of_day(end)
         );
         judged.because.insert(0, sentence);
-        judged.needs.insert(FollowUpNeed::Time);
-        judged.cap_confidence(Confidence::Medium);
+        judged.needs.insert(SupportFollowUpAction::Time);
+        judged.lower_confidence_to(Confidence::Medium);
         return;
     }
     judged.because.insert(0, finding);
     // A look-up comes first, because it may show that the charge was refunded.
-    if !judged.needs.contains(&FollowUpNeed::Lookup) {
-        judged.needs.insert(FollowUpNeed::Person);
+    if !judged.needs.contains(&SupportFollowUpAction::Lookup) {
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
-    if state.is_missing_cancelled_or_unpaid() && judged.verdict == Verdict::ChargedOnce {
-        judged.verdict = Verdict::PaidNotRecorded;
+    if state.is_missing_cancelled_or_unpaid() && judged.verdict == DoubleChargeVerdict::ChargedOnce
+    {
+        judged.verdict = DoubleChargeVerdict::PaidNotRecorded;
         judged.note = None;
         let advice = "Complete the order in your application, or refund the charge.";
         let steps = purchase.recovery_steps(case_facts.case);
@@ -63,7 +65,8 @@ pub(super) fn report_order_state(
     }
 }
 
-/// Reports an order that relies on an authorisation hold and is left without money because the hold ended uncaptured.
+/// Adds a finding to the verdict if a placed order relies on an authorisation hold that ended without a capture, so
+/// that nothing pays for the order.
 fn report_lapsed_hold(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     let has_ended = |charge: &LinkedCharge<'_>| {
         matches!(
@@ -81,37 +84,39 @@ fn report_lapsed_hold(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
                 purchase.name
             ),
         );
-        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.insert(SupportFollowUpAction::Person);
     }
 }
 
 /// Returns the end of the grace period in which the application may update the payment's order, if that is still ahead.
-fn order_update_deadline(row: &PaymentRow, now: Option<Instant>) -> Option<Instant> {
+fn pending_order_update_deadline(row: &PaymentRow, now: Option<Instant>) -> Option<Instant> {
     let end = ORDER_UPDATE_GRACE_PERIOD.after(row.updated_at.or(row.created_at)?);
     (now? < end).then_some(end)
 }
 
-fn describe_order_state(state: OrderStateDespitePayment, row: &PaymentRow) -> String {
+fn describe_order_state(state: OrderStateAfterSuccessfulPayment, row: &PaymentRow) -> String {
     let status = row.order_status.as_ref();
     let shown = status.map(|status| format!(" (status {status})"));
     let shown = shown.unwrap_or_default();
     let rest = match state {
-        OrderStateDespitePayment::Missing => "but its order does not exist".to_owned(),
-        OrderStateDespitePayment::Cancelled => format!("but its order is cancelled{shown}"),
-        OrderStateDespitePayment::Unpaid => format!("but its order is not paid{shown}"),
-        OrderStateDespitePayment::UnknownStatus => format!(
+        OrderStateAfterSuccessfulPayment::Missing => "but its order does not exist".to_owned(),
+        OrderStateAfterSuccessfulPayment::Cancelled => format!("but its order is cancelled{shown}"),
+        OrderStateAfterSuccessfulPayment::Unpaid => format!("but its order is not paid{shown}"),
+        OrderStateAfterSuccessfulPayment::UnknownStatus => format!(
             "but it is not known whether its order is paid{shown}. If that status means paid, \
              add it to `paid` in the mapping's orders"
         ),
-        OrderStateDespitePayment::Undecided => {
+        OrderStateAfterSuccessfulPayment::Undecided => {
             format!("but no paid order was found for it{shown}. Check what the customer received")
         }
-        OrderStateDespitePayment::Refunded => format!(
+        OrderStateAfterSuccessfulPayment::Refunded => format!(
             "and our database shows a refund or a return for its order{shown}, but the charge \
              is not known to be refunded in full"
         ),
-        OrderStateDespitePayment::PartlyPaid => format!("and its order is not paid in full{shown}"),
-        OrderStateDespitePayment::LaterStatus => format!(
+        OrderStateAfterSuccessfulPayment::PartlyPaid => {
+            format!("and its order is not paid in full{shown}")
+        }
+        OrderStateAfterSuccessfulPayment::LaterStatus => format!(
             "and its order is at a stage that follows payment{shown}. Add that status to `paid` \
              in the mapping's orders"
         ),

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::case_facts::Purchase;
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Verdict};
+use super::next::SupportFollowUpAction;
+use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{PaymentRow, ProviderNotQueryableReason, money_if_known};
 use payments::payment::PaymentStatus;
 
@@ -24,15 +24,17 @@ pub(super) fn report_other_payment_methods(purchase: &Purchase<'_>, judged: &mut
                 .map_or_else(|| "nothing".to_owned(), ToString::to_string),
         );
         if verdict_depends_on_payment(purchase, row) {
-            judged.mark_further_charge_possible(sentence);
+            judged.note_unseen_charge_may_exist(sentence);
         } else {
             judged.because.push(sentence);
         }
         if row.status == Some(PaymentStatus::Succeeded) {
-            judged.cap_confidence(Confidence::Medium);
+            judged.lower_confidence_to(Confidence::Medium);
         }
     }
-    if judged.verdict == Verdict::NotKnown || judged.needs.contains(&FollowUpNeed::Lookup) {
+    if judged.verdict == DoubleChargeVerdict::NotKnown
+        || judged.needs.contains(&SupportFollowUpAction::Lookup)
+    {
         let providers: BTreeSet<_> = purchase
             .payments
             .iter()

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
-use crate::case::{Case, PaymentRow, is_keyless_payment_id};
+use crate::case::{PaymentRow, SupportCase, is_keyless_payment_id};
 use payments::ids::{Key, OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
 /// The identity of a purchase: its order, or a substitute if it has none.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum PurchaseIdentity {
+pub(super) enum PurchaseGroupingKey {
     /// An order, with its scope if that is known.
     Order(Option<String>, String),
     Key(String, String),
@@ -21,8 +21,8 @@ pub(super) enum PurchaseIdentity {
     Charge(String),
 }
 
-impl PurchaseIdentity {
-    /// Returns the name of the purchase as it is used in sentences.
+impl PurchaseGroupingKey {
+    /// Returns a label for the purchase to use in messages, such as `order 1041`.
     pub(super) fn name(&self) -> String {
         match self {
             Self::Order(_, order) => format!("order {order}"),
@@ -36,7 +36,7 @@ impl PurchaseIdentity {
 #[derive(Debug, Default)]
 pub(super) struct ChargeAttribution<'a> {
     /// The purchase that the charge belongs to, or `None` if the charge carries none of our ids.
-    pub place: Option<PurchaseIdentity>,
+    pub place: Option<PurchaseGroupingKey>,
     /// Our idempotency key for the charge, if it is known.
     pub key: Option<RecordId>,
     pub payment: Option<&'a PaymentRow>,
@@ -47,12 +47,12 @@ pub(super) struct ChargeAttribution<'a> {
 
 /// The strength of the link between a charge's ids and our rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum ChargeLinkStrength {
-    /// The charge names one of our payments or keys.
+enum ChargeIdMatchStrength {
+    /// The charge carries one of our payment ids or idempotency keys.
     Ours,
-    /// The charge names an order id that we have, or that the provider reports in its order field.
+    /// The charge carries an order id that our database has, or that is in the provider's own field for order ids.
     Order,
-    /// The charge carries only free text, which may mean anything.
+    /// The charge refers to our rows only through free text, which may mean anything.
     Text,
 }
 
@@ -67,13 +67,13 @@ pub(super) struct CaseRowIndex<'a> {
     /// several scopes.
     homes: HashMap<(&'a str, Option<&'a str>), Option<&'a str>>,
     keys: HashMap<&'a str, BTreeSet<RecordId>>,
-    places: HashMap<&'a str, BTreeSet<PurchaseIdentity>>,
+    places: HashMap<&'a str, BTreeSet<PurchaseGroupingKey>>,
 }
 
 impl<'a> CaseRowIndex<'a> {
     /// Indexes the rows of a support case. `payments` must have no duplicates.
     pub(super) fn new(
-        case: &'a Case,
+        case: &'a SupportCase,
         names: &ChargeAliases<'a>,
         payments: &[&'a PaymentRow],
     ) -> Self {
@@ -149,8 +149,8 @@ impl<'a> CaseRowIndex<'a> {
         }
     }
 
-    /// Infers the order of an idempotency key from the key's charges, if our database does not have the order.
-    fn infer_orders_from_charges(&mut self, case: &'a Case) {
+    /// Infers which order an idempotency key belongs to, from the key's charges, if our database does not say.
+    fn infer_orders_from_charges(&mut self, case: &'a SupportCase) {
         let mut reported: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
         for charge in case.charges.iter().flatten() {
             let order = charge
@@ -175,25 +175,25 @@ impl<'a> CaseRowIndex<'a> {
         &self,
         order: &OrderId,
         scope: Option<&Scope>,
-    ) -> PurchaseIdentity {
+    ) -> PurchaseGroupingKey {
         let scope = scope.map(Scope::as_str);
         let home = self
             .homes
             .get(&(order.as_str(), scope))
             .copied()
             .unwrap_or(scope);
-        PurchaseIdentity::Order(home.map(str::to_owned), order.to_string())
+        PurchaseGroupingKey::Order(home.map(str::to_owned), order.to_string())
     }
 
     /// Returns the purchase that an idempotency key belongs to, which is the key's order if that is known.
-    pub(super) fn purchase_of_idempotency_key(&self, id: &RecordId) -> PurchaseIdentity {
+    pub(super) fn purchase_of_idempotency_key(&self, id: &RecordId) -> PurchaseGroupingKey {
         match self.orders.get(id) {
             Some(order) => self.purchase_of_order(order, Some(&id.scope)),
-            None => PurchaseIdentity::Key(id.scope.to_string(), id.key.to_string()),
+            None => PurchaseGroupingKey::Key(id.scope.to_string(), id.key.to_string()),
         }
     }
 
-    pub(super) fn purchase_of_payment(&self, payment: &PaymentRow) -> PurchaseIdentity {
+    pub(super) fn purchase_of_payment(&self, payment: &PaymentRow) -> PurchaseGroupingKey {
         if let Some(order) = &payment.order {
             return self.purchase_of_order(order, payment.scope.as_ref());
         }
@@ -205,7 +205,7 @@ impl<'a> CaseRowIndex<'a> {
                 .unwrap_or_default()
         };
         payment.record_id().map_or_else(
-            || PurchaseIdentity::Payment(id()),
+            || PurchaseGroupingKey::Payment(id()),
             |id| self.purchase_of_idempotency_key(&id),
         )
     }
@@ -220,7 +220,7 @@ impl<'a> CaseRowIndex<'a> {
             .by_ref
             .get(seen.name.as_str())
             .map_or(&[][..], Vec::as_slice);
-        let (sure, named) = self.attribute_charge_by_its_ids(seen);
+        let (sure, named) = self.find_purchase_by_ids_on_charge(seen);
         // If several payments store the charge, prefer the one that it names, then one of the same
         // order, then one that is marked as paid.
         let fits = |payment: &&&PaymentRow| {
@@ -234,7 +234,7 @@ impl<'a> CaseRowIndex<'a> {
         };
         let mut owner = match claims.iter().rev().max_by_key(fits).copied() {
             Some(claim)
-                if sure == ChargeLinkStrength::Text
+                if sure == ChargeIdMatchStrength::Text
                     || named.place.as_ref() == Some(&self.purchase_of_payment(claim)) =>
             {
                 ChargeAttribution {
@@ -255,10 +255,10 @@ impl<'a> CaseRowIndex<'a> {
     }
 
     /// Attributes a charge to a purchase by the ids that the charge carries, and returns the strength of that link too.
-    fn attribute_charge_by_its_ids(
+    fn find_purchase_by_ids_on_charge(
         &self,
         seen: &MergedCharge<'a>,
-    ) -> (ChargeLinkStrength, ChargeAttribution<'a>) {
+    ) -> (ChargeIdMatchStrength, ChargeAttribution<'a>) {
         // A payment that stores another charge does not record this one.
         let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
         let reference = seen
@@ -272,7 +272,7 @@ impl<'a> CaseRowIndex<'a> {
         {
             let (place, key) = (Some(self.purchase_of_payment(payment)), payment.record_id());
             return (
-                ChargeLinkStrength::Ours,
+                ChargeIdMatchStrength::Ours,
                 ChargeAttribution {
                     place,
                     key,
@@ -289,7 +289,7 @@ impl<'a> CaseRowIndex<'a> {
                 self.by_key.get(&id).copied().filter(free),
             );
             return (
-                ChargeLinkStrength::Ours,
+                ChargeIdMatchStrength::Ours,
                 ChargeAttribution {
                     place,
                     key: Some(id),
@@ -305,23 +305,23 @@ impl<'a> CaseRowIndex<'a> {
         // A report's order column may hold any text of the shop's. It does not outweigh a stored id.
         match (text(on_charge), text(on_line).or(reference)) {
             (Some(order), _) => {
-                self.attribute_charge_by_order_text(order, ChargeLinkStrength::Order)
+                self.find_order_named_on_charge(order, ChargeIdMatchStrength::Order)
             }
             (None, Some(other)) => {
-                self.attribute_charge_by_order_text(other, ChargeLinkStrength::Text)
+                self.find_order_named_on_charge(other, ChargeIdMatchStrength::Text)
             }
-            (None, None) => (ChargeLinkStrength::Text, ChargeAttribution::default()),
+            (None, None) => (ChargeIdMatchStrength::Text, ChargeAttribution::default()),
         }
     }
 
     /// Finds the order that a text on a charge names, in our spelling or a similar one.
-    fn attribute_charge_by_order_text(
+    fn find_order_named_on_charge(
         &self,
         text: &str,
-        sure: ChargeLinkStrength,
-    ) -> (ChargeLinkStrength, ChargeAttribution<'a>) {
-        let unknown = || PurchaseIdentity::Order(None, text.to_owned());
-        let only = |places: &BTreeSet<PurchaseIdentity>| {
+        sure: ChargeIdMatchStrength,
+    ) -> (ChargeIdMatchStrength, ChargeAttribution<'a>) {
+        let unknown = || PurchaseGroupingKey::Order(None, text.to_owned());
+        let only = |places: &BTreeSet<PurchaseGroupingKey>| {
             places.first().filter(|_| places.len() == 1).cloned()
         };
         let at = |place| ChargeAttribution {
@@ -330,7 +330,7 @@ impl<'a> CaseRowIndex<'a> {
         };
         if let Some(places) = self.places.get(text) {
             return (
-                ChargeLinkStrength::Order,
+                ChargeIdMatchStrength::Order,
                 at(only(places).unwrap_or_else(unknown)),
             );
         }
@@ -343,7 +343,7 @@ impl<'a> CaseRowIndex<'a> {
         {
             let warning = Some("the provider spells the order id differently from our database");
             return (
-                ChargeLinkStrength::Text,
+                ChargeIdMatchStrength::Text,
                 ChargeAttribution {
                     warning,
                     ..at(place)
@@ -353,8 +353,8 @@ impl<'a> CaseRowIndex<'a> {
         (sure, at(unknown()))
     }
 
-    /// Returns the idempotency key that a provider key contains: `pay:{scope}:{key}`, the key
-    /// itself, or any other text with it.
+    /// Returns our idempotency key that is contained in the key sent to the provider. The sent key may have the form
+    /// `pay:{scope}:{key}`, equal our key, or be any other text that includes it.
     pub(super) fn extract_our_idempotency_key(&self, sent: &str) -> Option<RecordId> {
         let whole = |part: &str| {
             let ids = self.keys.get(part)?;
@@ -362,14 +362,15 @@ impl<'a> CaseRowIndex<'a> {
             // scope too.
             let mut reported = ids.iter().filter(|id| {
                 ids.len() == 1
-                    || delimited_substrings(sent).any(|(_, piece)| piece == id.scope.as_str())
+                    || substrings_between_separators(sent)
+                        .any(|(_, piece)| piece == id.scope.as_str())
             });
             match (reported.next(), reported.next()) {
                 (Some(id), None) => Some(id.clone()),
                 _ => None,
             }
         };
-        let mut parts: Vec<(bool, &str)> = delimited_substrings(sent).collect();
+        let mut parts: Vec<(bool, &str)> = substrings_between_separators(sent).collect();
         parts.sort_by_key(|(_, part)| std::cmp::Reverse(part.len()));
         // A key as short as `1` matches too easily, so it has to be at the end, after a colon.
         parts
@@ -379,8 +380,9 @@ impl<'a> CaseRowIndex<'a> {
     }
 }
 
-/// Whether a provider key contains an idempotency key of the case.
-pub(crate) fn contains_known_idempotency_key(case: &Case, sent: &str) -> bool {
+/// Whether `sent`, an idempotency key that was sent to the provider, contains one of our own idempotency keys from the
+/// support case.
+pub(crate) fn contains_known_idempotency_key(case: &SupportCase, sent: &str) -> bool {
     let payments: Vec<&PaymentRow> = case.payments.iter().flatten().collect();
     let index = CaseRowIndex::new(case, &ChargeAliases::new(case), &payments);
     index
@@ -401,9 +403,9 @@ fn charge_provider_key<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
 /// key is always near an end.
 const MAX_KEY_SPLIT_POINTS: usize = 8;
 
-/// Returns each substring between two non-alphanumeric characters, and whether it is the whole text
-/// or all that follows a colon.
-fn delimited_substrings(text: &str) -> impl Iterator<Item = (bool, &str)> {
+/// Returns the substrings of `text` that begin and end at a non-alphanumeric character or at an end of the text. Each
+/// comes with a flag that is true if it is the whole text, or everything after a colon.
+fn substrings_between_separators(text: &str) -> impl Iterator<Item = (bool, &str)> {
     let signs = || {
         text.char_indices()
             .filter(|(_, sign)| !sign.is_alphanumeric())
@@ -426,7 +428,7 @@ fn delimited_substrings(text: &str) -> impl Iterator<Item = (bool, &str)> {
 /// Returns the scope that each order belongs to. A row without a scope gets its order's only scope,
 /// and one customer's order is one order even if it was paid through several scopes.
 fn resolve_order_scopes<'a>(
-    case: &'a Case,
+    case: &'a SupportCase,
     payments: &[&'a PaymentRow],
 ) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {
     let mut scopes: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();

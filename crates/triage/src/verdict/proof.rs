@@ -6,26 +6,28 @@
 
 use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::conclude::PurchaseVerdict;
-use super::next::FollowUpNeed;
-use super::{Confidence, Verdict, calibration, not_queried, other_method, unattributed};
-use crate::case::Case;
+use super::next::SupportFollowUpAction;
+use super::{
+    Confidence, DoubleChargeVerdict, calibration, not_queried, other_method, unattributed,
+};
+use crate::case::SupportCase;
 use payments::evidence::{AbsenceProof, OrderChargeSearchCoverage};
 use payments::time::format_timestamp;
 
 /// Whether the provider look-ups of a purchase prove that it has no charges besides those that they found.
-enum NoOtherChargeProofStatus<'c> {
+enum ChargeCompletenessProof<'c> {
     Proven(Vec<&'c AbsenceProof>),
     KnownAttempts,
     Missing(&'c str),
-    /// The support case has no provider look-up, or comes from a bundle of an earlier release. Its sources alone decide
-    /// the confidence.
+    /// The support case has no provider look-up, or comes from an evidence bundle that an earlier release wrote. The
+    /// verdict's confidence then depends only on which data sources the case has.
     NotLookedUp,
 }
 
 fn no_other_charge_proof_status<'c>(
-    case: &'c Case,
+    case: &'c SupportCase,
     purchase: &Purchase<'_>,
-) -> NoOtherChargeProofStatus<'c> {
+) -> ChargeCompletenessProof<'c> {
     let steps = case.steps.iter();
     let steps = steps.filter(|step| purchase.keys.iter().any(|key| step.belongs_to_record(key)));
     let mut proofs = Vec::new();
@@ -35,14 +37,14 @@ fn no_other_charge_proof_status<'c>(
             OrderChargeSearchCoverage::Complete(proof) => proofs.push(proof),
             OrderChargeSearchCoverage::KnownAttempts => is_limited = true,
             OrderChargeSearchCoverage::Incomplete { why } => {
-                return NoOtherChargeProofStatus::Missing(why);
+                return ChargeCompletenessProof::Missing(why);
             }
         }
     }
     match (is_limited, proofs.is_empty()) {
-        (true, _) => NoOtherChargeProofStatus::KnownAttempts,
-        (false, false) => NoOtherChargeProofStatus::Proven(proofs),
-        (false, true) => NoOtherChargeProofStatus::NotLookedUp,
+        (true, _) => ChargeCompletenessProof::KnownAttempts,
+        (false, false) => ChargeCompletenessProof::Proven(proofs),
+        (false, true) => ChargeCompletenessProof::NotLookedUp,
     }
 }
 
@@ -57,13 +59,15 @@ pub(super) fn require_proof_of_no_other_charge(
     calibration::weaken_verdict_if_uncalibrated(case_facts, purchase, judged);
     let is_all_clear = matches!(
         judged.verdict,
-        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
+        DoubleChargeVerdict::ChargedOnce
+            | DoubleChargeVerdict::NotCharged
+            | DoubleChargeVerdict::TwoOrders
     );
     match no_other_charge_proof_status(case_facts.case, purchase) {
-        NoOtherChargeProofStatus::Proven(proofs) => {
+        ChargeCompletenessProof::Proven(proofs) => {
             let blind = proofs
                 .iter()
-                .filter_map(|proof| proof.charges_unchecked_since())
+                .filter_map(|proof| proof.covered_until_if_provider_lags())
                 .min();
             if let Some(since) = blind.filter(|_| is_all_clear) {
                 judged.because.push(format!(
@@ -73,28 +77,28 @@ pub(super) fn require_proof_of_no_other_charge(
                 ));
             }
         }
-        NoOtherChargeProofStatus::KnownAttempts
-            if is_all_clear || judged.verdict == Verdict::PaidNotRecorded =>
+        ChargeCompletenessProof::KnownAttempts
+            if is_all_clear || judged.verdict == DoubleChargeVerdict::PaidNotRecorded =>
         {
-            judged.cap_confidence(Confidence::Medium);
+            judged.lower_confidence_to(Confidence::Medium);
             judged.because.push(
                 "The provider can neither list its charges nor search them by order. This answer \
                  covers only the attempts that our database knows."
                     .to_owned(),
             );
         }
-        NoOtherChargeProofStatus::Missing(why) => {
+        ChargeCompletenessProof::Missing(why) => {
             let why = format!("Another charge cannot be ruled out: {why}.");
-            judged.cap_confidence(Confidence::Medium);
-            if is_all_clear || judged.verdict == Verdict::NotKnown {
-                judged.verdict = Verdict::NotKnown;
+            judged.lower_confidence_to(Confidence::Medium);
+            if is_all_clear || judged.verdict == DoubleChargeVerdict::NotKnown {
+                judged.verdict = DoubleChargeVerdict::NotKnown;
                 judged.note = None;
-                judged.needs.insert(FollowUpNeed::Lookup);
+                judged.needs.insert(SupportFollowUpAction::Lookup);
                 judged.because.insert(0, why);
             } else {
                 judged.because.push(why);
             }
         }
-        NoOtherChargeProofStatus::KnownAttempts | NoOtherChargeProofStatus::NotLookedUp => {}
+        ChargeCompletenessProof::KnownAttempts | ChargeCompletenessProof::NotLookedUp => {}
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::{ChargeAliases, non_empty_provider_ref};
-use crate::case::{Case, SettlementLine, SettlementLineRole};
+use crate::case::{SettlementLine, SettlementLineRole, SupportCase};
 use payments::time::Instant;
 
 /// The settlement report lines of one charge. Lines of one kind are added with their signs: a report writes a refund
@@ -23,14 +23,15 @@ pub(super) struct ChargeSettlementLines<'a> {
 }
 
 impl ChargeSettlementLines<'_> {
-    /// The amount of the charge lines in minor units, before anything is subtracted.
+    /// Returns the amount of the settlement report's lines of type `charge` for this charge, in minor units, before
+    /// anything is subtracted.
     pub(super) fn gross_amount(&self) -> Option<i64> {
         let first = self.charge?.amount?.saturating_abs();
         Some(first.max(self.captures))
     }
 
-    /// Returns the part of the charge that we never received: the rest of a hold after a partial capture, or a debit
-    /// that bounced.
+    /// Returns the part of the charge that the merchant never received, such as the rest of an authorisation hold after
+    /// a partial capture, or a direct debit that bounced.
     pub(super) fn uncollected_amount(&self) -> i64 {
         self.undone.saturating_abs()
     }
@@ -49,9 +50,9 @@ impl ChargeSettlementLines<'_> {
         self.refunds.saturating_abs()
     }
 
-    /// Whether the refund lines add up to a credit. They may then be the failure of a refund whose own line is in a
-    /// report that was not loaded.
-    pub(super) fn refunds_are_a_credit(&self) -> bool {
+    /// Whether the charge's refund lines add up to money received instead of money paid out. This may mean that a
+    /// refund failed, and that the refund itself is in a report that was not loaded.
+    pub(super) fn has_net_credit_from_refund_lines(&self) -> bool {
         self.refunds > 0
     }
 
@@ -69,7 +70,7 @@ impl ChargeSettlementLines<'_> {
 /// Groups the report lines by charge. Duplicate lines count once. They are recognised by their
 /// movement id or, without one, by their content.
 pub(super) fn group_lines_by_charge<'a>(
-    case: &'a Case,
+    case: &'a SupportCase,
     names: &ChargeAliases<'a>,
 ) -> BTreeMap<&'a str, ChargeSettlementLines<'a>> {
     let mut all: BTreeMap<&str, ChargeSettlementLines<'_>> = BTreeMap::new();

@@ -2,14 +2,14 @@
 
 use super::names::ChargeAliases;
 use super::report::{ChargeSettlementLines, group_lines_by_charge};
-use crate::case::{Case, Webhook};
-use payments::evidence::reported::{ChargeChangeKind, charge_change_for_event_name};
+use crate::case::{SupportCase, Webhook};
+use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
 use payments::evidence::{
-    Absence, ChargeAmounts, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed,
-    SETTLEMENT_LOOKUP_STEP_PREFIX, WEBHOOK_LOOKUP_STEP_PREFIX,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
+    LookupTraceEntry, ObservedCharge, SETTLEMENT_LOOKUP_STEP_PREFIX, WEBHOOK_LOOKUP_STEP_PREFIX,
 };
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, format_time_of_day};
 
 /// Returns what loaded reports say about the charges of a payment; without a line, what events say. `None`: neither names
@@ -17,20 +17,20 @@ use payments::time::{Instant, format_time_of_day};
 ///
 /// The reports were loaded into this environment's own database, so their charges are in its `mode`.
 pub fn evidence_from_reports_or_events(
-    case: &Case,
-    query: &Query,
+    case: &SupportCase,
+    query: &ProviderLookUpQuery,
     provider: &ProviderName,
-    mode: Option<Mode>,
+    mode: Option<LiveOrTestMode>,
     now: Instant,
 ) -> Option<Evidence> {
     let settled = group_lines_by_charge(case, &ChargeAliases::new(case));
     let lines = settled.values().map(|lines| {
-        Some(keep_earlier_main_charge_id(
+        Some(use_charge_id_of_earlier_look_up(
             charge_from_report_lines(lines, query, provider, mode)?,
             case,
         ))
     });
-    let lines: Vec<Observed> = lines.collect::<Option<_>>()?;
+    let lines: Vec<ObservedCharge> = lines.collect::<Option<_>>()?;
     let has_line = |id: &ProviderRef| lines.iter().any(|hit| hit.is_known_by_id(id));
     let events = case
         .webhooks
@@ -49,7 +49,7 @@ pub fn evidence_from_reports_or_events(
         return None;
     }
     let observed = [lines.as_slice(), &reported].concat();
-    let step = |hit: &Observed| LookupStep {
+    let step = |hit: &ObservedCharge| LookupTraceEntry {
         asked: format!(
             "{} of {}",
             if has_line(&hit.provider_ref) {
@@ -80,16 +80,16 @@ pub fn evidence_from_reports_or_events(
         outcome: LookupOutcome::Found {
             observed,
             unanswered: None,
-            others: Absence::MayHaveMissed,
+            others: AbsenceCertainty::MayHaveMissed,
         },
         steps,
         disputed: None,
     })
 }
 
-/// Keeps the main id that an earlier provider look-up gave the charge. A settlement line is read under whichever of its
-/// ids is known, and an approver's look-up has to name the same charge as the plan.
-fn keep_earlier_main_charge_id(mut hit: Observed, case: &Case) -> Observed {
+/// Returns the charge under the primary id that an earlier provider look-up gave it. A settlement line may use any of
+/// the charge's ids, but an approver's look-up has to report the same id as the plan.
+fn use_charge_id_of_earlier_look_up(mut hit: ObservedCharge, case: &SupportCase) -> ObservedCharge {
     let is_listed = |id: &ProviderRef| {
         let mut charges = case.charges.iter().flatten();
         charges.any(|one| one.provider_ref.as_ref() == Some(id) && one.has_id(&hit.provider_ref))
@@ -106,18 +106,18 @@ fn keep_earlier_main_charge_id(mut hit: Observed, case: &Case) -> Observed {
 /// announced.
 fn charges_from_events(
     events: &[&Webhook],
-    query: &Query,
-    mode: Option<Mode>,
-) -> Option<Vec<Observed>> {
+    query: &ProviderLookUpQuery,
+    mode: Option<LiveOrTestMode>,
+) -> Option<Vec<ObservedCharge>> {
     let charge = |taken: &&Webhook| {
         let others = events
             .iter()
             .filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
         let classes = others.filter_map(|other| {
-            charge_class_after_event(other.kind.as_deref().unwrap_or_default())
+            charge_state_after_webhook_event(other.kind.as_deref().unwrap_or_default())
         });
         let (amount, currency) = (taken.amount?, taken.currency.clone()?);
-        Some(Observed {
+        Some(ObservedCharge {
             provider_ref: taken.provider_ref.clone()?,
             aliases: Vec::new(),
             order: query.order.clone(),
@@ -125,7 +125,7 @@ fn charges_from_events(
             provider_key: None,
             class: classes
                 .max_by_key(|class| class.has_ever_moved_money())
-                .unwrap_or(Class::Succeeded),
+                .unwrap_or(ChargeStatusClass::Succeeded),
             raw: taken.kind.clone()?,
             money: ChargeAmounts {
                 amount,
@@ -141,16 +141,20 @@ fn charges_from_events(
     events
         .iter()
         .filter(|event| {
-            event.kind.as_deref().and_then(charge_change_for_event_name)
+            event
+                .kind
+                .as_deref()
+                .and_then(charge_change_from_webhook_name)
                 == Some(ChargeChangeKind::Taken)
         })
         .map(charge)
         .collect()
 }
 
-/// Returns the state that a webhook event other than the capture gives a captured charge. Events arrive in any order,
-/// so only an exact event name counts as harmless.
-fn charge_class_after_event(kind: &str) -> Option<Class> {
+/// Returns the state of a captured charge after a webhook event other than the capture, or `None` if the event changes
+/// nothing. Events arrive in any order, so only the exact names of events that precede a capture count as changing
+/// nothing.
+fn charge_state_after_webhook_event(kind: &str) -> Option<ChargeStatusClass> {
     const PRE_CAPTURE_EVENT_NAMES: &[&str] = &[
         "authorisation",
         "authorised",
@@ -164,33 +168,35 @@ fn charge_class_after_event(kind: &str) -> Option<Class> {
         .iter()
         .find_map(|noun| name.strip_prefix(noun))
         .unwrap_or(&name);
-    match charge_change_for_event_name(kind) {
+    match charge_change_from_webhook_name(kind) {
         None if PRE_CAPTURE_EVENT_NAMES.contains(&name) => None,
         Some(ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded) => {
-            Some(Class::Refunding)
+            Some(ChargeStatusClass::Refunding)
         }
-        Some(ChargeChangeKind::Disputed | ChargeChangeKind::ChargedBack) => Some(Class::Disputed),
+        Some(ChargeChangeKind::Disputed | ChargeChangeKind::ChargedBack) => {
+            Some(ChargeStatusClass::Disputed)
+        }
         Some(
             ChargeChangeKind::Taken | ChargeChangeKind::RefundFailed | ChargeChangeKind::DisputeWon,
         )
-        | None => Some(Class::Unrecognised),
+        | None => Some(ChargeStatusClass::Unrecognised),
     }
 }
 
 fn charge_from_report_lines(
     lines: &ChargeSettlementLines<'_>,
-    query: &Query,
+    query: &ProviderLookUpQuery,
     provider: &ProviderName,
-    mode: Option<Mode>,
-) -> Option<Observed> {
+    mode: Option<LiveOrTestMode>,
+) -> Option<ObservedCharge> {
     let line = lines.charge?;
     let amount = lines.gross_amount()?;
     let taken = lines.captured_amount()?;
     let refunded = lines.refunded_amount();
     let class = match refunded {
-        _ if lines.chargeback_amount() > 0 => Class::ChargedBack,
-        back if back >= taken => Class::Reversed,
-        _ => Class::Succeeded,
+        _ if lines.chargeback_amount() > 0 => ChargeStatusClass::ChargedBack,
+        back if back >= taken => ChargeStatusClass::Reversed,
+        _ => ChargeStatusClass::Succeeded,
     };
     // Another provider's charge is never this payment's, whatever it names.
     let ours = query
@@ -205,7 +211,7 @@ fn charge_from_report_lines(
     let reference: Option<PaymentId> = ours
         .filter(|ours| named.into_iter().any(|name| name == ours.as_str()))
         .cloned();
-    Some(Observed {
+    Some(ObservedCharge {
         provider_ref: line.provider_ref.clone()?,
         aliases: line.aliases.clone(),
         order: line.order.clone().filter(|_| reference.is_none()),

@@ -13,17 +13,17 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::time::{Seconds, age};
 
-/// Attempts at one purchase follow each other within this time.
-const SAME_PURCHASE_WINDOW: Seconds = Seconds(24 * 3_600);
+/// The longest time between two payment attempts that can count as attempts at the same purchase.
+const MAX_GAP_BETWEEN_PURCHASE_ATTEMPTS: Seconds = Seconds(24 * 3_600);
 
 /// Charges further apart than this are most likely two periods of one subscription.
 const MIN_SUBSCRIPTION_PERIOD: Seconds = Seconds(6 * 24 * 3_600);
 
 /// Whether several unrefunded charges of one order are parts of one price, a double charge, or separate purchases.
 pub(super) enum ChargeRelation {
-    /// Together the charges do not exceed the price, which was paid in parts.
+    /// The charges are partial payments that together do not exceed the price, which the variant holds.
     Parts(Money),
-    /// One purchase, charged more than once.
+    /// The charges are for the same purchase, so the customer was charged more than once.
     Same(SamePurchaseCertainty),
     /// The charges are for separate purchases. The text gives the reason.
     Separate(&'static str),
@@ -37,12 +37,13 @@ pub(super) enum SamePurchaseCertainty {
     /// The charges are certainly for one purchase: one idempotency key was charged twice, our database has fewer
     /// payments than charges, or an order is only ever paid once.
     Sure,
-    /// The charges have the same amount and the same order, and were made within a day. The order's total would prove
-    /// that they are for one purchase.
+    /// The charges probably are for one purchase: they have the same amount and order, and were made within a day.
+    /// Knowing the order's total would prove it.
     Likely,
 }
 
-/// Returns the relation between the unrefunded charges of a purchase.
+/// Decides whether the unrefunded charges of a purchase are a double charge, parts of one payment, or separate
+/// purchases.
 pub(super) fn classify_charge_relation(
     case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
@@ -64,8 +65,8 @@ pub(super) fn classify_charge_relation(
         .zip(times.max())
         .map_or(Seconds(0), |(first, last)| age(first, last));
     let (ours, keys) = (
-        all_charges_differ_by(standing, payment_paid_by_charge),
-        all_charges_differ_by(standing, |charge| charge.key.clone()),
+        has_distinct_value_for_each_charge(standing, payment_paid_by_charge),
+        has_distinct_value_for_each_charge(standing, |charge| charge.key.clone()),
     );
     if !ours || !keys {
         // A charge that our database does not record as a separate payment was not intended.
@@ -88,7 +89,7 @@ pub(super) fn classify_charge_relation(
             ChargeRelation::Same(SamePurchaseCertainty::Sure)
         };
     }
-    if all_charges_differ_by(standing, requested_amount_and_currency) {
+    if has_distinct_value_for_each_charge(standing, requested_amount_and_currency) {
         return ChargeRelation::NotKnown(
             "the order's total. The amounts differ, and our database shows each charge as \
              paid under its own key",
@@ -103,7 +104,7 @@ pub(super) fn classify_charge_relation(
         }
         None => {}
     }
-    if keys_contain_order_and_purpose(purchase, standing) {
+    if all_keys_name_order_and_purpose(purchase, standing) {
         return ChargeRelation::NotKnown(
             "the order's total. The idempotency keys suggest instalments or billing periods",
         );
@@ -113,7 +114,7 @@ pub(super) fn classify_charge_relation(
             "The charges are days apart, like the periods of a subscription",
         );
     }
-    if apart >= SAME_PURCHASE_WINDOW {
+    if apart >= MAX_GAP_BETWEEN_PURCHASE_ATTEMPTS {
         return ChargeRelation::NotKnown(
             "the order's invoices. The charges are more than a day apart",
         );
@@ -141,7 +142,7 @@ pub(super) fn is_card_verification(charge: &LinkedCharge<'_>, paying: &LinkedCha
         && small.minor.saturating_mul(5) <= price.minor
 }
 
-fn all_charges_differ_by<T: Ord>(
+fn has_distinct_value_for_each_charge<T: Ord>(
     standing: &[&LinkedCharge<'_>],
     of: impl Fn(&LinkedCharge<'_>) -> Option<T>,
 ) -> bool {
@@ -172,7 +173,7 @@ fn price_if_paid_in_parts(
     purchase: &Purchase<'_>,
     standing: &[&LinkedCharge<'_>],
 ) -> Option<Money> {
-    let price = agreed_purchase_price(purchase)?;
+    let price = purchase_price_if_consistent(purchase)?;
     let mut sum = Money {
         minor: 0,
         currency: price.currency.clone(),
@@ -186,7 +187,7 @@ fn price_if_paid_in_parts(
 }
 
 /// Returns the price if all payments and requests that have an amount agree on it.
-fn agreed_purchase_price(purchase: &Purchase<'_>) -> Option<Money> {
+fn purchase_price_if_consistent(purchase: &Purchase<'_>) -> Option<Money> {
     let paid = purchase
         .payments
         .iter()
@@ -204,7 +205,10 @@ fn agreed_purchase_price(purchase: &Purchase<'_>) -> Option<Money> {
 
 /// Whether each idempotency key combines the order id with a purpose, as in `sub-77:2026-04` or `SP-2-card1`. A client
 /// that builds such keys reuses them for retries. A bare number does not count, because it may be an attempt counter.
-fn keys_contain_order_and_purpose(purchase: &Purchase<'_>, standing: &[&LinkedCharge<'_>]) -> bool {
+fn all_keys_name_order_and_purpose(
+    purchase: &Purchase<'_>,
+    standing: &[&LinkedCharge<'_>],
+) -> bool {
     let Some(order) = purchase
         .order
         .as_deref()
@@ -241,7 +245,8 @@ pub(super) fn split_into_lowercase_words(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// Whether a word in an idempotency key says what the payment is for. Such a word is a name or a year.
+/// Whether a word in an idempotency key describes what the payment is for. It does if it is a year, or a lowercase word
+/// that does not refer to a retry or a request.
 fn is_payment_purpose_word(word: &str) -> bool {
     const RETRY_WORDS: [&str; 6] = ["retry", "attempt", "try", "again", "request", "req"];
     let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());

@@ -15,7 +15,7 @@ pub struct ChargeToRefund {
     pub charge: ProviderRef,
     /// The amount that has not been refunded yet.
     pub money: Money,
-    /// The reason for refunding this charge and not another.
+    /// The reason why this charge, rather than another one of the order, should be refunded.
     pub why: String,
 }
 

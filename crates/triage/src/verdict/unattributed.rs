@@ -5,7 +5,7 @@ use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::cause::format_optional_time;
 use super::conclude::PurchaseVerdict;
 use crate::case::{Charge, money_if_known};
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 
 /// The maximum number of unattributed charges that are listed. The rest are only counted.
 const MAX_LISTED_CHARGES: usize = 5;
@@ -37,7 +37,7 @@ pub(super) fn report_unattributed_charges(
         } else {
             format!("{possible} charges at the provider")
         };
-        judged.mark_further_charge_possible(format!(
+        judged.note_unseen_charge_may_exist(format!(
             "{subject} may be for {}, but no id confirms that. Check in the provider's \
              dashboard. If your application sends its order number, name that field in \
              `links` under [providers].",
@@ -83,7 +83,7 @@ pub(super) fn describe_unattributed_charge(charge: &Charge) -> String {
             .as_ref()
             .map_or("without an id", |id| id.as_str()),
         format_optional_time(charge.created_at),
-        charge.class.unwrap_or(Class::Unrecognised),
+        charge.class.unwrap_or(ChargeStatusClass::Unrecognised),
     )
 }
 
@@ -99,7 +99,10 @@ fn why_charge_is_irrelevant(
         .collect();
     let has_other_amount = money_if_known(charge.amount, charge.currency.as_ref())
         .is_some_and(|amount| !prices.is_empty() && !prices.contains(&amount));
-    if matches!(charge.class, Some(Class::Failed | Class::Open)) {
+    if matches!(
+        charge.class,
+        Some(ChargeStatusClass::Failed | ChargeStatusClass::Open)
+    ) {
         Some(ChargeExclusionReason::NoMoney)
     } else if charge.other_payer {
         Some(ChargeExclusionReason::OtherPayer)

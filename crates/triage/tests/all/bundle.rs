@@ -2,10 +2,10 @@
 
 use proptest::prelude::*;
 use triage::bundle::*;
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::case::file::{self};
 
-fn case(text: &str) -> Case {
+fn case(text: &str) -> SupportCase {
     parse_evidence_bundle(text).expect("a case").case
 }
 

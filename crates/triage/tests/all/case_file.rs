@@ -5,10 +5,10 @@ use payments::time::Instant;
 use serde_json::{Value, json};
 use triage::case::file::*;
 use triage::case::{
-    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
-    PaymentsAllowedPerOrder, RecordRecoveryStep, SettlementLine, Webhook,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    PaymentsAllowedPerOrder, RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
 };
-use triage::verdict::Next;
+use triage::verdict::SupportNextStep;
 
 #[test]
 fn a_case_comes_back_whole_from_its_document() {
@@ -17,7 +17,7 @@ fn a_case_comes_back_whole_from_its_document() {
         answered_payment: Some(PaymentId::new("p")),
         ..LoggedApiRequest::default()
     };
-    let case = Case {
+    let case = SupportCase {
         requests: Some(vec![request]),
         records: Some(vec![IdempotencyKeyRecord::default()]),
         payments: Some(vec![PaymentRow {
@@ -39,16 +39,16 @@ fn a_case_comes_back_whole_from_its_document() {
             movement: Some("txn_1".to_owned()),
             ..SettlementLine::default()
         }]),
-        steps: vec![RecordRecoveryStep {
-            next: Some(Next::Wait),
-            ..RecordRecoveryStep::default()
+        steps: vec![RecommendedRecoveryStep {
+            next: Some(SupportNextStep::Wait),
+            ..RecommendedRecoveryStep::default()
         }],
         order_paid: Some(PaymentsAllowedPerOrder::Once),
         found: vec![RecordId::new("shop", "k-1")],
         retention_s: Some(5_400),
         not_asked: vec![RecordId::new("shop", "k-1")],
         cut: vec!["requests: only the newest 500".to_owned()],
-        ..Case::default()
+        ..SupportCase::default()
     };
     let again = parse_support_case_document(
         serde_json::from_str(&case_to_masked_json(&case).unwrap()).unwrap(),
@@ -184,9 +184,9 @@ fn a_lease_for_ever_comes_back_from_its_file() {
         created_at: Some(Instant::MIN_UTC),
         ..IdempotencyKeyRecord::default()
     };
-    let case = Case {
+    let case = SupportCase {
         records: Some(vec![for_ever]),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let again = parse_support_case_document(
         serde_json::from_str(&case_to_masked_json(&case).unwrap()).unwrap(),

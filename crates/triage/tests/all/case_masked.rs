@@ -1,7 +1,7 @@
 //! A case that may leave: customers masked, and whatever else in its texts names a person or opens a door.
 
 use payments::ids::{Key, ProviderKey, ProviderRef};
-use triage::case::{Case, PaymentRow, PaymentStatusChange};
+use triage::case::{PaymentRow, PaymentStatusChange, SupportCase};
 
 #[test]
 fn customers_keep_apart_and_are_not_named() {
@@ -9,14 +9,14 @@ fn customers_keep_apart_and_are_not_named() {
         customer: Some(customer.to_owned()),
         ..PaymentRow::default()
     };
-    let case = Case {
+    let case = SupportCase {
         asked: Some("customer 90210-X, lan@example.test".to_owned()),
         payments: Some(vec![row("90210-X"), row("77"), row("90210-X")]),
         transitions: Some(vec![PaymentStatusChange {
             by: Some("api for lan@example.test".to_owned()),
             ..PaymentStatusChange::default()
         }]),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let masked = case.with_personal_data_masked();
     let customers: Vec<_> = masked
@@ -40,10 +40,10 @@ fn masked(asked: &str, customers: &[&str]) -> (String, Vec<String>) {
         customer: Some((*one).to_owned()),
         ..PaymentRow::default()
     });
-    let case = Case {
+    let case = SupportCase {
         asked: Some(asked.to_owned()),
         payments: Some(rows.collect()),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let masked = case.with_personal_data_masked();
     assert_eq!(
@@ -90,7 +90,7 @@ fn awkward_customers_are_masked_whole_and_stay_apart() {
 #[test]
 fn an_address_in_an_id_is_hidden_everywhere_the_same() {
     use triage::case::Charge;
-    let case = Case {
+    let case = SupportCase {
         payments: Some(vec![PaymentRow {
             key: Some(Key::new("lan@example.test:7")),
             ..PaymentRow::default()
@@ -100,7 +100,7 @@ fn an_address_in_an_id_is_hidden_everywhere_the_same() {
             provider_ref: Some(ProviderRef::new("4111111111111111")),
             ..Charge::default()
         }]),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let all = serde_json::to_string(&case.with_personal_data_masked()).expect("json");
     assert!(

@@ -1,16 +1,21 @@
 //! What a provider cannot show reaches the verdict.
 
-use payments::evidence::{Class, RefundVisibility};
+use payments::evidence::{ChargeStatusClass, RefundVisibility};
 use payments::ids::ProviderRef;
-use payments::samples::{charge_of_sample_payment, lookup_with_charges};
-use triage::case::Case;
-use triage::verdict::{Confidence, Next, Verdict, decide_support_case_verdict};
+use payments::samples::{charge_of_sample_payment, sample_lookup_with_charges};
+use triage::case::SupportCase;
+use triage::verdict::{
+    Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
+};
 
 #[test]
 fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
     let text = include_str!("../../../../tests/fixtures/triage/shared/01-new-key-per-attempt.toml");
-    let mut case: Case = toml::from_str(text).expect("a case");
-    assert_eq!(decide_support_case_verdict(&case).next, Next::RefundOne);
+    let mut case: SupportCase = toml::from_str(text).expect("a case");
+    assert_eq!(
+        decide_support_case_verdict(&case).next,
+        SupportNextStep::RefundOne
+    );
     let caveat = "The provider cannot show a refund.";
     for charge in case.charges.iter_mut().flatten() {
         charge.refund_visibility = RefundVisibility::Hidden;
@@ -19,7 +24,11 @@ fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
     let is = decide_support_case_verdict(&case);
     assert_eq!(
         (is.verdict, is.next, is.confidence),
-        (Verdict::ChargedTwice, Next::Escalate, Confidence::Medium)
+        (
+            DoubleChargeVerdict::ChargedTwice,
+            SupportNextStep::Escalate,
+            Confidence::Medium
+        )
     );
     assert!(!is.because.concat().contains("is not refunded"));
     assert_eq!(is.because.iter().filter(|one| *one == caveat).count(), 1);
@@ -27,17 +36,20 @@ fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
 
 #[test]
 fn a_payment_that_gets_its_id_when_it_is_paid_stays_one_charge() {
-    let unpaid = lookup_with_charges(
+    let unpaid = sample_lookup_with_charges(
         600,
-        vec![charge_of_sample_payment("pay_5521", Class::Pending)],
+        vec![charge_of_sample_payment(
+            "pay_5521",
+            ChargeStatusClass::Pending,
+        )],
     );
-    let mut charge = charge_of_sample_payment("14836001", Class::Succeeded);
+    let mut charge = charge_of_sample_payment("14836001", ChargeStatusClass::Succeeded);
     charge.aliases.push(ProviderRef::new("pay_5521"));
-    let paid = lookup_with_charges(5, vec![charge]);
-    let mut case = Case::default();
+    let paid = sample_lookup_with_charges(5, vec![charge]);
+    let mut case = SupportCase::default();
     for evidence in [&unpaid, &paid, &unpaid] {
         case.add_charges_from_lookup(evidence);
     }
     let classes: Vec<_> = case.charges.iter().flatten().map(|one| one.class).collect();
-    assert_eq!(classes, [Some(Class::Succeeded)]);
+    assert_eq!(classes, [Some(ChargeStatusClass::Succeeded)]);
 }

@@ -1,11 +1,12 @@
 //! The lanes say what the rows say: in the order in which it happened, and not known where it is not known.
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::{Key, PaymentId, ProviderRef, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 use triage::case::{
-    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, SettlementLine, Webhook,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, SettlementLine, SupportCase,
+    Webhook,
 };
 use triage::lanes::*;
 
@@ -31,7 +32,7 @@ fn record(key: &str) -> IdempotencyKeyRecord {
     }
 }
 
-fn reported(case: &Case) -> Vec<String> {
+fn reported(case: &SupportCase) -> Vec<String> {
     CaseTimeline::from_case(case)
         .entries
         .iter()
@@ -52,7 +53,7 @@ fn what_happened_in_one_moment_is_reported_as_one_thing_follows_another() {
         status: Some(status),
         ..PaymentRow::default()
     };
-    let case = Case {
+    let case = SupportCase {
         requests: Some(vec![LoggedApiRequest {
             status: Some(201),
             ..used("k-1", 0)
@@ -67,7 +68,7 @@ fn what_happened_in_one_moment_is_reported_as_one_thing_follows_another() {
             at: at(0),
             ..SettlementLine::default()
         }]),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let expected = [
         "client: request",
@@ -95,9 +96,9 @@ fn the_order_of_the_rows_does_not_matter() {
     let mut turned = payments.clone();
     turned.reverse();
     let of = |payments| {
-        CaseTimeline::from_case(&Case {
+        CaseTimeline::from_case(&SupportCase {
             payments: Some(payments),
-            ..Case::default()
+            ..SupportCase::default()
         })
     };
     assert_eq!(of(payments), of(turned));
@@ -105,10 +106,10 @@ fn the_order_of_the_rows_does_not_matter() {
 
 #[test]
 fn what_a_row_does_not_say_is_not_known() {
-    let case = Case {
+    let case = SupportCase {
         requests: Some(vec![used("k-1", 0)]),
         records: Some(vec![record("k-1")]),
-        ..Case::default()
+        ..SupportCase::default()
     };
     let reported = reported(&case);
     assert!(
@@ -129,12 +130,12 @@ fn what_a_row_does_not_say_is_not_known() {
 
 #[test]
 fn a_used_key_without_a_record_is_a_gap_only_where_we_have_the_records() {
-    let with = |records| Case {
+    let with = |records| SupportCase {
         requests: Some(vec![used("k-1", 0), used("k-2", 9)]),
         records,
-        ..Case::default()
+        ..SupportCase::default()
     };
-    let lost = |case: &Case| {
+    let lost = |case: &SupportCase| {
         let lanes = CaseTimeline::from_case(case);
         let lost = lanes
             .entries
@@ -159,30 +160,30 @@ fn a_charge_tells_what_was_taken_not_what_was_asked_for() {
     };
     for (class, captured, stated) in [
         (
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
             Some(3_200),
             "provider: charge CAPTURED EUR 32.00 of EUR 50.00",
         ),
         (
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
             Some(5_000),
             "provider: charge CAPTURED EUR 50.00",
         ),
         (
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
             None,
             "provider: charge CAPTURED EUR 50.00",
         ),
         (
-            Class::Authorised,
+            ChargeStatusClass::Authorised,
             Some(0),
             "provider: charge AUTHORISED ONLY EUR 50.00",
         ),
     ] {
         assert_eq!(
-            reported(&Case {
+            reported(&SupportCase {
                 charges: Some(vec![charge(class, captured)]),
-                ..Case::default()
+                ..SupportCase::default()
             }),
             [stated]
         );
@@ -196,10 +197,10 @@ fn a_charge_before_our_request_stands_before_it_and_nothing_is_lost_of_many() {
         ..Charge::default()
     };
     let requests = (0..500).map(|second| used("k-1", second)).collect();
-    let lanes = CaseTimeline::from_case(&Case {
+    let lanes = CaseTimeline::from_case(&SupportCase {
         charges: Some(vec![charge]),
         requests: Some(requests),
-        ..Case::default()
+        ..SupportCase::default()
     });
     assert_eq!(
         (

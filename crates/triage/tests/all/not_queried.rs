@@ -1,10 +1,12 @@
 //! What was not read weakens the verdict.
 
 use payments::ids::RecordId;
-use triage::case::Case;
-use triage::verdict::{Confidence, Next, Verdict, decide_support_case_verdict};
+use triage::case::SupportCase;
+use triage::verdict::{
+    Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
+};
 
-fn once() -> Case {
+fn once() -> SupportCase {
     let text = include_str!("../../../../tests/fixtures/triage/own/one-charge-listed-twice.toml");
     toml::from_str(text).expect("a case")
 }
@@ -13,15 +15,19 @@ fn once() -> Case {
 fn a_key_nobody_asked_about_may_be_a_second_charge() {
     assert_eq!(
         decide_support_case_verdict(&once()).verdict,
-        Verdict::ChargedOnce
+        DoubleChargeVerdict::ChargedOnce
     );
-    let is = decide_support_case_verdict(&Case {
+    let is = decide_support_case_verdict(&SupportCase {
         not_asked: vec![RecordId::new("shop", "k-2")],
         ..once()
     });
     assert_eq!(
         (is.verdict, is.next, is.confidence),
-        (Verdict::NotKnown, Next::Lookup, Confidence::Medium)
+        (
+            DoubleChargeVerdict::NotKnown,
+            SupportNextStep::Lookup,
+            Confidence::Medium
+        )
     );
     assert!(
         is.missing
@@ -34,12 +40,16 @@ fn a_key_nobody_asked_about_may_be_a_second_charge() {
 
 #[test]
 fn what_was_not_read_whole_is_escalated() {
-    let is = decide_support_case_verdict(&Case {
+    let is = decide_support_case_verdict(&SupportCase {
         cut: vec!["of payment only the latest 500 rows were read".to_owned()],
         ..once()
     });
     assert_eq!(
         (is.verdict, is.next, is.confidence),
-        (Verdict::NotKnown, Next::Escalate, Confidence::Low)
+        (
+            DoubleChargeVerdict::NotKnown,
+            SupportNextStep::Escalate,
+            Confidence::Low
+        )
     );
 }

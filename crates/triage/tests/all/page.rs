@@ -1,7 +1,7 @@
 //! A time names its day where there are several, and what nobody told us is not "none".
 
 use payments::time::Instant;
-use triage::case::{Case, LoggedApiRequest};
+use triage::case::{LoggedApiRequest, SupportCase};
 use triage::lanes::CaseTimeline;
 use triage::page::*;
 use triage::verdict::decide_support_case_verdict;
@@ -11,9 +11,9 @@ fn lanes(days: &[i64]) -> CaseTimeline {
         at: Instant::from_timestamp(1_775_034_000 + day * 86_400, 0),
         ..LoggedApiRequest::default()
     };
-    CaseTimeline::from_case(&Case {
+    CaseTimeline::from_case(&SupportCase {
         requests: Some(days.iter().map(request).collect()),
-        ..Case::default()
+        ..SupportCase::default()
     })
 }
 
@@ -57,13 +57,14 @@ fn the_end_of_time_is_no_day() {
 
 #[test]
 fn charges_that_nobody_reported_are_not_none() {
-    let reported =
-        |case: &Case| unrefunded_charge_labels(case, &decide_support_case_verdict(case)).join(", ");
-    assert_eq!(reported(&Case::default()), "not known");
-    let none = Case {
+    let reported = |case: &SupportCase| {
+        unrefunded_charge_labels(case, &decide_support_case_verdict(case)).join(", ")
+    };
+    assert_eq!(reported(&SupportCase::default()), "not known");
+    let none = SupportCase {
         charges: Some(Vec::new()),
         payments: Some(Vec::new()),
-        ..Case::default()
+        ..SupportCase::default()
     };
     assert_eq!(reported(&none), "none");
 }

@@ -1,15 +1,15 @@
 //! The page of one answer.
 
 use payments::ids::ProviderRef;
-use triage::case::{Case, Charge, LoggedApiRequest};
-use triage::page::build_support_answer_page;
+use triage::case::{Charge, LoggedApiRequest, SupportCase};
+use triage::page::build_support_verdict_page;
 use triage::reply::ReplyLanguages;
 use triage::verdict::decide_support_case_verdict;
 
 #[test]
 fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
     let hostile = "x | y\n# z <img> `w`\u{202e}";
-    let case = Case {
+    let case = SupportCase {
         asked: Some(hostile.to_owned()),
         charges: Some(vec![Charge {
             provider_ref: Some(ProviderRef::new(hostile)),
@@ -20,9 +20,9 @@ fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
             status: Some(201),
             ..LoggedApiRequest::default()
         }]),
-        ..Case::default()
+        ..SupportCase::default()
     };
-    let page = build_support_answer_page(
+    let page = build_support_verdict_page(
         &case,
         &decide_support_case_verdict(&case),
         ReplyLanguages::default().language_at_wrapped_index(0),

@@ -1,22 +1,25 @@
 //! Whatever the answer is, the customer is told it in both languages, without ids and without promises.
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
-use triage::case::{Case, Charge, PaymentRow, SettlementLine};
+use triage::case::{Charge, PaymentRow, SettlementLine, SupportCase};
 use triage::reply::*;
-use triage::verdict::{Cause, ChargedOnceNote, Confidence, Next, SupportCaseVerdict, Verdict};
+use triage::verdict::{
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict,
+    SupportNextStep,
+};
 
-const VERDICTS: [Verdict; 8] = [
-    Verdict::ChargedOnce,
-    Verdict::ChargedTwice,
-    Verdict::NotCharged,
-    Verdict::InDoubt,
-    Verdict::LatentDouble,
-    Verdict::PaidNotRecorded,
-    Verdict::TwoOrders,
-    Verdict::NotKnown,
+const VERDICTS: [DoubleChargeVerdict; 8] = [
+    DoubleChargeVerdict::ChargedOnce,
+    DoubleChargeVerdict::ChargedTwice,
+    DoubleChargeVerdict::NotCharged,
+    DoubleChargeVerdict::InDoubt,
+    DoubleChargeVerdict::LatentDouble,
+    DoubleChargeVerdict::PaidNotRecorded,
+    DoubleChargeVerdict::TwoOrders,
+    DoubleChargeVerdict::NotKnown,
 ];
 const NOTES: [Option<ChargedOnceNote>; 6] = [
     None,
@@ -26,17 +29,17 @@ const NOTES: [Option<ChargedOnceNote>; 6] = [
     Some(ChargedOnceNote::Refunded),
     Some(ChargedOnceNote::EventAppliedTwice),
 ];
-const NEXTS: [Next; 6] = [
-    Next::TellCustomer,
-    Next::RefundOne,
-    Next::Lookup,
-    Next::Resume,
-    Next::Wait,
-    Next::Escalate,
+const NEXTS: [SupportNextStep; 6] = [
+    SupportNextStep::TellCustomer,
+    SupportNextStep::RefundOne,
+    SupportNextStep::Lookup,
+    SupportNextStep::Resume,
+    SupportNextStep::Wait,
+    SupportNextStep::Escalate,
 ];
 
-fn case() -> Case {
-    Case {
+fn case() -> SupportCase {
+    SupportCase {
         asked: Some("order ord_88213".to_owned()),
         charges: Some(vec![Charge {
             provider_ref: Some(ProviderRef::new("ch_77ab")),
@@ -45,7 +48,7 @@ fn case() -> Case {
             currency: Some("EUR".to_owned()),
             ..Charge::default()
         }]),
-        ..Case::default()
+        ..SupportCase::default()
     }
 }
 
@@ -57,8 +60,8 @@ fn every() -> Vec<SupportCaseVerdict> {
                 for confidence in [Confidence::High, Confidence::Medium, Confidence::Low] {
                     all.push(SupportCaseVerdict {
                         verdict,
-                        cause: (verdict == Verdict::ChargedTwice)
-                            .then_some(Cause::NewKeyPerAttempt),
+                        cause: (verdict == DoubleChargeVerdict::ChargedTwice)
+                            .then_some(DoubleChargeCause::NewKeyPerAttempt),
                         note,
                         charges: vec![ProviderRef::new("ch_77ab")],
                         next,
@@ -139,9 +142,9 @@ fn amounts_are_written_as_the_language_writes_them() {
     let mut case = case();
     let triage = triage::verdict::decide_support_case_verdict(&case);
     let once = SupportCaseVerdict {
-        verdict: Verdict::ChargedOnce,
+        verdict: DoubleChargeVerdict::ChargedOnce,
         note: None,
-        next: Next::TellCustomer,
+        next: SupportNextStep::TellCustomer,
         confidence: Confidence::High,
         charges: vec![ProviderRef::new("ch_77ab")],
         ..triage
@@ -177,7 +180,7 @@ fn amounts_are_written_as_the_language_writes_them() {
 fn engineering_gets_times_refs_and_the_way_back() {
     let triage = every()
         .into_iter()
-        .find(|triage| triage.verdict == Verdict::ChargedTwice)
+        .find(|triage| triage.verdict == DoubleChargeVerdict::ChargedTwice)
         .expect("one");
     let now = Instant::from_timestamp(1_775_034_000, 0).expect("a time");
     let reported = engineering_summary(&case(), &triage, "unstuck triage ord_88213", now);
@@ -196,11 +199,11 @@ fn engineering_gets_times_refs_and_the_way_back() {
 fn judged(
     charges: &[(i64, i64)],
     settlements: Option<Vec<SettlementLine>>,
-) -> (Case, SupportCaseVerdict) {
+) -> (SupportCase, SupportCaseVerdict) {
     let charge = |(nth, (captured, refunded)): (usize, &(i64, i64))| Charge {
         provider_ref: Some(ProviderRef::new(format!("ch_{nth}"))),
         reference: Some("O1".to_owned()),
-        class: Some(Class::Succeeded),
+        class: Some(ChargeStatusClass::Succeeded),
         amount: Some(*captured),
         captured: Some(*captured),
         refunded: Some(*refunded),
@@ -216,11 +219,11 @@ fn judged(
         provider_ref: Some(ProviderRef::new(format!("ch_{nth}"))),
         ..PaymentRow::default()
     };
-    let case = Case {
+    let case = SupportCase {
         charges: Some(charges.iter().enumerate().map(charge).collect()),
         payments: Some((0..charges.len()).map(payment).collect()),
         settlements,
-        ..Case::default()
+        ..SupportCase::default()
     };
     let triage = triage::verdict::decide_support_case_verdict(&case);
     (case, triage)

@@ -379,7 +379,7 @@ fn a_number_names_only_what_the_sentence_calls_it() {
             matched: SearchMatchKind::Id,
             names: PaymentDisplayInfo::default(),
         };
-        terms.filter_results(vec![found])[0].matched
+        terms.filter_and_flag_uncertain_matches(vec![found])[0].matched
     };
     assert_eq!(
         matched("my order 12 was charged", "order"),

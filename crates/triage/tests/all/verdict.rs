@@ -7,25 +7,25 @@ use std::path::{Path, PathBuf};
 
 use payments::ids::ProviderRef;
 use serde::Deserialize;
-use triage::case::{Case, Charge};
+use triage::case::{Charge, SupportCase};
 use triage::verdict::*;
 
 /// The answer a case is expected to have; what is absent is not asked.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Expect {
-    verdict: Verdict,
-    cause: Option<Cause>,
+    verdict: DoubleChargeVerdict,
+    cause: Option<DoubleChargeCause>,
     note: Option<ChargedOnceNote>,
     charges: Option<Vec<ProviderRef>>,
-    next: Option<Next>,
+    next: Option<SupportNextStep>,
     confidence: Option<Confidence>,
 }
 
 #[derive(Debug, Deserialize)]
 struct Expectation {
     #[serde(flatten)]
-    case: Case,
+    case: SupportCase,
     expect: Expect,
 }
 
@@ -78,7 +78,9 @@ fn every_case_comes_out_right() {
             ));
         }
         assert!(!is.because.is_empty(), "{name} says nothing");
-        if is.verdict == Verdict::ChargedTwice && is.cause != Some(Cause::Unknown) {
+        if is.verdict == DoubleChargeVerdict::ChargedTwice
+            && is.cause != Some(DoubleChargeCause::Unknown)
+        {
             assert!(is.story.is_some(), "{name} tells no story");
         }
     }
@@ -86,7 +88,7 @@ fn every_case_comes_out_right() {
     assert!(files.len() >= 25, "{} cases", files.len());
 }
 
-fn reported(name: &str) -> Case {
+fn reported(name: &str) -> SupportCase {
     let file = files()
         .into_iter()
         .find(|file| file.ends_with(name))
@@ -104,15 +106,15 @@ fn a_source_less_is_never_more_certain() {
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
         let whole = decide_support_case_verdict(&reported.case);
         let without = [
-            Case {
+            SupportCase {
                 charges: None,
                 ..reported.case.clone()
             },
-            Case {
+            SupportCase {
                 payments: None,
                 ..reported.case.clone()
             },
-            Case {
+            SupportCase {
                 charges: None,
                 payments: None,
                 ..reported.case.clone()
@@ -132,14 +134,17 @@ fn a_source_less_is_never_more_certain() {
                 file.display()
             );
         }
-        let blind = decide_support_case_verdict(&Case {
+        let blind = decide_support_case_verdict(&SupportCase {
             charges: None,
             settlements: None,
             webhooks: None,
             ..reported.case
         });
         assert!(
-            !matches!(blind.verdict, Verdict::ChargedOnce | Verdict::TwoOrders),
+            !matches!(
+                blind.verdict,
+                DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders
+            ),
             "{}: nobody asked the provider: {blind:?}",
             file.display()
         );
@@ -184,19 +189,19 @@ fn what_is_not_certain_is_escalated() {
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
         let is = decide_support_case_verdict(&reported.case);
         assert!(
-            is.confidence != Confidence::Low || is.next == Next::Escalate,
+            is.confidence != Confidence::Low || is.next == SupportNextStep::Escalate,
             "{}: {is:?}",
             file.display()
         );
         assert!(
-            is.verdict != Verdict::ChargedTwice || is.charges.len() >= 2,
+            is.verdict != DoubleChargeVerdict::ChargedTwice || is.charges.len() >= 2,
             "{}: {is:?}",
             file.display()
         );
         assert!(
             is.cause.is_none()
-                || is.verdict == Verdict::ChargedTwice
-                || is.cause == Some(Cause::GlobalKey)
+                || is.verdict == DoubleChargeVerdict::ChargedTwice
+                || is.cause == Some(DoubleChargeCause::GlobalKey)
         );
     }
 }
@@ -221,14 +226,17 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
         paid.push(payment);
         taken.push(charge);
     }
-    let once = Case {
+    let once = SupportCase {
         payments: Some(paid),
         charges: Some(taken),
         asked: Some("customer c-1".to_owned()),
         ..case
     };
     let is = decide_support_case_verdict(&once);
-    assert_eq!((is.verdict, is.charges.len()), (Verdict::TwoOrders, 500));
+    assert_eq!(
+        (is.verdict, is.charges.len()),
+        (DoubleChargeVerdict::TwoOrders, 500)
+    );
     assert!(
         is.because.len() <= 30,
         "nobody reads {} sentences",
@@ -244,7 +252,10 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
     let is = decide_support_case_verdict(&twice);
     assert_eq!(
         (is.verdict, is.cause),
-        (Verdict::ChargedTwice, Some(Cause::ChargeWithoutPayment))
+        (
+            DoubleChargeVerdict::ChargedTwice,
+            Some(DoubleChargeCause::ChargeWithoutPayment)
+        )
     );
     assert_eq!(
         is.charges,
@@ -282,16 +293,16 @@ fn twenty_thousand_rows_are_sorted_and_not_walked() {
                 ..charge.clone()
             })
             .collect();
-        let is = decide_support_case_verdict(&Case {
+        let is = decide_support_case_verdict(&SupportCase {
             asked: None,
             payments: Some(payments),
             charges: Some(charges),
             ..case.clone()
         });
         let expected = if one_order.is_some() {
-            Verdict::ChargedTwice
+            DoubleChargeVerdict::ChargedTwice
         } else {
-            Verdict::TwoOrders
+            DoubleChargeVerdict::TwoOrders
         };
         assert_eq!((is.verdict, is.charges.len()), (expected, 20_000));
         assert!(is.because.len() <= 30);
@@ -302,7 +313,7 @@ mod any {
     use proptest::prelude::*;
 
     use super::*;
-    use payments::evidence::Class;
+    use payments::evidence::ChargeStatusClass;
     use payments::ids::{Key, OrderId, PaymentId, ProviderKey, Scope};
     use payments::payment::PaymentStatus;
     use payments::time::Instant;
@@ -335,13 +346,13 @@ mod any {
 
     fn charge() -> impl Strategy<Value = Charge> {
         let class = prop_oneof![
-            Just(Class::Succeeded),
-            Just(Class::Succeeded),
-            Just(Class::Authorised),
-            Just(Class::Pending),
-            Just(Class::Failed),
-            Just(Class::Reversed),
-            Just(Class::Unrecognised)
+            Just(ChargeStatusClass::Succeeded),
+            Just(ChargeStatusClass::Succeeded),
+            Just(ChargeStatusClass::Authorised),
+            Just(ChargeStatusClass::Pending),
+            Just(ChargeStatusClass::Failed),
+            Just(ChargeStatusClass::Reversed),
+            Just(ChargeStatusClass::Unrecognised)
         ];
         (
             few("ch"),
@@ -455,7 +466,7 @@ mod any {
         proptest::option::of(proptest::collection::vec(one, 0..6))
     }
 
-    fn case() -> impl Strategy<Value = Case> {
+    fn case() -> impl Strategy<Value = SupportCase> {
         let reported =
             (few("ch"), few("ev"), amount(), instant()).prop_map(|(name, event, amount, at)| {
                 (
@@ -499,7 +510,7 @@ mod any {
                         }
                         None => (None, None),
                     };
-                    Case {
+                    SupportCase {
                         requests,
                         records,
                         payments,
@@ -507,13 +518,13 @@ mod any {
                         charges,
                         webhooks,
                         settlements,
-                        ..Case::default()
+                        ..SupportCase::default()
                     }
                 },
             )
     }
 
-    fn reversed(mut case: Case) -> Case {
+    fn reversed(mut case: SupportCase) -> SupportCase {
         turn(&mut case.charges);
         turn(&mut case.payments);
         turn(&mut case.requests);
@@ -537,16 +548,16 @@ mod any {
         #[test]
         fn any_evidence_is_judged_with_care(case in case()) {
             let is = decide_support_case_verdict(&case);
-            prop_assert!(is.confidence != Confidence::Low || is.next == Next::Escalate);
-            prop_assert!(is.verdict != Verdict::ChargedTwice || is.charges.len() >= 2);
-            prop_assert!(is.verdict != Verdict::ChargedOnce || !is.charges.is_empty(), "{:?}", is);
-            prop_assert!(is.verdict != Verdict::ChargedOnce || is.charges.len() == 1 || is.confidence > Confidence::High);
+            prop_assert!(is.confidence != Confidence::Low || is.next == SupportNextStep::Escalate);
+            prop_assert!(is.verdict != DoubleChargeVerdict::ChargedTwice || is.charges.len() >= 2);
+            prop_assert!(is.verdict != DoubleChargeVerdict::ChargedOnce || !is.charges.is_empty(), "{:?}", is);
+            prop_assert!(is.verdict != DoubleChargeVerdict::ChargedOnce || is.charges.len() == 1 || is.confidence > Confidence::High);
             let named: BTreeSet<_> = is.charges.iter().collect();
             prop_assert!(named.len() == is.charges.len(), "a charge is one charge: {:?}", is);
-            prop_assert!(is.verdict != Verdict::NotCharged || is.charges.is_empty());
+            prop_assert!(is.verdict != DoubleChargeVerdict::NotCharged || is.charges.is_empty());
             prop_assert!(case.charges.is_some() || is.confidence != Confidence::High);
-            prop_assert!(case.charges.is_some() || is.verdict != Verdict::NotCharged);
-            prop_assert!(is.cause.is_some() == (is.verdict == Verdict::ChargedTwice) || is.cause == Some(Cause::GlobalKey));
+            prop_assert!(case.charges.is_some() || is.verdict != DoubleChargeVerdict::NotCharged);
+            prop_assert!(is.cause.is_some() == (is.verdict == DoubleChargeVerdict::ChargedTwice) || is.cause == Some(DoubleChargeCause::GlobalKey));
         }
     }
 }

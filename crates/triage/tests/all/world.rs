@@ -29,11 +29,11 @@ use std::thread;
 use dice::Dice;
 use faults::{FAULTS, Fault};
 use history::History;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::samples;
 use sources::{KeySeen, Sources};
-use triage::case::Case;
-use triage::inquiry::{KeyRecordAndLookups, answer_support_question};
+use triage::case::SupportCase;
+use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{Confidence, SupportCaseVerdict};
 
 /// Returns the number of histories to judge. `.ci/deep` raises it.
@@ -57,8 +57,8 @@ const MOST_REPORTED: usize = 3;
 struct Judged {
     history: History,
     sources: Sources,
-    context: Context,
-    case: Case,
+    context: OperatorContext,
+    case: SupportCase,
     triage: SupportCaseVerdict,
 }
 
@@ -98,8 +98,8 @@ impl Judged {
     }
 }
 
-fn judge(sources: &Sources, context: &Context) -> (Case, SupportCaseVerdict) {
-    let keys: Vec<KeyRecordAndLookups<'_>> = sources.keys.iter().map(KeySeen::file).collect();
+fn judge(sources: &Sources, context: &OperatorContext) -> (SupportCase, SupportCaseVerdict) {
+    let keys: Vec<IdempotencyKeyEvidence<'_>> = sources.keys.iter().map(KeySeen::file).collect();
     answer_support_question(
         &sources.case,
         &keys,

@@ -8,17 +8,17 @@ use mapping::finish::{ConfiguredValue as FinishValue, Expression};
 use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::{Value, json};
 
-use super::{AnswerReader, USER_INPUT_FOR_NONE};
+use super::{PromptInputReader, USER_INPUT_FOR_NONE};
 use crate::cli::out::Out;
 
 /// The text that the user types so that a resume leaves a column unchanged.
-const KEEP_COLUMN_ANSWER: &str = "keep";
+const USER_INPUT_TO_KEEP_COLUMN: &str = "keep";
 
 /// Asks what a resume should write to each `[finish]` column for whose value no rule was found. Returns the columns
 /// that are to be left unchanged.
 pub fn ask_for_unknown_column_values(
     finish: &mut ProposedResumeWrites,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Vec<String> {
     let mut kept = Vec::new();
@@ -30,16 +30,16 @@ pub fn ask_for_unknown_column_values(
         let unknown: Vec<String> = own.unknown_columns().into_iter().map(Into::into).collect();
         for column in unknown {
             if kept.contains(&column) {
-                own.fill_in_unknown_column(&column, None);
+                own.set_undetermined_column_value(&column, None);
                 continue;
             }
             match ask_for_column_value(step, &column, answers, out) {
-                ColumnValueAnswer::Nothing => return kept,
-                ColumnValueAnswer::Value(value) => {
-                    own.fill_in_unknown_column(&column, Some(&value));
+                UserChoiceForColumnValue::Nothing => return kept,
+                UserChoiceForColumnValue::Value(value) => {
+                    own.set_undetermined_column_value(&column, Some(&value));
                 }
-                ColumnValueAnswer::Keep => {
-                    own.fill_in_unknown_column(&column, None);
+                UserChoiceForColumnValue::Keep => {
+                    own.set_undetermined_column_value(&column, None);
                     kept.push(column);
                 }
             }
@@ -48,7 +48,7 @@ pub fn ask_for_unknown_column_values(
     kept
 }
 
-enum ColumnValueAnswer {
+enum UserChoiceForColumnValue {
     Nothing,
     Keep,
     Value(Value),
@@ -57,32 +57,32 @@ enum ColumnValueAnswer {
 fn ask_for_column_value(
     step: RehearsedRecoveryStep,
     column: &str,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) -> ColumnValueAnswer {
+) -> UserChoiceForColumnValue {
     out.print_line("");
     out.print_line(&format!(
         "Your service sets {column} when it finishes, and no rule was found for its value."
     ));
     out.print_lines(RESUME_VALUE_SYNTAX_HELP);
     let question = format!(
-        "What should [finish.{}] write to {column}? \"{KEEP_COLUMN_ANSWER}\" leaves the old value, so a service that checks \
+        "What should [finish.{}] write to {column}? \"{USER_INPUT_TO_KEEP_COLUMN}\" leaves the old value, so a service that checks \
          it may refuse the client's retry instead of replaying the response. {USER_INPUT_FOR_NONE} leaves the step off.",
         step.as_str()
     );
     while let Some(answer) = answers
-        .ask(&question, USER_INPUT_FOR_NONE, out)
+        .prompt_user(&question, USER_INPUT_FOR_NONE, out)
         .filter(|one| one != USER_INPUT_FOR_NONE)
     {
-        if answer == KEEP_COLUMN_ANSWER {
-            return ColumnValueAnswer::Keep;
+        if answer == USER_INPUT_TO_KEEP_COLUMN {
+            return UserChoiceForColumnValue::Keep;
         }
         match parse_column_value_input(&answer) {
-            Ok(value) => return ColumnValueAnswer::Value(value),
+            Ok(value) => return UserChoiceForColumnValue::Value(value),
             Err(why) => out.print_line(&format!("  That cannot be used: {why}.")),
         }
     }
-    ColumnValueAnswer::Nothing
+    UserChoiceForColumnValue::Nothing
 }
 
 /// Parses a column value that the user typed, in the syntax of the configuration file. A string needs no quotes, and a
@@ -105,7 +105,7 @@ fn parse_column_value_input(answer: &str) -> Result<Value, String> {
 /// Shows what a resume would write, and asks whether to allow that. Only an explicitly typed yes allows it.
 pub fn ask_to_enable_resume_writes(
     sections: &str,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> bool {
     let steps = sections
@@ -118,15 +118,15 @@ pub fn ask_to_enable_resume_writes(
     answer.is_some_and(|answer| answer.starts_with('y'))
 }
 
-pub fn ask_for_worker_lifetime(
+pub fn ask_how_long_late_worker_may_run(
     proposed: &str,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Option<LateWorkerBehaviour> {
     let question = "How long can a worker go on with a payment after its lease or its last write? A resume waits that \
          long. Answer \"guarded\" if a worker's last write checks the status and rolls back.";
     loop {
-        let answer = answers.ask(question, proposed, out)?;
+        let answer = answers.prompt_user(question, proposed, out)?;
         if answer == "guarded" {
             return Some(LateWorkerBehaviour::Guarded);
         }

@@ -2,23 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use discover::{ASSUMED_LEASE_DURATION, Certainty, Proposal, ProposedTableMapping};
+use discover::{
+    ASSUMED_LEASE_DURATION, MappingGuessCertainty, ProposedDatabaseMapping, ProposedTableMapping,
+};
 use mapping::ColumnRoleSource;
 
-use super::{AnswerReader, USER_INPUT_FOR_NONE};
+use super::{PromptInputReader, USER_INPUT_FOR_NONE};
 use crate::cli::init::show::format_mapped_field_source;
 use crate::cli::out::Out;
 
 const CHARGE_STAGE_CHOICES: &[&str] = &["not_sent", "maybe_sent", "charged"];
 
 pub fn ask_recovery_questions(
-    proposal: &mut Proposal,
-    answers: &mut AnswerReader<'_>,
+    proposal: &mut ProposedDatabaseMapping,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     confirm_payment_record_link(proposal, answers, out);
     let needs_lease = proposal.needs_lease_duration();
-    let is_separate = proposal.separate_idempotency_mapping().is_some();
+    let is_separate = proposal.idempotency_table_if_separate().is_some();
     let Some(records) = proposal.records.as_mut().filter(|_| is_separate) else {
         return;
     };
@@ -33,13 +35,13 @@ fn column_mapping_if_uncertain(
     relation: &ProposedTableMapping,
     role: &str,
 ) -> Option<ColumnRoleSource> {
-    let entry = relation.get(role)?;
-    (entry.certainty == Certainty::Unsure).then(|| entry.source.clone())
+    let entry = relation.field_mapping_for_role(role)?;
+    (entry.certainty == MappingGuessCertainty::Unsure).then(|| entry.source.clone())
 }
 
 fn confirm_payment_record_link(
-    proposal: &mut Proposal,
-    answers: &mut AnswerReader<'_>,
+    proposal: &mut ProposedDatabaseMapping,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     let description = crate::cli::init::show::describe_record_payment_join(proposal);
@@ -51,7 +53,7 @@ fn confirm_payment_record_link(
     };
     let question = format!("Is a payment linked to its idempotency record by {description}?");
     match answers.confirm(&question, out) {
-        Some(true) => payments.set("record", source, Certainty::Sure),
+        Some(true) => payments.set_field_mapping("record", source, MappingGuessCertainty::Sure),
         Some(false) => proposal.remove_idempotency_link(),
         None => {}
     }
@@ -60,7 +62,7 @@ fn confirm_payment_record_link(
 /// Asks the user to confirm that failed idempotency records without a stored response are mapped as `unknown`.
 fn confirm_unknown_outcome_status(
     records: &mut ProposedTableMapping,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     let Some(source @ ColumnRoleSource::Many(_)) = column_mapping_if_uncertain(records, "unknown")
@@ -73,15 +75,15 @@ fn confirm_unknown_outcome_status(
         format_mapped_field_source(&source)
     );
     match answers.confirm(&question, out) {
-        Some(true) => records.set("unknown", source, Certainty::Sure),
+        Some(true) => records.set_field_mapping("unknown", source, MappingGuessCertainty::Sure),
         Some(false) => {
             let failed = [
                 records.mapped_values("failed"),
                 source.column_names_or_status_values(),
             ]
             .concat();
-            records.set_status_values("failed", failed, Certainty::Sure);
-            records.remove("unknown");
+            records.set_status_values("failed", failed, MappingGuessCertainty::Sure);
+            records.remove_field_mapping("unknown");
         }
         None => {}
     }
@@ -89,7 +91,7 @@ fn confirm_unknown_outcome_status(
 
 fn ask_about_recovery_points(
     records: &mut ProposedTableMapping,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     let Some(ColumnRoleSource::Parts(proposed)) = column_mapping_if_uncertain(records, "points")
@@ -112,15 +114,19 @@ fn ask_about_recovery_points(
         }
     }
     if points.is_empty() {
-        records.remove("points");
+        records.remove_field_mapping("points");
     } else {
-        records.set("points", ColumnRoleSource::Parts(points), Certainty::Sure);
+        records.set_field_mapping(
+            "points",
+            ColumnRoleSource::Parts(points),
+            MappingGuessCertainty::Sure,
+        );
     }
 }
 
 fn ask_for_lease_duration(
     records: &mut ProposedTableMapping,
-    answers: &mut AnswerReader<'_>,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     let question = format!(
@@ -128,11 +134,15 @@ fn ask_for_lease_duration(
         records.column("locked_at").unwrap_or_default()
     );
     while let Some(answer) = answers
-        .ask(&question, ASSUMED_LEASE_DURATION, out)
+        .prompt_user(&question, ASSUMED_LEASE_DURATION, out)
         .filter(|reply| reply != USER_INPUT_FOR_NONE)
     {
         if declared::parse_duration(&answer).is_ok_and(|duration| duration.0 > 0) {
-            return records.set("lease", ColumnRoleSource::One(answer), Certainty::Sure);
+            return records.set_field_mapping(
+                "lease",
+                ColumnRoleSource::One(answer),
+                MappingGuessCertainty::Sure,
+            );
         }
         out.print_line(
             "  Write a duration with its unit, such as 60s or 5m, or - if you do not know it.",
@@ -143,11 +153,12 @@ fn ask_for_lease_duration(
 /// Asks which idempotency key the service sends to the provider, if the service has separate idempotency records and
 /// that key is not known. Returns whether the user gave it.
 pub fn ask_for_provider_key(
-    proposal: &mut Proposal,
-    answers: &mut AnswerReader<'_>,
+    proposal: &mut ProposedDatabaseMapping,
+    answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> bool {
-    if proposal.has_provider_idempotency_key() || proposal.separate_idempotency_mapping().is_none()
+    if proposal.maps_provider_idempotency_key()
+        || proposal.idempotency_table_if_separate().is_none()
     {
         return false;
     }
@@ -158,7 +169,7 @@ pub fn ask_for_provider_key(
         placeholders.join(", ")
     );
     while let Some(answer) = answers
-        .ask(&question, USER_INPUT_FOR_NONE, out)
+        .prompt_user(&question, USER_INPUT_FOR_NONE, out)
         .filter(|reply| reply != USER_INPUT_FOR_NONE)
     {
         let without_scope = answer.replace("{scope}", "");

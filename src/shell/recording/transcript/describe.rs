@@ -74,7 +74,7 @@ impl RecordedEventDescriber {
     }
 }
 
-/// Returns the lines that are not in `before`, and then remembers the current ones.
+/// Returns the lines that are not in the set `before`, and then replaces that set with all of `lines`.
 fn keep_changed_lines(before: &mut BTreeSet<String>, mut lines: Vec<String>) -> Vec<String> {
     let before = std::mem::replace(before, lines.iter().cloned().collect());
     lines.retain(|line| !before.contains(line));

@@ -8,7 +8,8 @@ use guard::saved_plan::{ApprovalReview, PlanId};
 use payments::ids::{ApprovalId, LogId};
 use payments::time::{Instant, Seconds, age};
 
-/// If the approver has left some requests undecided, the approved ones start this long after the last approval.
+/// If the approver has left some of a plan's approval requests undecided, the approved payments are resumed this long
+/// after the last approval.
 const APPROVER_IDLE_TIMEOUT: Seconds = Seconds(60);
 
 /// Tracks the approval requests of a plan that its operator has confirmed.
@@ -16,13 +17,14 @@ const APPROVER_IDLE_TIMEOUT: Seconds = Seconds(60);
 pub(super) struct ApprovalTracker {
     /// The id of the plan that the approval requests refer to.
     pub id: PlanId,
-    /// The operator's confirmation input, which also covers running the plan after its approval.
+    /// The input with which the operator confirmed the plan. It is also used to run the plan once that is approved,
+    /// without a second confirmation.
     pub input: OperatorInput,
     pub review: Option<ApprovalReview>,
     /// The id of the newest audit log entry at the time when the approval requests were last read.
     pub read_at: Option<LogId>,
-    /// The approvals for which a run of the plan was started. An approval whose payment was skipped does not start
-    /// another run.
+    /// The ids of the granted approvals for which a run of the plan has already been started. Such an approval never
+    /// starts another run, even if its payment was skipped.
     started: BTreeSet<ApprovalId>,
 }
 

@@ -4,8 +4,8 @@ use super::{BulkDialogPurpose, BulkPlanDialog};
 use crate::dialog::setup_notes;
 use crate::dialog::steps::{DialogPhase, DialogWizardState, StopRequest, labelled_row};
 use crate::texts::WILL_NOT_HAPPEN_HEADING;
-use crate::ui::{Line, Role};
-use crate::world::{ConsoleData, DemoApproverConsole};
+use crate::ui::{Line, StyleRole};
+use crate::world::{ApproverConsoleAvailability, ConsoleData};
 use guard::saved_plan::{
     ApprovalReview, ApprovalVerdict, PlanId, PlanStepStatus, PlanSummary, SavedPlan, Subtotal,
 };
@@ -16,7 +16,7 @@ const MAX_PROBLEMS_LISTED: usize = 50;
 
 impl BulkPlanDialog {
     /// Returns the dialog's title, the style of its frame, and the names of its steps.
-    pub(in crate::dialog) fn outline(&self) -> (String, Role, &'static [&'static str]) {
+    pub(in crate::dialog) fn outline(&self) -> (String, StyleRole, &'static [&'static str]) {
         let (title, names): (String, &[&str]) = match &self.job {
             BulkDialogPurpose::Finish { .. } if self.needs_approval() => (
                 "Resume payments".to_owned(),
@@ -51,7 +51,7 @@ impl BulkPlanDialog {
                 &["Request", "Reason", "Result"],
             ),
         };
-        (format!("{title} ·"), Role::Dialog, names)
+        (format!("{title} ·"), StyleRole::Dialog, names)
     }
 
     pub(in crate::dialog) fn page(
@@ -63,8 +63,8 @@ impl BulkPlanDialog {
         match (&steps.phase, &self.job, &self.phrase) {
             (DialogPhase::Preparing, BulkDialogPurpose::Finish { .. }, _) => vec![
                 Line::plain("Asking the provider about each payment."),
-                Line::new(Role::Info, self.progress.to_string()),
-                Line::new(Role::Dim, "No payment is changed. Esc cancels."),
+                Line::new(StyleRole::Info, self.progress.to_string()),
+                Line::new(StyleRole::Dim, "No payment is changed. Esc cancels."),
             ],
             (DialogPhase::Preparing, BulkDialogPurpose::Decide { .. }, _) => {
                 vec![Line::plain("Reading the approval requests.")]
@@ -106,7 +106,7 @@ impl BulkPlanDialog {
                 } else {
                     "starts"
                 };
-                let shown = Line::new(Role::Phrase, format!("   {}", phrase.display_text()));
+                let shown = Line::new(StyleRole::Phrase, format!("   {}", phrase.display_text()));
                 let asks = "To confirm, type this line:";
                 [
                     self.totals_lines(),
@@ -174,20 +174,21 @@ impl BulkPlanDialog {
             (None, None) => String::new(),
         };
         let mut lines = vec![
-            Line::new(Role::Write, " WAITING FOR AN APPROVER ").append_plain(format!("  {status}")),
+            Line::new(StyleRole::Write, " WAITING FOR AN APPROVER ")
+                .append_plain(format!("  {status}")),
             Line::empty(),
             Line::plain("Send this to an approver (")
-                .append_styled(Role::Key, "y")
+                .append_styled(StyleRole::Key, "y")
                 .append_plain(" copies it):"),
             Line::empty(),
-            Line::new(Role::Heading, format!("   {message}")),
+            Line::new(StyleRole::Heading, format!("   {message}")),
             Line::empty(),
             Line::plain("Leave this console open. The run starts when the approval arrives."),
         ];
-        if matches!(world.setup.second, DemoApproverConsole::Free(_)) {
+        if matches!(world.setup.second, ApproverConsoleAvailability::Free(_)) {
             let practice =
                 " i Practising alone? Press q, and type :second to open the approver's console.";
-            lines.push(Line::new(Role::Info, practice));
+            lines.push(Line::new(StyleRole::Info, practice));
         }
         lines
     }
@@ -208,19 +209,19 @@ impl BulkPlanDialog {
     fn progress_page(&self, wish: StopRequest) -> Vec<Line> {
         let note = match wish {
             StopRequest::GoOn => Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 "Esc stops after the current batch. Nothing that was sent is undone.",
             ),
             StopRequest::Stop => Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 " ! The run stops after this batch. Press Esc again to quit.",
             ),
             StopRequest::Leave => Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 " ! Quit the console? This batch ends first, and the other payments stay as they are. Press Esc to stay or Q to quit.",
             ),
         };
-        let bar = Line::new(Role::Write, self.progress_banner_label())
+        let bar = Line::new(StyleRole::Write, self.progress_banner_label())
             .append_plain(format!("  {}", self.progress));
         let has_problems = self
             .counts_by_status()
@@ -240,7 +241,7 @@ impl BulkPlanDialog {
         let counts = self.counts_by_status().into_iter();
         counts
             .map(|(status, count)| {
-                Line::new(Role::Heading, format!("{count:>6}  "))
+                Line::new(StyleRole::Heading, format!("{count:>6}  "))
                     .append_styled(status_style_role(status), status.label())
             })
             .collect()
@@ -251,24 +252,25 @@ impl BulkPlanDialog {
         let is_complete = self.results.len() == self.progress.all;
         let mut lines = vec![match &self.failure {
             Some(why) => Line::new(
-                Role::Unknown,
+                StyleRole::Unknown,
                 format!(" ? The run ended early: {why} The audit log (tab 8) shows what was done."),
             ),
             None if is_complete && counts.keys().eq([&PlanStepStatus::Done]) => {
-                Line::new(Role::Good, "ok DONE. ")
+                Line::new(StyleRole::Good, "ok DONE. ")
                     .append_plain("Every payment was changed and then verified.")
             }
             None if is_complete && counts.keys().eq([&PlanStepStatus::Approved]) => {
-                Line::new(Role::Good, "ok APPROVED. ").append_plain("You have nothing more to do.")
+                Line::new(StyleRole::Good, "ok APPROVED. ")
+                    .append_plain("You have nothing more to do.")
             }
             None if counts.contains_key(&PlanStepStatus::Withdrawn) => {
-                Line::new(Role::Heading, "The request is withdrawn.")
+                Line::new(StyleRole::Heading, "The request is withdrawn.")
             }
             None if is_complete && !counts.contains_key(&PlanStepStatus::NotAttempted) => {
-                Line::new(Role::Heading, "The run has ended.")
+                Line::new(StyleRole::Heading, "The run has ended.")
             }
             None => Line::new(
-                Role::Caution,
+                StyleRole::Caution,
                 " ! The run stopped. Press n to continue with the rest.",
             ),
         }];
@@ -280,7 +282,7 @@ impl BulkPlanDialog {
         } else {
             None
         };
-        lines.extend(next.map(|next| Line::new(Role::Info, format!(" i {next}"))));
+        lines.extend(next.map(|next| Line::new(StyleRole::Info, format!(" i {next}"))));
         let not_attempted = self
             .results
             .iter()
@@ -304,34 +306,34 @@ impl BulkPlanDialog {
         });
         lines.extend(truncated_list_lines(
             &problems.collect::<Vec<_>>(),
-            Role::Normal,
+            StyleRole::Normal,
         ));
         lines
     }
 }
 
-fn status_style_role(status: PlanStepStatus) -> Role {
+fn status_style_role(status: PlanStepStatus) -> StyleRole {
     match status {
-        PlanStepStatus::Done | PlanStepStatus::Approved => Role::Good,
+        PlanStepStatus::Done | PlanStepStatus::Approved => StyleRole::Good,
         PlanStepStatus::WaitingForService
         | PlanStepStatus::AwaitingApproval
         | PlanStepStatus::Refused
-        | PlanStepStatus::Withdrawn => Role::Info,
-        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => Role::Caution,
-        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => Role::Critical,
-        PlanStepStatus::NotKnown => Role::Unknown,
+        | PlanStepStatus::Withdrawn => StyleRole::Info,
+        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => StyleRole::Caution,
+        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => StyleRole::Critical,
+        PlanStepStatus::NotKnown => StyleRole::Unknown,
     }
 }
 
 fn subtotal_lines(subtotals: &[Subtotal]) -> Vec<Line> {
     subtotals
         .iter()
-        .map(|subtotal| Line::new(Role::Heading, subtotal.table_row()))
+        .map(|subtotal| Line::new(StyleRole::Heading, subtotal.table_row()))
         .collect()
 }
 
 /// Returns one line for each sentence, up to `MAX_PROBLEMS_LISTED`, and then a line that counts the rest.
-fn truncated_list_lines(sentences: &[String], role: Role) -> Vec<Line> {
+fn truncated_list_lines(sentences: &[String], role: StyleRole) -> Vec<Line> {
     let mut lines: Vec<Line> = sentences
         .iter()
         .take(MAX_PROBLEMS_LISTED)
@@ -339,7 +341,7 @@ fn truncated_list_lines(sentences: &[String], role: Role) -> Vec<Line> {
         .collect();
     if sentences.len() > MAX_PROBLEMS_LISTED {
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("   and {} more", sentences.len() - MAX_PROBLEMS_LISTED),
         ));
     }
@@ -350,7 +352,7 @@ fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
     let heading = summary
         .exceptions
         .first()
-        .map(|_| Line::new(Role::Caution, "NOT PART OF THE PLAN"));
+        .map(|_| Line::new(StyleRole::Caution, "NOT PART OF THE PLAN"));
     let rows = summary
         .exceptions
         .iter()
@@ -370,9 +372,9 @@ fn exclusion_reason_lines(summary: &PlanSummary) -> Vec<Line> {
     [
         vec![
             Line::empty(),
-            Line::new(Role::Heading, "WHY SOME ARE LEFT OUT"),
+            Line::new(StyleRole::Heading, "WHY SOME ARE LEFT OUT"),
         ],
-        truncated_list_lines(&examples, Role::Dim),
+        truncated_list_lines(&examples, StyleRole::Dim),
     ]
     .concat()
 }
@@ -387,12 +389,12 @@ fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line
     let summary = plan.summary();
     let mut lines = vec![if plan.steps().is_empty() {
         Line::new(
-            Role::Caution,
+            StyleRole::Caution,
             " ! None of these payments can be marked as paid or as failed now.",
         )
     } else {
-        Line::new(Role::Heading, "WHAT WILL HAPPEN").append_styled(
-            Role::Dim,
+        Line::new(StyleRole::Heading, "WHAT WILL HAPPEN").append_styled(
+            StyleRole::Dim,
             format!(
                 "   start within {}",
                 format_duration(time_until(plan.expires_at(), now.0))
@@ -403,7 +405,7 @@ fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line
     lines.extend(excluded_payment_total_lines(summary));
     if !gaps.is_empty() {
         lines.push(Line::new(
-            Role::Unknown,
+            StyleRole::Unknown,
             format!(
                 " ? {} could not be read or looked up. See below.",
                 gaps.len()
@@ -440,7 +442,7 @@ fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line
         ]);
     }
     lines.extend(exclusion_reason_lines(summary));
-    lines.extend(truncated_list_lines(gaps, Role::Unknown));
+    lines.extend(truncated_list_lines(gaps, StyleRole::Unknown));
     lines
 }
 
@@ -464,15 +466,17 @@ fn approval_review_page_lines(id: &PlanId, review: &ApprovalReview) -> Vec<Line>
     ];
     lines.extend(approval_reason_lines(&review.reasons_for_approval()));
     lines.push(Line::empty());
-    if let Some(missing) = review.missing_request_count() {
+    if let Some(missing) = review.unsent_approval_request_count() {
         let text = format!(" ! {missing} payments of this plan have no request yet.");
-        lines.push(Line::new(Role::Caution, text));
+        lines.push(Line::new(StyleRole::Caution, text));
     }
     if review.waiting_requests().next().is_some() {
-        lines.push(Line::new(Role::Heading, "WHAT WILL HAPPEN").append_styled(
-            Role::Dim,
-            "   approving reads each charge at the provider again",
-        ));
+        lines.push(
+            Line::new(StyleRole::Heading, "WHAT WILL HAPPEN").append_styled(
+                StyleRole::Dim,
+                "   approving reads each charge at the provider again",
+            ),
+        );
         lines.extend(subtotal_lines(&review.subtotals()));
     } else {
         lines.push(labelled_row(
@@ -489,8 +493,8 @@ fn approval_review_page_lines(id: &PlanId, review: &ApprovalReview) -> Vec<Line>
     if let Some(stated) = review.requester_summary() {
         if stated.planned != review.subtotals() {
             lines.push(
-                Line::new(Role::Heading, "THE WHOLE PLAN")
-                    .append_styled(Role::Dim, "   as its author saw it"),
+                Line::new(StyleRole::Heading, "THE WHOLE PLAN")
+                    .append_styled(StyleRole::Dim, "   as its author saw it"),
             );
             let planned = stated.planned.iter();
             lines.extend(planned.map(|subtotal| Line::plain(subtotal.table_row())));

@@ -2,14 +2,14 @@
 
 use super::SingleRecordDialog;
 use super::view::{describe_plan, plan_expiry_line};
-use crate::dialog::second::{ApprovalReview, DialogApprovalState, PlanDialogIntent};
+use crate::dialog::second::{ApprovalReview, DialogApprovalState, PlanDialogOperatorChoice};
 use crate::dialog::steps::labelled_row;
 use crate::texts::NEEDS_APPROVAL_NOTICE;
-use crate::ui::{Line, Role};
-use guard::approval::{ApprovalNeed, ApprovalProgress, ApprovalRequest, ApprovalState};
+use crate::ui::{Line, StyleRole};
+use guard::approval::{ApprovalProgress, ApprovalRequest, ApprovalRequirement, ApprovalState};
 use guard::plan::OperatorInput;
 use guard::plan::{Plan, StepRefusal};
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::{Now, format_time_of_day};
 
@@ -17,13 +17,14 @@ fn indented_line(text: impl AsRef<str>) -> Line {
     Line::plain(format!("   {}", text.as_ref()))
 }
 
-/// Returns the approval state of the operator's own plan. It is shown first, above the plan.
+/// Returns the lines that show the approval state of the operator's own plan. The dialog shows them first, above the
+/// plan.
 pub fn approval_status_lines(standing: &ApprovalProgress) -> Vec<Line> {
     let mut lines = match standing {
         ApprovalProgress::NotNeeded => return Vec::new(),
         ApprovalProgress::ToAsk { why, last } => {
             let mut lines = vec![
-                Line::new(Role::Caution, format!(" ! {NEEDS_APPROVAL_NOTICE} "))
+                Line::new(StyleRole::Caution, format!(" ! {NEEDS_APPROVAL_NOTICE} "))
                     .append_plain(why.clone()),
             ];
             if let Some(last) = last {
@@ -38,7 +39,7 @@ pub fn approval_status_lines(standing: &ApprovalProgress) -> Vec<Line> {
         }
         ApprovalProgress::Waits(request) => {
             let mut lines = vec![
-                Line::new(Role::Info, " i ").append_plain(format!(
+                Line::new(StyleRole::Info, " i ").append_plain(format!(
                     "{} {}.",
                     request.number,
                     request.outcome_text()
@@ -51,7 +52,7 @@ pub fn approval_status_lines(standing: &ApprovalProgress) -> Vec<Line> {
             ];
             lines.push(match request.break_glass_from {
                 Some(from) => Line::plain("   ")
-                    .append_styled(Role::Key, "b")
+                    .append_styled(StyleRole::Key, "b")
                     .append_plain(format!(
                         "  from {}: act without approval in an incident. This is logged in red.",
                         format_time_of_day(from)
@@ -62,13 +63,13 @@ pub fn approval_status_lines(standing: &ApprovalProgress) -> Vec<Line> {
             });
             lines.push(
                 Line::plain("   ")
-                    .append_styled(Role::Key, "w")
+                    .append_styled(StyleRole::Key, "w")
                     .append_plain("  opens the request, where you can withdraw it."),
             );
             lines
         }
         ApprovalProgress::Approved(request) => {
-            vec![Line::new(Role::Good, "ok ").append_plain(format!(
+            vec![Line::new(StyleRole::Good, "ok ").append_plain(format!(
                 "{} {}.",
                 request.number,
                 request.outcome_text()
@@ -86,13 +87,13 @@ pub fn plan_footer_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> 
             vec![plan_expiry_line(plan, now)]
         }
         ApprovalProgress::ToAsk { .. } => vec![
-            Line::new(Role::Key, "Enter")
+            Line::new(StyleRole::Key, "Enter")
                 .append_plain(" asks for your reason, then for approval. Asking changes nothing."),
             plan_expiry_line(plan, now),
         ],
         ApprovalProgress::Waits(_) => {
             vec![
-                Line::new(Role::Key, "Enter")
+                Line::new(StyleRole::Key, "Enter")
                     .append_plain(" closes this page. The plan keeps waiting for approval."),
             ]
         }
@@ -105,7 +106,7 @@ pub fn last_approval_request_lines(second: &DialogApprovalState) -> Vec<Line> {
     match second {
         DialogApprovalState::Last(request) => vec![
             Line::empty(),
-            Line::new(Role::Info, " i ").append_plain(format!(
+            Line::new(StyleRole::Info, " i ").append_plain(format!(
                 "{}: {}.",
                 request.number,
                 request.outcome_text()
@@ -120,17 +121,19 @@ pub fn last_approval_request_lines(second: &DialogApprovalState) -> Vec<Line> {
 
 /// Returns the warning that is shown above the form for acting without approval (break-glass).
 pub fn break_glass_warning_lines(one: &SingleRecordDialog) -> Vec<Line> {
-    let (PlanDialogIntent::BreakGlass, DialogApprovalState::Own(ApprovalProgress::Waits(request))) =
-        (one.way, &one.second)
+    let (
+        PlanDialogOperatorChoice::BreakGlass,
+        DialogApprovalState::Own(ApprovalProgress::Waits(request)),
+    ) = (one.way, &one.second)
     else {
         return Vec::new();
     };
     vec![
-        Line::new(Role::Critical, "!! BREAK GLASS  Nobody approved this.").append_plain(
+        Line::new(StyleRole::Critical, "!! BREAK GLASS  Nobody approved this.").append_plain(
             " You are about to mark the payment as paid, based only on your own look-up.",
         ),
         Line::new(
-            Role::Critical,
+            StyleRole::Critical,
             format!(
                 "   The audit log permanently shows, in red, your name, the incident, and \
                  that {} was not decided.",
@@ -145,13 +148,13 @@ pub fn break_glass_warning_lines(one: &SingleRecordDialog) -> Vec<Line> {
 pub fn approval_request_preview_lines(
     input: &OperatorInput,
     plan: &Plan,
-    context: &Context,
+    context: &OperatorContext,
     now: Now,
 ) -> Vec<Line> {
     let short = plan.hash().short_plan_hash();
     let (reason, ticket) = (input.reason.trim(), input.ticket.trim());
     vec![
-        Line::new(Role::Heading, "NOTHING IS CHANGED.").append_plain(format!(
+        Line::new(StyleRole::Heading, "NOTHING IS CHANGED.").append_plain(format!(
             " The approver receives all of plan {short}, exactly as you read it, with"
         )),
         labelled_row("YOUR REASON", reason),
@@ -176,7 +179,7 @@ pub fn approval_request_preview_lines(
             "look the payment up again and act within 2 minutes (the default limit)",
         ),
         Line::empty(),
-        Line::new(Role::Key, "Enter")
+        Line::new(StyleRole::Key, "Enter")
             .append_plain(" sends the request, after rereading the record. Esc cancels."),
         plan_expiry_line(plan, now),
     ]
@@ -184,7 +187,7 @@ pub fn approval_request_preview_lines(
 
 /// Shows an approval request: the requester, the reason, the available decisions and the whole
 /// plan.
-pub fn approval_request_lines(answering: &ApprovalReview, context: &Context) -> Vec<Line> {
+pub fn approval_request_lines(answering: &ApprovalReview, context: &OperatorContext) -> Vec<Line> {
     let request = &answering.request;
     let mut lines = vec![
         Line::new(
@@ -232,12 +235,12 @@ pub fn approval_request_lines(answering: &ApprovalReview, context: &Context) -> 
     lines.push(Line::empty());
     match &request.plan {
         None => lines.push(
-            Line::new(Role::Unknown, " ? NOT KNOWN")
+            Line::new(StyleRole::Unknown, " ? NOT KNOWN")
                 .append_plain("  The plan cannot be read, so it cannot be approved."),
         ),
         Some(plan) => {
             lines.extend(describe_plan(&plan.hash, &plan.promises, &plan.wording));
-            if let ApprovalNeed::Yes(why) = &plan.need {
+            if let ApprovalRequirement::Yes(why) = &plan.need {
                 lines.push(labelled_row("WHY IT NEEDS APPROVAL", why.clone()));
             }
             lines.extend(record_summary_lines(&plan.record));
@@ -247,14 +250,15 @@ pub fn approval_request_lines(answering: &ApprovalReview, context: &Context) -> 
     lines
 }
 
-fn approve_or_refuse_key_lines(answering: &ApprovalReview, context: &Context) -> Vec<Line> {
+fn approve_or_refuse_key_lines(answering: &ApprovalReview, context: &OperatorContext) -> Vec<Line> {
     let request = &answering.request;
     let off = |line: Line, refused: &StepRefusal| {
-        line.append_styled(Role::Caution, "  off: ")
+        line.append_styled(StyleRole::Caution, "  off: ")
             .append_plain(refused.to_string())
     };
     let key = |key: &str, does: &str| {
-        Line::new(Role::Key, format!("{key}  ")).append_styled(Role::Heading, does.to_owned())
+        Line::new(StyleRole::Key, format!("{key}  "))
+            .append_styled(StyleRole::Heading, does.to_owned())
     };
     let yes = key("A", "approve");
     let no = key("R", "refuse");
@@ -325,24 +329,24 @@ fn approval_state_marker(state: ApprovalState) -> &'static str {
     }
 }
 
-fn approval_state_style_role(state: ApprovalState) -> Role {
+fn approval_state_style_role(state: ApprovalState) -> StyleRole {
     match state {
-        ApprovalState::Waiting => Role::Info,
-        ApprovalState::Approved | ApprovalState::Used => Role::Good,
+        ApprovalState::Waiting => StyleRole::Info,
+        ApprovalState::Approved | ApprovalState::Used => StyleRole::Good,
         ApprovalState::Refused
         | ApprovalState::Withdrawn
         | ApprovalState::Expired
-        | ApprovalState::Lapsed => Role::Caution,
+        | ApprovalState::Lapsed => StyleRole::Caution,
     }
 }
 
 /// Returns the next steps after an approval request was made or decided.
 pub fn approval_next_step_lines(
-    way: PlanDialogIntent,
+    way: PlanDialogOperatorChoice,
     asked: Option<&ApprovalRequest>,
 ) -> Vec<Line> {
     let lines: Vec<String> = match way {
-        PlanDialogIntent::Ask => {
+        PlanDialogOperatorChoice::Ask => {
             let number = asked.map_or_else(
                 || "the request".to_owned(),
                 |request| request.number.to_string(),
@@ -364,20 +368,20 @@ pub fn approval_next_step_lines(
                     .to_owned(),
             ]
         }
-        PlanDialogIntent::Approve => {
+        PlanDialogOperatorChoice::Approve => {
             vec![
                 "Your approval changed nothing yet. The requester must look the payment up \
                  again and run the plan."
                     .to_owned(),
             ]
         }
-        PlanDialogIntent::Refuse => {
+        PlanDialogOperatorChoice::Refuse => {
             vec!["The plan cannot be run now. The requester is notified.".to_owned()]
         }
-        PlanDialogIntent::TakeBack => {
+        PlanDialogOperatorChoice::TakeBack => {
             vec!["The request can no longer be approved. You can make a new one.".to_owned()]
         }
-        PlanDialogIntent::Act | PlanDialogIntent::BreakGlass => Vec::new(),
+        PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass => Vec::new(),
     };
     lines.iter().map(indented_line).collect()
 }

@@ -1,17 +1,17 @@
 //! The result page, which shows each planned change beside its verification.
 
-use crate::dialog::second::PlanDialogIntent;
+use crate::dialog::second::PlanDialogOperatorChoice;
 use crate::dialog::steps::FinishedAction;
-use crate::sides::{PlannedEffectExpectation, planned_vs_verified_lines};
-use crate::ui::{Line, Role};
-use guard::action::Request;
+use crate::sides::{PlannedEffectExpectation, planned_and_verified_effect_lines};
+use crate::ui::{Line, StyleRole};
+use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::planned_external_command;
-use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::plan_line::{PlanEffectVerification, PlanLine};
 use payments::environment::Environment;
 
 pub fn result_page_lines(
-    (way, request): (PlanDialogIntent, Request),
+    (way, request): (PlanDialogOperatorChoice, RequestedAction),
     title: &str,
     finished: &FinishedAction,
     promises: &[PlanLine],
@@ -19,12 +19,12 @@ pub fn result_page_lines(
     width: usize,
 ) -> Vec<Line> {
     let what = match way {
-        PlanDialogIntent::Act => title,
-        PlanDialogIntent::BreakGlass => "Resume without approval (break-glass)",
-        PlanDialogIntent::Ask => "Approval requested",
-        PlanDialogIntent::Approve => "Approved",
-        PlanDialogIntent::Refuse => "Refused",
-        PlanDialogIntent::TakeBack => "Withdrawn",
+        PlanDialogOperatorChoice::Act => title,
+        PlanDialogOperatorChoice::BreakGlass => "Resume without approval (break-glass)",
+        PlanDialogOperatorChoice::Ask => "Approval requested",
+        PlanDialogOperatorChoice::Approve => "Approved",
+        PlanDialogOperatorChoice::Refuse => "Refused",
+        PlanDialogOperatorChoice::TakeBack => "Withdrawn",
     };
     let mut lines = vec![result_headline(what, finished, promises)];
     if let Some(more) = advice_for_action_outcome(&finished.outcome) {
@@ -38,14 +38,14 @@ pub fn result_page_lines(
     } else {
         PlannedEffectExpectation::NotDone
     };
-    lines.extend(planned_vs_verified_lines(
+    lines.extend(planned_and_verified_effect_lines(
         "PLANNED",
         &finished.read_back,
         meant,
         width,
     ));
     if let Some(trouble) = &finished.trouble {
-        lines.push(Line::new(Role::Unknown, format!(" ? {trouble}")));
+        lines.push(Line::new(StyleRole::Unknown, format!(" ? {trouble}")));
     }
     if let Some(evidence) = &finished.evidence {
         let kept = if evidence.id.is_some() {
@@ -54,7 +54,7 @@ pub fn result_page_lines(
             "NOT STORED: kept for this session only"
         };
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!(
                 "   Response from {}: {} ({kept})",
                 evidence.provider,
@@ -64,7 +64,7 @@ pub fn result_page_lines(
     }
     lines.push(Line::empty());
     let closing = match (way, request) {
-        (PlanDialogIntent::Act | PlanDialogIntent::BreakGlass, _) => {
+        (PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass, _) => {
             format!(
                 "{}: writing is off again. It was enabled only for this action.",
                 environment.kind.banner_label()
@@ -72,7 +72,7 @@ pub fn result_page_lines(
         }
         _ => "Nothing was charged, and nothing about the payment was changed.".to_owned(),
     };
-    lines.push(Line::new(Role::Dim, closing));
+    lines.push(Line::new(StyleRole::Dim, closing));
     if let Outcome::Done {
         detail: Some(detail),
         ..
@@ -83,7 +83,10 @@ pub fn result_page_lines(
             .evidence
             .as_ref()
             .map_or("The database", |evidence| evidence.provider.as_str());
-        lines.push(Line::new(Role::Dim, format!("{who} reported: {detail}")));
+        lines.push(Line::new(
+            StyleRole::Dim,
+            format!("{who} reported: {detail}"),
+        ));
     }
     lines
 }
@@ -92,13 +95,13 @@ fn result_headline(what: &str, finished: &FinishedAction, promises: &[PlanLine])
     let was_rejected = finished
         .read_back
         .iter()
-        .any(|(_, message)| matches!(message, EffectCheckResult::No(_)));
+        .any(|(_, message)| matches!(message, PlanEffectVerification::No(_)));
     let runs_command = planned_external_command(promises).is_some();
     let word = finished.outcome.as_str();
     let line = match &finished.outcome {
         Outcome::Done { .. } if was_rejected && runs_command => {
             return Line::new(
-                Role::Critical,
+                StyleRole::Critical,
                 "!! The decision was stored, but a step failed. ",
             )
             .append_plain(
@@ -107,7 +110,7 @@ fn result_headline(what: &str, finished: &FinishedAction, promises: &[PlanLine])
         }
         Outcome::Done { .. } if was_rejected => {
             return Line::new(
-                Role::Critical,
+                StyleRole::Critical,
                 format!("!! {word}, but the record does not confirm it. "),
             )
             .append_plain(
@@ -119,12 +122,13 @@ fn result_headline(what: &str, finished: &FinishedAction, promises: &[PlanLine])
                 || "not stored in the audit log".to_owned(),
                 |id| format!("log {id}"),
             );
-            Line::new(Role::Good, format!("ok {word}  ")).append_plain(format!("{what}: {log}."))
+            Line::new(StyleRole::Good, format!("ok {word}  "))
+                .append_plain(format!("{what}: {log}."))
         }
         Outcome::Refused { .. } | Outcome::Conflict { .. } => {
-            Line::new(Role::Caution, format!(" ! {word}  "))
+            Line::new(StyleRole::Caution, format!(" ! {word}  "))
         }
-        Outcome::Unknown { .. } => Line::new(Role::Unknown, format!(" ? {word}  ")),
+        Outcome::Unknown { .. } => Line::new(StyleRole::Unknown, format!(" ? {word}  ")),
     };
     match &finished.outcome {
         Outcome::Done { .. } => line,

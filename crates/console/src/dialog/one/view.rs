@@ -2,22 +2,22 @@
 
 use super::{SingleRecordDialog, approval_view as second, result};
 use crate::decision;
-use crate::dialog::second::{DialogApprovalState, PlanDialogIntent};
+use crate::dialog::second::{DialogApprovalState, PlanDialogOperatorChoice};
 use crate::dialog::setup_notes;
 use crate::dialog::steps::{
     DialogPhase, DialogWizardState, FinishedAction, StopRequest, labelled_row,
 };
 use crate::retry_text;
 use crate::texts::{NOTHING_SENT_NOTICE, WILL_NOT_HAPPEN_HEADING};
-use crate::ui::{Line, Role};
-use crate::world::{ConsoleData, DemoApproverConsole};
-use guard::action::Request;
+use crate::ui::{Line, StyleRole};
+use crate::world::{ApproverConsoleAvailability, ConsoleData};
+use guard::action::RequestedAction;
 use guard::approval::{ApprovalProgress, ApprovalRequest, newest_own_approval_request};
 use guard::log::Outcome;
 use guard::plan::{Plan, PlanAssumptions};
 use guard::plan_line::PlanLine;
 use payments::ids::PlanHash;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::{Now, format_duration, time_until};
 
 impl SingleRecordDialog {
@@ -25,33 +25,37 @@ impl SingleRecordDialog {
     pub fn title_and_step_names(
         &self,
         world: &ConsoleData,
-        request: Request,
-    ) -> (String, Role, &'static [&'static str]) {
+        request: RequestedAction,
+    ) -> (String, StyleRole, &'static [&'static str]) {
         let asks = matches!(
             self.second,
             DialogApprovalState::Own(ApprovalProgress::ToAsk { .. } | ApprovalProgress::Waits(_))
         );
         let names: &[&str] = match (self.way, request) {
-            (PlanDialogIntent::Approve, _) => &["Request", "Type to confirm", "Result"],
-            (PlanDialogIntent::Refuse, _) => &["Request", "Refuse", "Result"],
-            (PlanDialogIntent::TakeBack, _) => &["Request", "Withdraw", "Result"],
-            (PlanDialogIntent::BreakGlass, _) => {
+            (PlanDialogOperatorChoice::Approve, _) => &["Request", "Type to confirm", "Result"],
+            (PlanDialogOperatorChoice::Refuse, _) => &["Request", "Refuse", "Result"],
+            (PlanDialogOperatorChoice::TakeBack, _) => &["Request", "Withdraw", "Result"],
+            (PlanDialogOperatorChoice::BreakGlass, _) => {
                 &["Plan", "Break glass", "Type to confirm", "Result"]
             }
             _ if self.answers.is_some() => &["Request", "Decide", "Result"],
-            (_, Request::Note | Request::Escalate | Request::Withdraw) => {
+            (_, RequestedAction::Note | RequestedAction::Escalate | RequestedAction::Withdraw) => {
                 &["Plan", "Reason", "Result"]
             }
             _ if asks => &["Plan", "Reason", "Ask for approval", "Result"],
             _ => &["Plan", "Reason", "Type to confirm", "Result"],
         };
         let (what, frame) = match (self.way, self.answers) {
-            (PlanDialogIntent::Ask, _) => ("Request approval".to_owned(), Role::Dialog),
-            (PlanDialogIntent::BreakGlass, _) => ("BREAK GLASS: resume".to_owned(), Role::Critical),
-            (_, Some(number)) => (format!("Request {number}"), Role::Dialog),
+            (PlanDialogOperatorChoice::Ask, _) => {
+                ("Request approval".to_owned(), StyleRole::Dialog)
+            }
+            (PlanDialogOperatorChoice::BreakGlass, _) => {
+                ("BREAK GLASS: resume".to_owned(), StyleRole::Critical)
+            }
+            (_, Some(number)) => (format!("Request {number}"), StyleRole::Dialog),
             (_, None) => (
                 decision::operator_action_title(world, &self.id, request).to_owned(),
-                Role::Dialog,
+                StyleRole::Dialog,
             ),
         };
         (
@@ -85,7 +89,7 @@ impl SingleRecordDialog {
                     } else {
                         Vec::new()
                     };
-                if plan.request() == Request::Resume {
+                if plan.request() == RequestedAction::Resume {
                     own_step.extend(setup_notes::configuration_caveat_lines(world));
                 }
                 let mut lines = plan_lines(plan, progress, own_step, now);
@@ -107,12 +111,13 @@ impl SingleRecordDialog {
                      changed.",
                 ),
                 Line::new(
-                    Role::Dim,
+                    StyleRole::Dim,
                     format!("{NOTHING_SENT_NOTICE} yet. Esc cancels."),
                 ),
             ],
             (DialogPhase::Acting, ..) if steps.wish == StopRequest::Leave => vec![
-                Line::new(Role::Write, " SENT ").append_styled(Role::Caution, "  no response yet."),
+                Line::new(StyleRole::Write, " SENT ")
+                    .append_styled(StyleRole::Caution, "  no response yet."),
                 Line::plain(
                     "If you quit now, you will not see the result, but the audit log (tab 8) \
                      will have it.",
@@ -120,7 +125,7 @@ impl SingleRecordDialog {
                 Line::plain("Press Esc to stay, or Q to quit anyway."),
             ],
             (DialogPhase::Acting, ..) => vec![
-                Line::new(Role::Write, " SENT "),
+                Line::new(StyleRole::Write, " SENT "),
                 Line::plain("Waiting for the response and verification. It is too late to cancel."),
             ],
             (DialogPhase::Refused(_), ..) => second::last_approval_request_lines(&self.second),
@@ -132,10 +137,15 @@ impl SingleRecordDialog {
         }
     }
 
-    fn form_lines(&self, steps: &DialogWizardState, context: &Context, now: Now) -> Vec<Line> {
+    fn form_lines(
+        &self,
+        steps: &DialogWizardState,
+        context: &OperatorContext,
+        now: Now,
+    ) -> Vec<Line> {
         let mut lines = second::break_glass_warning_lines(self);
         lines.extend(match (&self.plan, self.second.approval_request()) {
-            (Some(plan), _) if self.way == PlanDialogIntent::BreakGlass => {
+            (Some(plan), _) if self.way == PlanDialogOperatorChoice::BreakGlass => {
                 vec![plan_expiry_line(plan, now), Line::empty()]
             }
             (Some(plan), _) => plan_summary_lines(plan, now),
@@ -147,7 +157,7 @@ impl SingleRecordDialog {
             .confirmation_phrase()
             .filter(|_| steps.phase == DialogPhase::Phrase)
         {
-            let (verb, does) = if self.way == PlanDialogIntent::Approve {
+            let (verb, does) = if self.way == PlanDialogOperatorChoice::Approve {
                 ("approve", "approves")
             } else {
                 ("run", "runs")
@@ -167,13 +177,13 @@ impl SingleRecordDialog {
             return lines;
         }
         lines.extend(steps.form.lines(context));
-        let does = if self.way == PlanDialogIntent::Refuse {
+        let does = if self.way == PlanDialogOperatorChoice::Refuse {
             " refuses the request."
         } else {
             " withdraws the request."
         };
         lines.extend(self.answers.map(|_| {
-            Line::new(Role::Key, "Enter")
+            Line::new(StyleRole::Key, "Enter")
                 .append_plain(does)
                 .append_plain(" There is no further confirmation.")
         }));
@@ -184,7 +194,7 @@ impl SingleRecordDialog {
     /// headline.
     fn result_page_lines(
         &self,
-        request: Request,
+        request: RequestedAction,
         finished: &FinishedAction,
         world: &ConsoleData,
         width: usize,
@@ -217,10 +227,10 @@ impl SingleRecordDialog {
                 .get(&self.id)
                 .and_then(|facts| newest_own_approval_request(facts, context));
             lines.extend(second::approval_next_step_lines(self.way, asked));
-            if self.way == PlanDialogIntent::Ask
-                && matches!(world.setup.second, DemoApproverConsole::Free(_))
+            if self.way == PlanDialogOperatorChoice::Ask
+                && matches!(world.setup.second, ApproverConsoleAvailability::Free(_))
             {
-                lines.push(Line::new(Role::Info, " i ").append_plain(
+                lines.push(Line::new(StyleRole::Info, " i ").append_plain(
                     "Practising alone? Type :second to open the approver's console.",
                 ));
             }
@@ -254,8 +264,10 @@ pub fn describe_plan(
     wording: &PlanAssumptions,
 ) -> Vec<Line> {
     let mut lines = vec![
-        Line::new(Role::Heading, "WHAT WILL HAPPEN, IN ORDER")
-            .append_styled(Role::Dim, format!("    plan {}", hash.short_plan_hash())),
+        Line::new(StyleRole::Heading, "WHAT WILL HAPPEN, IN ORDER").append_styled(
+            StyleRole::Dim,
+            format!("    plan {}", hash.short_plan_hash()),
+        ),
     ];
     for (place, promise) in promises.iter().enumerate() {
         lines.push(Line::plain(format!(
@@ -284,12 +296,12 @@ fn approval_request_summary_lines(request: &ApprovalRequest) -> Vec<Line> {
         .flat_map(|plan| plan.promises.iter().map(PlanLine::description))
         .collect();
     vec![
-        Line::new(Role::Dim, format!("{} ", request.number)).append_plain(format!(
+        Line::new(StyleRole::Dim, format!("{} ", request.number)).append_plain(format!(
             "{} requests: {} {money}, record {}.",
             request.operator, request.action, request.id
         )),
         Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("plan {}: ", request.plan_hash.short_plan_hash()),
         )
         .append_plain(asked.join("; ")),
@@ -300,10 +312,13 @@ fn approval_request_summary_lines(request: &ApprovalRequest) -> Vec<Line> {
 pub fn plan_expiry_line(plan: &Plan, now: Now) -> Line {
     let left = time_until(plan.expires_at(), now.0);
     let line = Line::plain(format!("Plan expires in {}. ", format_duration(left)));
-    line.append_styled(Role::Dim, "If the record changes, the plan is refused.")
+    line.append_styled(
+        StyleRole::Dim,
+        "If the record changes, the plan is refused.",
+    )
 }
 
-/// Summarises the plan above a form.
+/// Returns the short summary of a plan (its hash, effects and expiry) that the dialog shows above its input form.
 fn plan_summary_lines(plan: &Plan, now: Now) -> Vec<Line> {
     let asked: Vec<String> = plan
         .planned_effects()
@@ -312,7 +327,7 @@ fn plan_summary_lines(plan: &Plan, now: Now) -> Vec<Line> {
         .collect();
     vec![
         Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("plan {}: ", plan.hash().short_plan_hash()),
         )
         .append_plain(asked.join("; ")),
@@ -337,9 +352,9 @@ fn confirmation_phrase_line(wanted: &str, one: &SingleRecordDialog) -> Line {
         .unwrap_or_default();
     let needle = format!(" {tail}");
     match wanted.rsplit_once(&needle) {
-        Some((before, after)) => Line::new(Role::Phrase, format!("   {before} "))
-            .append_styled(Role::Read, tail)
-            .append_styled(Role::Phrase, after.to_owned()),
-        None => Line::new(Role::Phrase, format!("   {wanted}")),
+        Some((before, after)) => Line::new(StyleRole::Phrase, format!("   {before} "))
+            .append_styled(StyleRole::Read, tail)
+            .append_styled(StyleRole::Phrase, after.to_owned()),
+        None => Line::new(StyleRole::Phrase, format!("   {wanted}")),
     }
 }

@@ -1,5 +1,5 @@
 //! The commands that keys are bound to.
-use guard::action::Request;
+use guard::action::RequestedAction;
 
 /// A cursor or scroll movement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -8,7 +8,7 @@ pub enum Motion {
     Up,
     First,
     Last,
-    /// Half a page down.
+    /// Move the cursor or the scroll position down by half a page.
     HalfDown,
     /// Half a page up.
     HalfUp,
@@ -16,7 +16,7 @@ pub enum Motion {
     PageUp,
 }
 
-/// A command for the rows or text on screen.
+/// A keyboard command that acts on the rows or the text on screen, such as moving the cursor or sorting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RowCommand {
     /// Move the cursor or scroll.
@@ -59,7 +59,7 @@ pub enum AppCommand {
     Help,
     CommandLine,
     Filter,
-    /// Show new rows and sort again.
+    /// Refreshes the visible list, so that new rows appear and all rows are sorted again.
     Resort,
     Pause,
     /// Copy the selected record's key, or the page's text, to the clipboard.
@@ -78,13 +78,13 @@ pub enum AppCommand {
     Reconnect,
     /// Open the action menu.
     Actions,
-    /// Explain why nothing can be deleted.
+    /// Opens the dialog that explains why the console never deletes a record.
     NoDelete,
     /// Complete the word that is being typed.
     Complete,
 }
 
-/// A command for the plan dialog.
+/// A keyboard command for the dialog in which a plan is reviewed, confirmed or approved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum PlanDialogCommand {
     NextField,
@@ -92,12 +92,12 @@ pub enum PlanDialogCommand {
     PreviousField,
     /// Make a new plan for the same record.
     Again,
-    /// Check the audit log again for an unknown outcome.
+    /// Reads the audit log again to find out how an action with an unknown outcome ended.
     ReadBack,
     /// Approve the request on screen.
     Approve,
     Refuse,
-    /// Withdraw one's own approval request.
+    /// Withdraws an approval request that this operator made.
     TakeBack,
     /// Continue without approval, during an incident.
     BreakGlass,
@@ -113,14 +113,14 @@ pub enum ReplayCommand {
     NextChange,
     Faster,
     Slower,
-    /// Restart from the beginning.
+    /// Restart the playback of the recording from its beginning.
     Restart,
 }
 
 /// A command for a support case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum SupportCaseCommand {
-    /// Show whether the record's customer was charged twice.
+    /// Shows the verdict on whether the customer of the payment was charged twice.
     Verdict,
     /// Copy a summary of the support case for engineering.
     Facts,
@@ -128,7 +128,7 @@ pub enum SupportCaseCommand {
     Language,
     /// List other support cases with the same cause, or switch that list's time window.
     Others,
-    /// Export to files.
+    /// Exports what the screen shows, such as a support case or a list, to files.
     Export,
     /// Write the list of charges to refund to a file.
     Refunds,
@@ -137,18 +137,18 @@ pub enum SupportCaseCommand {
 /// The command of a key binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Command {
-    /// Go to the screen whose digit was pressed.
+    /// Switch to the tab whose number key was pressed.
     Go,
     /// A command for a support case.
     Ticket(SupportCaseCommand),
-    /// A command for rows or text.
+    /// A command for the rows or text on screen, such as scrolling or sorting.
     Row(RowCommand),
     /// A command for the console.
     App(AppCommand),
     Guard(PlanDialogCommand),
     /// A command for the playback of a recording.
     Replay(ReplayCommand),
-    /// Open the plan of an action. This command is bound only in the action menus and on the card that explains why
-    /// nothing can be deleted.
-    Ask(Request),
+    /// Opens the dialog with the plan of an action. This command has a key only in the action menus and in the dialog
+    /// that explains why nothing can be deleted.
+    Ask(RequestedAction),
 }

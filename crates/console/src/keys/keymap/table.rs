@@ -2,13 +2,13 @@
 
 use super::super::key::{Chord, Key};
 use super::{
-    AppCommand, Binding, Command, Motion, PlanDialogCommand, ReplayCommand, RowCommand, Scope,
-    SupportCaseCommand,
+    AppCommand, Binding, Command, KeyBindingScope, Motion, PlanDialogCommand, ReplayCommand,
+    RowCommand, SupportCaseCommand,
 };
-use guard::action::Request;
+use guard::action::RequestedAction;
 
 const fn key_binding(
-    scope: Scope,
+    scope: KeyBindingScope,
     chords: &'static [Chord],
     command: Command,
     says: &'static str,
@@ -37,10 +37,10 @@ const fn ctrl_key(c: char) -> Chord {
 
 use AppCommand as App;
 use Command as Do;
+use KeyBindingScope as S;
 use PlanDialogCommand as Guard;
 use ReplayCommand as Play;
 use RowCommand as Row;
-use Scope as S;
 use SupportCaseCommand as Ticket;
 
 /// All key bindings, one per line so that they read as a table.
@@ -107,18 +107,18 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::Ticket, &[named_key(Key::Esc)], Do::Row(Row::Back), "Back", Some((7, "back"))),
     key_binding(S::Lost, &[char_key('r')], Do::App(App::Reconnect), "Reconnect to the database now", Some((1, "reconnect now"))),
     key_binding(S::Menu, &[named_key(Key::Enter)], Do::Row(Row::Enter), "Show the plan of the action under the cursor", Some((0, "plan"))),
-    key_binding(S::Menu, &[char_key('l')], Do::Ask(Request::LookUp), "Look up: ask the provider what happened; charges nothing", Some((1, "look up"))),
-    key_binding(S::Menu, &[char_key('r')], Do::Ask(Request::Resume), "Resume: mark as paid, mark as failed, or let the service retry", Some((2, "resume"))),
-    key_binding(S::Menu, &[char_key('o')], Do::Ask(Request::Hold), "Hold: block other operators while you investigate", Some((3, "hold"))),
-    key_binding(S::Menu, &[char_key('u')], Do::Ask(Request::Release), "Release a hold", Some((4, "release"))),
-    key_binding(S::Menu, &[char_key('w')], Do::Ask(Request::Withdraw), "Withdraw a retry request that your service has not claimed yet", None),
-    key_binding(S::Menu, &[char_key('n')], Do::Ask(Request::Note), "Add a note, visible to everyone on this record", Some((5, "note"))),
-    key_binding(S::Menu, &[char_key('h')], Do::Ask(Request::Escalate), "Escalate the record to a colleague, with a note on what you saw", Some((6, "escalate"))),
+    key_binding(S::Menu, &[char_key('l')], Do::Ask(RequestedAction::LookUp), "Look up: ask the provider what happened; charges nothing", Some((1, "look up"))),
+    key_binding(S::Menu, &[char_key('r')], Do::Ask(RequestedAction::Resume), "Resume: mark as paid, mark as failed, or let the service retry", Some((2, "resume"))),
+    key_binding(S::Menu, &[char_key('o')], Do::Ask(RequestedAction::Hold), "Hold: block other operators while you investigate", Some((3, "hold"))),
+    key_binding(S::Menu, &[char_key('u')], Do::Ask(RequestedAction::Release), "Release a hold", Some((4, "release"))),
+    key_binding(S::Menu, &[char_key('w')], Do::Ask(RequestedAction::Withdraw), "Withdraw a retry request that your service has not claimed yet", None),
+    key_binding(S::Menu, &[char_key('n')], Do::Ask(RequestedAction::Note), "Add a note, visible to everyone on this record", Some((5, "note"))),
+    key_binding(S::Menu, &[char_key('h')], Do::Ask(RequestedAction::Escalate), "Escalate the record to a colleague, with a note on what you saw", Some((6, "escalate"))),
     key_binding(S::Menu, &[named_key(Key::Delete), char_key('D'), char_key('x'), ctrl_key('k')], Do::App(App::NoDelete), "Explain why nothing can be deleted", None),
     key_binding(S::Menu, &[named_key(Key::Esc), char_key('q'), ctrl_key('c')], Do::Row(Row::Back), "Close the menu. Nothing was sent", Some((9, "close"))),
     key_binding(S::Marked, &[named_key(Key::Enter)], Do::Row(Row::Enter), "Show the plan of the action under the cursor", Some((0, "plan"))),
-    key_binding(S::Marked, &[char_key('l')], Do::Ask(Request::LookUp), "Look up the marked records; charges nothing", Some((1, "look up all"))),
-    key_binding(S::Marked, &[char_key('r')], Do::Ask(Request::Resume), "Resume the marked payments that were charged or declined, with one plan", Some((2, "resume"))),
+    key_binding(S::Marked, &[char_key('l')], Do::Ask(RequestedAction::LookUp), "Look up the marked records; charges nothing", Some((1, "look up all"))),
+    key_binding(S::Marked, &[char_key('r')], Do::Ask(RequestedAction::Resume), "Resume the marked payments that were charged or declined, with one plan", Some((2, "resume"))),
     key_binding(S::Marked, &[char_key('U')], Do::Row(Row::Unmark), "Clear all marks", Some((3, "unmark all"))),
     key_binding(S::Marked, &[named_key(Key::Delete), char_key('D'), char_key('x'), ctrl_key('k')], Do::App(App::NoDelete), "Explain why nothing can be deleted", None),
     key_binding(S::Marked, &[named_key(Key::Esc), char_key('q'), ctrl_key('c')], Do::Row(Row::Back), "Close the menu. Nothing was sent", Some((9, "close"))),
@@ -169,10 +169,10 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::Acknowledge, &[named_key(Key::Enter)], Do::Row(Row::Enter), "Go to the next field; in the last field, save the acknowledgement to the audit log", Some((1, "next field, then log it"))),
     key_binding(S::Acknowledge, &[named_key(Key::Tab), named_key(Key::BackTab), named_key(Key::Down), named_key(Key::Up)], Do::Guard(Guard::NextField), "Switch to the other field", Some((2, "other field"))),
     key_binding(S::Acknowledge, &[named_key(Key::Esc), ctrl_key('c')], Do::Row(Row::Back), "Cancel. Nothing was sent", Some((3, "cancel (nothing was sent)"))),
-    key_binding(S::NoDelete, &[char_key('l')], Do::Ask(Request::LookUp), "Look up instead", Some((1, "look up"))),
-    key_binding(S::NoDelete, &[char_key('r')], Do::Ask(Request::Resume), "Resume instead", Some((2, "resume"))),
-    key_binding(S::NoDelete, &[char_key('n')], Do::Ask(Request::Note), "Add a note instead", Some((3, "note"))),
-    key_binding(S::NoDelete, &[char_key('h')], Do::Ask(Request::Escalate), "Escalate instead", Some((4, "escalate"))),
+    key_binding(S::NoDelete, &[char_key('l')], Do::Ask(RequestedAction::LookUp), "Look up instead", Some((1, "look up"))),
+    key_binding(S::NoDelete, &[char_key('r')], Do::Ask(RequestedAction::Resume), "Resume instead", Some((2, "resume"))),
+    key_binding(S::NoDelete, &[char_key('n')], Do::Ask(RequestedAction::Note), "Add a note instead", Some((3, "note"))),
+    key_binding(S::NoDelete, &[char_key('h')], Do::Ask(RequestedAction::Escalate), "Escalate instead", Some((4, "escalate"))),
     key_binding(S::NoDelete, &[char_key('y')], Do::App(App::Copy), "Copy this text", Some((6, "copy"))),
     key_binding(S::NoDelete, &[named_key(Key::Esc), char_key('q'), ctrl_key('c')], Do::Row(Row::Back), "Go back; nothing was changed", Some((5, "back"))),
     key_binding(S::Reader, &[char_key('/')], Do::App(App::Filter), "Search: show only the lines that contain a text", Some((2, "search"))),

@@ -1,14 +1,14 @@
 //! The table of charges as the customer sees them, each beside its status in our database.
 
-use crate::ui::{Line, Role};
-use payments::evidence::{Class, DisputeState, RefundState};
+use crate::ui::{Line, StyleRole};
+use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
 use payments::ids::PaymentId;
 use payments::money::Money;
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use payments::time::Instant;
-use triage::case::{Case, Charge, PaymentRow, money_if_known};
-use triage::zone::{ShopZone, shop_local_time};
+use triage::case::{Charge, PaymentRow, SupportCase, money_if_known};
+use triage::zone::{ShopTimeZone, shop_local_time};
 
 /// The maximum number of charges shown. A support case may have hundreds.
 const MAX_CHARGE_ROWS: usize = 20;
@@ -16,7 +16,7 @@ const MAX_CHARGE_ROWS: usize = 20;
 const UNATTRIBUTED_CHARGE_LABEL: &str = "unattributed";
 
 /// Returns the table of the support case's charges, with a warning if the provider's charges are not known.
-pub fn charge_table_lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
+pub fn charge_table_lines(case: &SupportCase, width: usize, charset: Charset) -> Vec<Line> {
     let widest = case
         .charges
         .iter()
@@ -36,7 +36,7 @@ pub fn charge_table_lines(case: &Case, width: usize, charset: Charset) -> Vec<Li
         ours,
         width.saturating_sub(widest + ours + 41).max(6),
     ];
-    let row = |cells: [&str; 5], role: Role, keep: EndKeptOnTruncation| {
+    let row = |cells: [&str; 5], role: StyleRole, keep: EndKeptOnTruncation| {
         let cells = cells.into_iter().zip(widths).zip([
             EndKeptOnTruncation::Start,
             EndKeptOnTruncation::Start,
@@ -62,12 +62,12 @@ pub fn charge_table_lines(case: &Case, width: usize, charset: Charset) -> Vec<Li
     );
     let mut lines = vec![row(
         ["CUSTOMER SEES", &when, "STATUS", "OUR STATUS", "PROVIDER"],
-        Role::Heading,
+        StyleRole::Heading,
         EndKeptOnTruncation::Start,
     )];
     let Some(charges) = &case.charges else {
         lines.push(
-            Line::new(Role::Unknown, " ? NOT KNOWN  ")
+            Line::new(StyleRole::Unknown, " ? NOT KNOWN  ")
                 .append_plain("The provider was not asked or did not respond."),
         );
         for payment in case.payments.iter().flatten().take(MAX_CHARGE_ROWS) {
@@ -89,7 +89,7 @@ pub fn charge_table_lines(case: &Case, width: usize, charset: Charset) -> Vec<Li
                     &status,
                     reference,
                 ],
-                Role::Normal,
+                StyleRole::Normal,
                 EndKeptOnTruncation::End,
             ));
         }
@@ -131,7 +131,7 @@ pub fn charge_table_lines(case: &Case, width: usize, charset: Charset) -> Vec<Li
     }
     let more = (charges.len() + case.unattributed.len()).saturating_sub(MAX_CHARGE_ROWS);
     if more > 0 {
-        lines.push(Line::new(Role::Dim, format!("   … {more} more.")));
+        lines.push(Line::new(StyleRole::Dim, format!("   … {more} more.")));
     }
     lines
 }
@@ -141,7 +141,7 @@ fn format_optional_money(money: Option<Money>) -> String {
 }
 
 /// Formats the date and time, because the charges may be on different days.
-fn format_charge_time(at: Option<Instant>, zone: Option<&ShopZone>) -> String {
+fn format_charge_time(at: Option<Instant>, zone: Option<&ShopTimeZone>) -> String {
     at.map_or_else(
         || "NOT KNOWN".to_owned(),
         |at| {
@@ -154,42 +154,48 @@ fn format_charge_time(at: Option<Instant>, zone: Option<&ShopZone>) -> String {
 }
 
 /// Describes the state of a charge from the customer's point of view.
-fn describe_charge_state(charge: &Charge) -> (Role, String) {
+fn describe_charge_state(charge: &Charge) -> (StyleRole, String) {
     let refunded = charge.refunded.unwrap_or(0) > 0;
     let has_failed_refund = charge
         .refunds
         .iter()
         .any(|refund| refund.state == RefundState::Failed);
-    if let (Some(Class::Authorised), Some(expiry)) = (charge.class, charge.hold_expires_at) {
+    if let (Some(ChargeStatusClass::Authorised), Some(expiry)) =
+        (charge.class, charge.hold_expires_at)
+    {
         return (
-            Role::Caution,
+            StyleRole::Caution,
             expiry.format("hold to %m-%d %H:%MZ").to_string(),
         );
     }
     let (role, word) = match charge.class {
-        Some(Class::Succeeded) if refunded => (Role::Caution, "charged, part refunded"),
-        Some(Class::Succeeded) if has_failed_refund => (Role::Caution, "charged, refund failed"),
-        Some(Class::Succeeded) if charge.dispute == Some(DisputeState::Won) => {
-            (Role::Heading, "charged, dispute won")
+        Some(ChargeStatusClass::Succeeded) if refunded => {
+            (StyleRole::Caution, "charged, part refunded")
         }
-        Some(Class::Open) if charge.declined_because.is_some() => {
-            (Role::Dim, "declined, still open")
+        Some(ChargeStatusClass::Succeeded) if has_failed_refund => {
+            (StyleRole::Caution, "charged, refund failed")
         }
-        Some(Class::Succeeded) => (Role::Heading, "charged"),
-        Some(Class::Authorised) => (Role::Dim, "authorised, not charged"),
-        Some(Class::Pending) => (Role::Caution, "not final yet"),
-        Some(Class::Open) => (Role::Dim, "waiting for customer"),
-        Some(Class::Failed) => (Role::Dim, "declined, not charged"),
-        Some(Class::Reversed) => (Role::Dim, "refunded"),
-        Some(Class::Refunding) => (Role::Caution, "being refunded"),
-        Some(Class::Disputed) => (Role::Caution, "disputed with the bank"),
-        Some(Class::ChargedBack) => (Role::Dim, "charged back"),
-        Some(Class::Unrecognised) | None => (Role::Unknown, "NOT KNOWN"),
+        Some(ChargeStatusClass::Succeeded) if charge.dispute == Some(DisputeState::Won) => {
+            (StyleRole::Heading, "charged, dispute won")
+        }
+        Some(ChargeStatusClass::Open) if charge.declined_because.is_some() => {
+            (StyleRole::Dim, "declined, still open")
+        }
+        Some(ChargeStatusClass::Succeeded) => (StyleRole::Heading, "charged"),
+        Some(ChargeStatusClass::Authorised) => (StyleRole::Dim, "authorised, not charged"),
+        Some(ChargeStatusClass::Pending) => (StyleRole::Caution, "not final yet"),
+        Some(ChargeStatusClass::Open) => (StyleRole::Dim, "waiting for customer"),
+        Some(ChargeStatusClass::Failed) => (StyleRole::Dim, "declined, not charged"),
+        Some(ChargeStatusClass::Reversed) => (StyleRole::Dim, "refunded"),
+        Some(ChargeStatusClass::Refunding) => (StyleRole::Caution, "being refunded"),
+        Some(ChargeStatusClass::Disputed) => (StyleRole::Caution, "disputed with the bank"),
+        Some(ChargeStatusClass::ChargedBack) => (StyleRole::Dim, "charged back"),
+        Some(ChargeStatusClass::Unrecognised) | None => (StyleRole::Unknown, "NOT KNOWN"),
     };
     (role, word.to_owned())
 }
 
-fn charge_status_in_our_database(case: &Case, charge: &Charge) -> String {
+fn charge_status_in_our_database(case: &SupportCase, charge: &Charge) -> String {
     let Some(payments) = &case.payments else {
         return "NOT KNOWN".to_owned();
     };

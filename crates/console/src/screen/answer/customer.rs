@@ -1,18 +1,18 @@
 //! The table of all payments of the ticket's customer.
 
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, customer_payment_table_rows};
-use triage::case::Case;
+use triage::case::SupportCase;
 
 const COLUMN_WIDTHS: [usize; 4] = [20, 15, 16, 18];
 
 /// Returns the table of the customer's payments. It is empty if the customer has no payment outside this support case.
 pub fn customer_payment_lines(
     payments: Option<&Result<Vec<PaymentSearchMatch>, String>>,
-    case: &Case,
+    case: &SupportCase,
     charset: Charset,
 ) -> Vec<Line> {
     let payments = match payments {
@@ -20,7 +20,7 @@ pub fn customer_payment_lines(
         Some(Err(why)) => return vec![data_unavailable_line("the customer's other payments", why)],
         Some(Ok(_)) | None => return Vec::new(),
     };
-    let row = |cells: [&str; 4], role: Role| {
+    let row = |cells: [&str; 4], role: StyleRole| {
         let cells = cells.into_iter().zip(COLUMN_WIDTHS);
         cells.fold(Line::plain(" "), |line, (text, width)| {
             line.append_plain("  ").append_styled(
@@ -42,19 +42,22 @@ pub fn customer_payment_lines(
     };
     let mut lines = vec![
         Line::empty(),
-        Line::new(Role::Heading, title),
-        row(["ORDER", "AMOUNT", "WHEN", "OUR STATUS"], Role::Heading),
+        Line::new(StyleRole::Heading, title),
+        row(
+            ["ORDER", "AMOUNT", "WHEN", "OUR STATUS"],
+            StyleRole::Heading,
+        ),
     ];
     let rows = customer_payment_table_rows(payments, case.zone.as_ref());
     lines.extend(
         rows.iter()
-            .map(|cells| row(cells.each_ref().map(String::as_str), Role::Normal)),
+            .map(|cells| row(cells.each_ref().map(String::as_str), StyleRole::Normal)),
     );
     lines
 }
 
 /// Counts the customer's payments that are not part of the support case.
-pub fn count_other_customer_payments(payments: &[PaymentSearchMatch], case: &Case) -> usize {
+pub fn count_other_customer_payments(payments: &[PaymentSearchMatch], case: &SupportCase) -> usize {
     let own = case.idempotency_keys();
     payments.iter().filter(|one| !own.contains(&one.id)).count()
 }

@@ -7,7 +7,7 @@ use payments::mask::SensitiveDataMasker;
 use payments::text::safe_text;
 use payments::time::{Instant, Now};
 use triage::lanes::CaseTimeline;
-use triage::page::build_support_answer_page;
+use triage::page::build_support_verdict_page;
 use triage::page::svg::render_timeline_svg;
 use triage::reply::{self, ReplyLanguage};
 use triage::verdict::decide_support_case_verdict;
@@ -43,7 +43,8 @@ pub fn on_call_message(
     text.lines().map(safe_text).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns the files that export a support case: the evidence, the answer and the timeline.
+/// Returns the export files of a support case: its evidence as JSON, its verdict page as Markdown and its timeline as
+/// SVG.
 pub fn support_case_export_files(
     answered: &SupportCaseWithVerdict,
     language: &ReplyLanguage,
@@ -68,7 +69,7 @@ pub fn support_case_export_files(
         ),
         file(
             "md",
-            build_support_answer_page(&masked, &triage, language, &reopen_case_command(answered))
+            build_support_verdict_page(&masked, &triage, language, &reopen_case_command(answered))
                 .to_markdown(),
         ),
         file(
@@ -105,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_in_its_folder() {
+    fn sanitized_file_name_cannot_escape_its_folder() {
         assert_eq!(sanitize_file_name("../../etc/passwd"), "______etc_passwd");
         assert_eq!(sanitize_file_name("-rf ~"), "rf__");
         assert_eq!(sanitize_file_name("\u{202e}\u{1b}[2J"), "___2J");

@@ -6,8 +6,8 @@ use crate::world::ConsoleData;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::time::Instant;
-use triage::case::Case;
-use triage::inquiry::{self, KeyRecordAndLookups, TicketProviderLookups};
+use triage::case::SupportCase;
+use triage::inquiry::{self, IdempotencyKeyEvidence, TicketProviderLookups};
 use triage::lanes::CaseTimeline;
 use triage::verdict::SupportCaseVerdict;
 
@@ -16,10 +16,10 @@ use triage::verdict::SupportCaseVerdict;
 pub struct SupportCaseWithVerdict {
     pub id: RecordId,
     /// The support case as it was read from the database. `read_at` is the database's time of that read.
-    pub read: Case,
+    pub read: SupportCase,
     pub read_at: Instant,
     /// The support case, including the provider look-ups of this session.
-    pub case: Case,
+    pub case: SupportCase,
     pub triage: SupportCaseVerdict,
     pub lanes: CaseTimeline,
 }
@@ -28,7 +28,7 @@ impl SupportCaseWithVerdict {
     pub fn new(
         world: &ConsoleData,
         id: RecordId,
-        read: Case,
+        read: SupportCase,
         read_at: Instant,
         look_up: Option<&TicketProviderLookups>,
     ) -> Self {
@@ -38,10 +38,10 @@ impl SupportCaseWithVerdict {
             .iter()
             .map(|id| lookups_for_record(world, id, look_up))
             .collect();
-        let keys: Vec<KeyRecordAndLookups<'_>> = ids
+        let keys: Vec<IdempotencyKeyEvidence<'_>> = ids
             .iter()
             .zip(&evidence)
-            .map(|(id, evidence)| KeyRecordAndLookups {
+            .map(|(id, evidence)| IdempotencyKeyEvidence {
                 id,
                 detail: world.records.get(id).map(|facts| &facts.detail),
                 evidence,

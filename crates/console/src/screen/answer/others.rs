@@ -6,12 +6,12 @@ use std::collections::HashSet;
 use ratatui::layout::Rect;
 
 use crate::effect::{Effect, SupportScreenRequest};
-use crate::list::{FreezeRowOrder, ListState};
+use crate::list::{KeepRowsInPlace, ListState};
 use crate::out::UiRequests;
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::team::ConsoleUserRole;
 use monitor::store_error::StoreError;
@@ -23,7 +23,7 @@ use payments::time::format_timestamp;
 use payments::time::{Instant, Now, Seconds};
 use triage::case::is_keyless_payment_id;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
-use triage::verdict::Cause;
+use triage::verdict::DoubleChargeCause;
 
 /// The time windows that the list of similar support cases alternates between.
 const SIMILAR_CASE_TIME_WINDOWS: [(Seconds, &str); 2] = [
@@ -34,8 +34,9 @@ const SIMILAR_CASE_TIME_WINDOWS: [(Seconds, &str); 2] = [
 /// The list of other support cases with the same cause, and its loading state.
 #[derive(Debug, Clone)]
 pub struct SimilarCaseList {
-    cause: Cause,
-    /// The two time windows with their labels. The one that is shown comes first.
+    cause: DoubleChargeCause,
+    /// The two time windows in which similar cases can be listed, each with its label. The window that is currently
+    /// shown comes first.
     windows: [(Seconds, &'static str); 2],
     since: Instant,
     found: Option<Result<Vec<AffectedPurchase>, String>>,
@@ -55,8 +56,13 @@ fn similar_case_id(other: &AffectedPurchase) -> SimilarCaseId {
 }
 
 impl SimilarCaseList {
-    /// Creates the list for a cause, with the time window that follows the one in `before`.
-    pub fn with_next_time_window(before: Option<&Self>, cause: Cause, at: Instant) -> Self {
+    /// Creates the list of support cases that have this cause. If `before` holds the previous list, the new list
+    /// switches to the other of the two time windows.
+    pub fn with_next_time_window(
+        before: Option<&Self>,
+        cause: DoubleChargeCause,
+        at: Instant,
+    ) -> Self {
         let windows = before.map_or(SIMILAR_CASE_TIME_WINDOWS, |before| {
             [before.windows[1], before.windows[0]]
         });
@@ -69,11 +75,12 @@ impl SimilarCaseList {
         }
     }
 
-    pub fn search_effect(&self) -> Effect {
+    pub fn search_similar_cases_effect(&self) -> Effect {
         Effect::Ticket(SupportScreenRequest::Others(self.cause, self.since))
     }
 
-    /// Requests the file of charges to refund, for the listed support cases and for the record `asked`.
+    /// Requests the export of the charges to refund. It covers the listed support cases and `asked`, the payment record
+    /// that the operator opened.
     pub fn request_refund_sheet(&self, asked: &RecordId, now: Now) -> UiRequests {
         let message = format!(
             "Looking up every case of the last {}. Keep the console open until a notice \
@@ -85,10 +92,11 @@ impl SimilarCaseList {
         )])
     }
 
-    /// Stores the similar support cases that were found, if they belong to the latest search.
+    /// Stores the affected purchases that a search found, unless the list has since switched to another cause or start
+    /// time.
     pub fn store_search_result(
         &mut self,
-        cause: Cause,
+        cause: DoubleChargeCause,
         since: Instant,
         found: Result<Vec<AffectedPurchase>, StoreError>,
     ) {
@@ -102,7 +110,7 @@ impl SimilarCaseList {
                 .map(similar_case_id)
                 .filter(|id| seen.insert(id.clone()))
                 .collect();
-            self.list.sync_rows(ids, FreezeRowOrder::No);
+            self.list.sync_rows(ids, KeepRowsInPlace::No);
         }
         self.found = Some(found.map_err(|why| why.to_string()));
     }
@@ -151,7 +159,7 @@ impl SimilarCaseList {
             .join("\n")
     }
 
-    pub fn export_sheet(&self) -> ExportSheet {
+    pub fn to_export_sheet(&self) -> ExportSheet {
         let row = |other: AffectedPurchase| {
             let (scope, key) = other.id.map(|id| (id.scope, id.key)).unzip();
             let ids = [
@@ -207,11 +215,11 @@ impl SimilarCaseList {
 
     pub fn draw_case_list(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let mut lines = vec![
-            Line::new(Role::Heading, " WHO ELSE?  ")
+            Line::new(StyleRole::Heading, " WHO ELSE?  ")
                 .append_plain(format!("{}.", self.cause.description())),
         ];
         match &self.found {
-            None => lines.push(Line::new(Role::Info, " i searching…")),
+            None => lines.push(Line::new(StyleRole::Info, " i searching…")),
             Some(Err(why)) => lines.push(data_unavailable_line("who else is affected", why)),
             Some(Ok(_)) => lines.push(
                 Line::plain(format!(
@@ -219,7 +227,7 @@ impl SimilarCaseList {
                     self.case_count_text(),
                     self.windows[0].1
                 ))
-                .append_styled(Role::Heading, self.amount_at_risk_text())
+                .append_styled(StyleRole::Heading, self.amount_at_risk_text())
                 .append_plain("."),
             ),
         }
@@ -230,7 +238,7 @@ impl SimilarCaseList {
         lines.push(
             keys.into_iter()
                 .fold(Line::plain(" "), |line, (key, does)| {
-                    line.append_styled(Role::Key, key)
+                    line.append_styled(StyleRole::Key, key)
                         .append_plain(format!(" {does}   "))
                 }),
         );
@@ -248,10 +256,10 @@ impl SimilarCaseList {
                 .loaded_cases()
                 .iter()
                 .find(|other| similar_case_id(other) == *id)?;
-            let dash = || rows::styled_span(Role::Normal, "-");
+            let dash = || rows::styled_span(StyleRole::Normal, "-");
             let cells = cells.iter().map(|cell| cell(other).unwrap_or_else(dash));
             Some(
-                [rows::styled_span(Role::Normal, "")]
+                [rows::styled_span(StyleRole::Normal, "")]
                     .into_iter()
                     .chain(cells)
                     .collect(),
@@ -262,19 +270,23 @@ impl SimilarCaseList {
     }
 }
 
-/// Returns one cell of a row. A column is left out if no row has a cell in it.
+/// A function that builds one cell of a row in the list of similar cases. A column is left out if no row has a cell in
+/// it.
 type CellBuilder = fn(&AffectedPurchase) -> Option<Span>;
 
 const SIMILAR_CASE_COLUMNS: [(Column, CellBuilder); 6] = [
     (Column::for_text("WHEN (UTC)", 20, 1), |other| {
-        Some(rows::styled_span(Role::Normal, format_timestamp(other.at)))
+        Some(rows::styled_span(
+            StyleRole::Normal,
+            format_timestamp(other.at),
+        ))
     }),
     (Column::for_ids("SCOPE", 8, 0).with_max_width(16), |other| {
         let id = other
             .id
             .as_ref()
             .filter(|_| !is_identified_by_order_number(other))?;
-        Some(rows::styled_span(Role::Normal, id.scope.as_str()))
+        Some(rows::styled_span(StyleRole::Normal, id.scope.as_str()))
     }),
     (
         Column::for_ids("ORDER", 10, 0).with_max_width(24),
@@ -287,22 +299,23 @@ const SIMILAR_CASE_COLUMNS: [(Column, CellBuilder); 6] = [
         Column::for_numbers("AT RISK", 12, 0).with_max_width(16),
         |other| {
             Some(match &other.at_risk {
-                Some(money) => rows::styled_span(Role::Normal, money.to_string()),
-                None => rows::styled_span(Role::Unknown, "NOT KNOWN"),
+                Some(money) => rows::styled_span(StyleRole::Normal, money.to_string()),
+                None => rows::styled_span(StyleRole::Unknown, "NOT KNOWN"),
             })
         },
     ),
     (Column::for_ids("KEY", 10, 3).with_max_width(24), |other| {
         (!is_identified_by_order_number(other))
-            .then(|| rows::styled_span(Role::Normal, key_or_provider_id(other)))
+            .then(|| rows::styled_span(StyleRole::Normal, key_or_provider_id(other)))
     }),
     (
         Column::for_text("EVIDENCE", 16, 2).with_max_width(60),
-        |other| Some(rows::styled_span(Role::Normal, other.what.clone())),
+        |other| Some(rows::styled_span(StyleRole::Normal, other.what.clone())),
     ),
 ];
 
-/// Whether a purchase is shown by its order number, because it has one and its key is only a row id.
+/// Whether a purchase is shown by its order number. That is so if it has an order number, and its payment's row id
+/// stands in for a missing idempotency key.
 fn is_identified_by_order_number(other: &AffectedPurchase) -> bool {
     other.order_code.is_some() && other.id.as_ref().is_some_and(is_keyless_payment_id)
 }

@@ -5,14 +5,14 @@ use super::{SupportLookUpState, SupportVerdictPageState, charges, customer, labe
 use crate::screen::ticket::weak_match_warning;
 use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::team::ConsoleUserRole;
 use crate::world::{ConsoleData, WriteMode};
 use payments::time::format_time_of_day;
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::reply;
 use triage::sequence::SequenceDiagram;
-use triage::verdict::{Cause, Confidence};
+use triage::verdict::{Confidence, DoubleChargeCause};
 
 /// Returns the lines of the support verdict page, top to bottom. Everything down to the customer reply fits on 80x24.
 pub fn support_verdict_page_lines(
@@ -24,10 +24,11 @@ pub fn support_verdict_page_lines(
     let (case, charset) = (&answered.case, world.setup.look.charset());
     let mut lines = Vec::from_iter(page.search.weakness.map(weak_match_warning));
     let unused = page.search.unused.iter();
-    lines.extend(unused.map(|sentence| Line::new(Role::Caution, format!(" ! {sentence}"))));
+    lines.extend(unused.map(|sentence| Line::new(StyleRole::Caution, format!(" ! {sentence}"))));
     if matches!(page.look_up, SupportLookUpState::Running) {
         lines.push(
-            Line::new(Role::Heading, " ANSWER  ").append_styled(Role::Info, "Asking the provider…"),
+            Line::new(StyleRole::Heading, " ANSWER  ")
+                .append_styled(StyleRole::Info, "Asking the provider…"),
         );
         lines.extend(order_and_customer_line(page, answered));
         return lines;
@@ -73,30 +74,32 @@ pub fn support_verdict_page_lines(
     lines.push(Line::empty());
     let read = format!(" Read at {}.", format_time_of_day(answered.read_at));
     lines.push(
-        Line::new(Role::Dim, read)
+        Line::new(StyleRole::Dim, read)
             .append_plain("  ")
-            .append_styled(Role::Key, "R")
+            .append_styled(StyleRole::Key, "R")
             .append_plain(" refreshes this page."),
     );
     lines
 }
 
-/// Returns the verdict, whom it is about, its cause and its confidence.
+/// Returns the header lines of a support case: the verdict, the order and customer, the cause, and the confidence.
 fn verdict_header_lines(
     page: &SupportVerdictPageState,
     answered: &SupportCaseWithVerdict,
 ) -> Vec<Line> {
     let triage = &answered.triage;
     let (role, message, means) = labels::verdict_headline(triage);
-    let note = triage.note.map_or(means, labels::charged_once_note_text);
+    let note = triage
+        .note
+        .map_or(means, labels::charged_once_detail_sentence);
     // A weak match must not look like an all-clear.
-    let role = if role == Role::Good && page.search.weakness.is_some() {
-        Role::Unknown
+    let role = if role == StyleRole::Good && page.search.weakness.is_some() {
+        StyleRole::Unknown
     } else {
         role
     };
     let mut lines = vec![
-        Line::new(Role::Heading, " ANSWER ")
+        Line::new(StyleRole::Heading, " ANSWER ")
             .append_styled(role.badge_variant(), format!(" {message} "))
             .append_plain(format!(" {note}")),
     ];
@@ -104,21 +107,23 @@ fn verdict_header_lines(
     if !triage.too_much.is_empty() {
         lines.push(
             Line::plain("         overcharged by: ")
-                .append_styled(Role::Critical, triage.too_much.to_string()),
+                .append_styled(StyleRole::Critical, triage.too_much.to_string()),
         );
     }
-    let cause = triage.cause.filter(|cause| *cause != Cause::Unknown);
+    let cause = triage
+        .cause
+        .filter(|cause| *cause != DoubleChargeCause::Unknown);
     let cause = cause.map(|cause| format!("{}.", cause.description()));
     let reason = triage
         .because
         .first()
-        .filter(|_| labels::needs_escalation_reason(triage));
+        .filter(|_| labels::must_show_escalation_reason(triage));
     let why = cause.or(reason.map(|why| strip_payment_row_ids(why, &answered.case)));
-    lines.extend(why.map(|why| Line::new(Role::Heading, " WHY     ").append_plain(why)));
+    lines.extend(why.map(|why| Line::new(StyleRole::Heading, " WHY     ").append_plain(why)));
     if page.search.weakness.is_none() {
         let (role, sure, rests) = labels::describe_confidence(triage.confidence);
         lines.push(
-            Line::new(Role::Heading, " SURE?   ")
+            Line::new(StyleRole::Heading, " SURE?   ")
                 .append_styled(role, sure)
                 .append_plain(format!(": {rests}")),
         );
@@ -126,13 +131,13 @@ fn verdict_header_lines(
     lines
 }
 
-/// Names the order and its customer, and says if they have other payments.
+/// Returns the line that names the order and its customer, and says how many other payments that customer has.
 fn order_and_customer_line(
     page: &SupportVerdictPageState,
     answered: &SupportCaseWithVerdict,
 ) -> Option<Line> {
-    let mut line =
-        Line::new(Role::Heading, " ORDER   ").append_plain(answered.triage.format_order_numbers()?);
+    let mut line = Line::new(StyleRole::Heading, " ORDER   ")
+        .append_plain(answered.triage.format_order_numbers()?);
     let Some(Ok(payments)) = &page.customer else {
         return Some(line);
     };
@@ -140,13 +145,13 @@ fn order_and_customer_line(
         .first()
         .and_then(|one| one.names.customer_email_or_id())
     {
-        line.push(Role::Normal, format!(" of {name}"));
+        line.push(StyleRole::Normal, format!(" of {name}"));
     }
     match customer::count_other_customer_payments(payments, &answered.case) {
         0 => {}
-        1 => line.push(Role::Caution, ", who has 1 other payment (below)"),
+        1 => line.push(StyleRole::Caution, ", who has 1 other payment (below)"),
         count => line.push(
-            Role::Caution,
+            StyleRole::Caution,
             format!(", who has {count} other payments (below)"),
         ),
     }
@@ -171,9 +176,9 @@ fn support_next_action_line(
         Some(_) => labels::ASK_FOR_ORDER_NUMBER_HINT,
         None => labels::next(answered.triage.next, resuming),
     };
-    let roles = [Role::Normal, Role::Key].into_iter().cycle();
+    let roles = [StyleRole::Normal, StyleRole::Key].into_iter().cycle();
     pieces.iter().zip(roles).fold(
-        Line::new(Role::Heading, " NEXT    "),
+        Line::new(StyleRole::Heading, " NEXT    "),
         |line, (piece, role)| line.append_styled(role, *piece),
     )
 }
@@ -191,11 +196,11 @@ fn customer_reply_lines(
     let reply = reply::customer_reply_text(&answered.case, &answered.triage, language);
     [
         Line::empty(),
-        Line::new(Role::Heading, " TELL THE CUSTOMER")
+        Line::new(StyleRole::Heading, " TELL THE CUSTOMER")
             .append_plain(format!(" ({})  ", language.name))
-            .append_styled(Role::Key, "y")
+            .append_styled(StyleRole::Key, "y")
             .append_plain(" copies it, ")
-            .append_styled(Role::Key, "t")
+            .append_styled(StyleRole::Key, "t")
             .append_plain(format!(" {}", other.name)),
         Line::plain(format!("   {reply}")),
     ]
@@ -204,35 +209,36 @@ fn customer_reply_lines(
 fn verdict_evidence_lines(
     SupportCaseWithVerdict { case, triage, .. }: &SupportCaseWithVerdict,
 ) -> Vec<Line> {
-    let mut lines = vec![Line::empty(), Line::new(Role::Heading, " EVIDENCE")];
+    let mut lines = vec![Line::empty(), Line::new(StyleRole::Heading, " EVIDENCE")];
     let sentences = triage.story.iter().chain(&triage.because);
     lines.extend(
         sentences.map(|text| Line::plain(format!("   {}", strip_payment_row_ids(text, case)))),
     );
     if triage.because.is_empty() && triage.story.is_none() {
-        lines.push(Line::new(Role::Dim, "   none"));
+        lines.push(Line::new(StyleRole::Dim, "   none"));
     }
     // Sources that a certain answer did not need are no news.
     if triage.confidence != Confidence::High && !triage.missing.is_empty() {
-        lines.push(Line::new(Role::Heading, " MISSING INFORMATION"));
+        lines.push(Line::new(StyleRole::Heading, " MISSING INFORMATION"));
         let missing = triage.missing.iter();
         lines.extend(missing.map(|text| {
-            Line::new(Role::Unknown, " ? ").append_plain(strip_payment_row_ids(text, case))
+            Line::new(StyleRole::Unknown, " ? ").append_plain(strip_payment_row_ids(text, case))
         }));
     }
     lines
 }
 
 /// The ids of the payment rows whose order has a number.
-fn payment_row_ids(case: &Case) -> impl Iterator<Item = &str> {
+fn payment_row_ids(case: &SupportCase) -> impl Iterator<Item = &str> {
     let nearby = case.nearby.iter().map(|nearby| &nearby.payment);
     let rows = case.payments.iter().flatten().chain(nearby);
     rows.filter(|row| row.order_code.is_some())
         .filter_map(|row| Some(row.id.as_ref()?.as_str()))
 }
 
-/// Rewrites a sentence of the verdict without [`payment_row_ids`]. The text for on-call keeps them.
-fn strip_payment_row_ids(text: &str, case: &Case) -> String {
+/// Removes the [`payment_row_ids`] from a sentence of the support verdict. The message to the on-call engineer keeps
+/// these ids.
+fn strip_payment_row_ids(text: &str, case: &SupportCase) -> String {
     let mut ids: Vec<&str> = payment_row_ids(case).collect();
     // One id may begin with another.
     ids.sort_by_key(|id| std::cmp::Reverse(id.len()));

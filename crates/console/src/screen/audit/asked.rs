@@ -2,7 +2,7 @@
 
 use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
-use crate::ui::{Line, Role, Span};
+use crate::ui::{Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
 use guard::approval::{ApprovalRequest, ApprovalState};
@@ -66,15 +66,15 @@ pub fn approval_request_cells(
 ) -> Vec<Span> {
     let own = request.is_from_current_operator(&world.setup.context);
     let (sign, role) = match request.state {
-        ApprovalState::Waiting if !own => (" !", Role::Caution),
-        ApprovalState::Approved if own => (" !", Role::Caution),
-        ApprovalState::Waiting => (" i", Role::Info),
+        ApprovalState::Waiting if !own => (" !", StyleRole::Caution),
+        ApprovalState::Approved if own => (" !", StyleRole::Caution),
+        ApprovalState::Waiting => (" i", StyleRole::Info),
         ApprovalState::Approved
         | ApprovalState::Refused
         | ApprovalState::Withdrawn
         | ApprovalState::Expired
         | ApprovalState::Lapsed
-        | ApprovalState::Used => ("  ", Role::Normal),
+        | ApprovalState::Used => ("  ", StyleRole::Normal),
     };
     let until = match request.state {
         ApprovalState::Waiting => format_time_of_day(request.expires_at),
@@ -102,11 +102,11 @@ pub fn approval_request_cells(
     vec![
         styled_span(role, sign),
         styled_span(role, request.state.as_str()),
-        styled_span(Role::Normal, action),
-        styled_span(Role::Normal, payments),
-        styled_span(Role::Normal, money),
+        styled_span(StyleRole::Normal, action),
+        styled_span(StyleRole::Normal, payments),
+        styled_span(StyleRole::Normal, money),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             if own {
                 "you".to_owned()
             } else {
@@ -114,12 +114,12 @@ pub fn approval_request_cells(
             },
         ),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             format_duration(age(request.at, world.database_time_for_ages(now))),
         ),
-        styled_span(Role::Normal, until),
+        styled_span(StyleRole::Normal, until),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             request.ticket.clone().unwrap_or_else(|| "-".to_owned()),
         ),
     ]
@@ -128,10 +128,10 @@ pub fn approval_request_cells(
 /// Returns the details of the approval request under the cursor.
 pub fn approval_request_detail_lines(request: &ApprovalRequest) -> Vec<Line> {
     vec![
-        Line::new(Role::Dim, " state: ").append_plain(format!("{}.", request.outcome_text())),
-        Line::new(Role::Dim, " reason: ").append_plain(request.reason.clone()),
+        Line::new(StyleRole::Dim, " state: ").append_plain(format!("{}.", request.outcome_text())),
+        Line::new(StyleRole::Dim, " reason: ").append_plain(request.reason.clone()),
         Line::plain(" ")
-            .append_styled(Role::Key, "Enter")
+            .append_styled(StyleRole::Key, "Enter")
             .append_plain(if request.state == ApprovalState::Waiting {
                 " opens the request, to approve or refuse it."
             } else {

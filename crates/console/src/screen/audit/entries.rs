@@ -2,7 +2,7 @@
 
 use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
-use crate::ui::{Line, Role, Span};
+use crate::ui::{Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
 use guard::log::LogEntry;
@@ -34,18 +34,18 @@ pub fn find_log_entry(world: &ConsoleData, id: LogId) -> Option<&LogEntry> {
 }
 
 /// Returns the severity marker and style for the result of an audit log entry.
-fn log_result_marker_and_style(entry: &LogEntry) -> (&'static str, Role) {
+fn log_result_marker_and_style(entry: &LogEntry) -> (&'static str, StyleRole) {
     if entry
         .detail
         .as_ref()
         .is_some_and(|detail| detail.starts_with(BREAK_GLASS_PREFIX))
     {
-        return ("!!", Role::Critical);
+        return ("!!", StyleRole::Critical);
     }
     match (entry.result.as_deref(), entry.entry.as_str()) {
-        (Some("refused" | "conflict"), _) => (" !", Role::Caution),
-        (Some("unknown" | "not done"), _) | (None, "outcome") => (" ?", Role::Unknown),
-        (Some(_) | None, _) => ("  ", Role::Normal),
+        (Some("refused" | "conflict"), _) => (" !", StyleRole::Caution),
+        (Some("unknown" | "not done"), _) | (None, "outcome") => (" ?", StyleRole::Unknown),
+        (Some(_) | None, _) => ("  ", StyleRole::Normal),
     }
 }
 
@@ -70,21 +70,21 @@ fn log_entry_cells(entry: &LogEntry, action: &str, target: Option<String>) -> Ve
     let (sign, role) = log_result_marker_and_style(entry);
     vec![
         styled_span(role, sign),
-        styled_span(Role::Normal, entry.id.to_string()),
-        styled_span(Role::Normal, format_time_of_day(entry.at)),
+        styled_span(StyleRole::Normal, entry.id.to_string()),
+        styled_span(StyleRole::Normal, format_time_of_day(entry.at)),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             entry
                 .operator
                 .as_ref()
                 .map_or_else(|| entry.session_user.clone(), ToString::to_string),
         ),
-        styled_span(Role::Normal, entry.entry.clone()),
-        styled_span(Role::Normal, action),
-        styled_span(Role::Normal, target.unwrap_or_else(|| "-".to_owned())),
+        styled_span(StyleRole::Normal, entry.entry.clone()),
+        styled_span(StyleRole::Normal, action),
+        styled_span(StyleRole::Normal, target.unwrap_or_else(|| "-".to_owned())),
         styled_span(role, entry.result.clone().unwrap_or_else(|| "-".to_owned())),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             entry.ticket.clone().unwrap_or_else(|| "-".to_owned()),
         ),
     ]
@@ -95,15 +95,15 @@ pub fn log_entry_detail_lines(entry: &LogEntry) -> Vec<Line> {
     let (_, role) = log_result_marker_and_style(entry);
     let mut lines = Vec::new();
     if let Some(reason) = &entry.reason {
-        lines.push(Line::new(Role::Dim, " reason: ").append_plain(reason.clone()));
+        lines.push(Line::new(StyleRole::Dim, " reason: ").append_plain(reason.clone()));
     }
     if let Some(detail) = &entry.detail {
-        let role = if role == Role::Critical {
+        let role = if role == StyleRole::Critical {
             role
         } else {
-            Role::Normal
+            StyleRole::Normal
         };
-        lines.push(Line::new(Role::Dim, " detail: ").append_styled(role, detail.clone()));
+        lines.push(Line::new(StyleRole::Dim, " detail: ").append_styled(role, detail.clone()));
     }
     let plan = entry
         .plan_hash
@@ -113,7 +113,7 @@ pub fn log_entry_detail_lines(entry: &LogEntry) -> Vec<Line> {
         .intent
         .map_or_else(String::new, |i| format!(" · outcome of {i}"));
     lines.push(Line::new(
-        Role::Dim,
+        StyleRole::Dim,
         format!(
             " entry {} · plan {plan} · database user {}{answers}",
             entry.id, entry.session_user

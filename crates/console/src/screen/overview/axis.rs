@@ -74,8 +74,8 @@ impl TimeAxis {
         })
     }
 
-    /// Returns how many of the records had begun by the end of each of `parts` equal buckets. Records that began after
-    /// `read_to` were not listed.
+    /// Divides the time axis into `parts` equal buckets, and returns how many records had been created by the end of
+    /// each. A bucket that ends after `read_to` has no count, because later records were not listed.
     pub fn cumulative_record_counts(
         &self,
         records: &[&Record],
@@ -118,50 +118,62 @@ impl TimeAxis {
 mod tests {
     use super::*;
 
-    fn now() -> Instant {
+    fn fixed_test_time() -> Instant {
         chrono::DateTime::from_timestamp(1_800_000_000, 0).unwrap()
     }
 
     #[test]
-    fn the_axis_follows_the_age_of_the_incident() {
+    fn time_axis_length_grows_with_incident_age() {
         let length = |age| {
-            TimeAxis::for_incident(Some(Seconds(age).before(now())), now())
-                .length
-                .0
+            TimeAxis::for_incident(
+                Some(Seconds(age).before(fixed_test_time())),
+                fixed_test_time(),
+            )
+            .length
+            .0
         };
         assert_eq!(
             [37, 240, 2_400, 20_000, 900_000].map(length),
             [300, 900, 3_600, 86_400, 86_400]
         );
-        assert_eq!(TimeAxis::for_incident(None, now()).length.0, 300);
+        assert_eq!(
+            TimeAxis::for_incident(None, fixed_test_time()).length.0,
+            300
+        );
     }
 
     #[test]
-    fn a_moment_has_its_true_place() {
+    fn time_maps_to_its_bucket_on_the_axis() {
         let axis = TimeAxis {
-            to: now(),
+            to: fixed_test_time(),
             length: Seconds(300),
         };
-        assert_eq!(axis.bucket_index(now(), 60), Some(59));
-        assert_eq!(axis.bucket_index(Seconds(150).before(now()), 60), Some(30));
-        assert_eq!(axis.bucket_index(Seconds(301).before(now()), 60), None);
+        assert_eq!(axis.bucket_index(fixed_test_time(), 60), Some(59));
+        assert_eq!(
+            axis.bucket_index(Seconds(150).before(fixed_test_time()), 60),
+            Some(30)
+        );
+        assert_eq!(
+            axis.bucket_index(Seconds(301).before(fixed_test_time()), 60),
+            None
+        );
     }
 
     #[test]
     fn minutes_that_nobody_read_are_gaps() {
         let mut rates = ResponseCountsPerMinute::default();
         rates.add(
-            Seconds(60).before(now()),
+            Seconds(60).before(fixed_test_time()),
             ResponseCounts {
                 requests: 100,
                 conflict: 5,
                 ..ResponseCounts::default()
             },
-            now(),
+            fixed_test_time(),
         );
-        rates.known_since = Some(Seconds(60).before(now()));
+        rates.known_since = Some(Seconds(60).before(fixed_test_time()));
         let axis = TimeAxis {
-            to: now(),
+            to: fixed_test_time(),
             length: Seconds(300),
         };
         let seen = axis.response_counts_by_bucket(&rates, 5, |minute| minute.conflict);

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use super::axis::TimeAxis;
 use crate::ui::layout::split_top;
 use crate::ui::widgets::chart::{Chart, Y_AXIS_WIDTH};
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::cause;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
@@ -41,7 +41,7 @@ fn has_recent_409_responses(snapshot: &Snapshot) -> bool {
 pub fn draw_charts(
     world: &ConsoleData,
     snapshot: &Snapshot,
-    (axis, refused): (TimeAxis, Role),
+    (axis, refused): (TimeAxis, StyleRole),
     canvas: &mut Canvas<'_>,
     area: Rect,
 ) {
@@ -84,8 +84,8 @@ pub fn draw_charts(
             scale: |tenths| format!("{}.{}%", tenths / 10, tenths % 10),
         };
         lines.push(
-            Line::new(Role::Heading, "409 KEY IN USE")
-                .append_styled(Role::Dim, "   share of responses, by minute"),
+            Line::new(StyleRole::Heading, "409 KEY IN USE")
+                .append_styled(StyleRole::Dim, "   share of responses, by minute"),
         );
         lines.extend(chart.render_lines(usize::from(rows)));
     }
@@ -127,7 +127,7 @@ fn unresolved_payments_chart(
     let chart = Chart {
         values: &values,
         top: all.max(listed).max(4),
-        role: Role::Critical,
+        role: StyleRole::Critical,
         scale: |count| count.to_string(),
     };
     let title = if world.has_idempotency_table() && matches!(counted, [0, open] if open > 0) {
@@ -135,8 +135,9 @@ fn unresolved_payments_chart(
     } else {
         "STUCK PAYMENTS"
     };
-    let mut lines =
-        vec![Line::new(Role::Heading, title).append_styled(Role::Dim, "   by start time")];
+    let mut lines = vec![
+        Line::new(StyleRole::Heading, title).append_styled(StyleRole::Dim, "   by start time"),
+    ];
     lines.extend(chart.render_lines(rows));
     lines
 }
@@ -171,7 +172,10 @@ fn change_event_marker_line(marks: &[(usize, &ChangeEvent)], width: usize) -> Li
         }
         free = at.saturating_add(1);
     }
-    Line::new(Role::Info, format!("{:>Y_AXIS_WIDTH$}{}", "", row.concat()))
+    Line::new(
+        StyleRole::Info,
+        format!("{:>Y_AXIS_WIDTH$}{}", "", row.concat()),
+    )
 }
 
 fn change_event_legend_lines(marks: &[(usize, &ChangeEvent)], width: usize) -> Vec<Line> {
@@ -184,8 +188,8 @@ fn change_event_legend_lines(marks: &[(usize, &ChangeEvent)], width: usize) -> V
             } else {
                 format!("{} {}", change.kind, change.what)
             };
-            Line::new(Role::Info, format!("{number} "))
-                .append_styled(Role::Dim, format_time_of_day(change.at))
+            Line::new(StyleRole::Info, format!("{number} "))
+                .append_styled(StyleRole::Dim, format_time_of_day(change.at))
                 .append_plain(format!(" {words}"))
         });
     let cut = |line: Line| {
@@ -203,7 +207,7 @@ fn change_event_legend_lines(marks: &[(usize, &ChangeEvent)], width: usize) -> V
     message.filter_map(cut).collect()
 }
 
-/// The times under the axis: its start, its middle, and now.
+/// Returns the line of labels under a chart's time axis, which shows the start time, the middle time and "now".
 fn time_label_line(axis: TimeAxis, width: usize) -> Line {
     let middle = payments::time::Seconds(axis.length.0 / 2).before(axis.to);
     let (start, middle) = (
@@ -213,5 +217,5 @@ fn time_label_line(axis: TimeAxis, width: usize) -> Line {
     let half = (width / 2).saturating_sub(middle.len() / 2);
     let text = format!("{:>Y_AXIS_WIDTH$}{start:<half$}{middle}", "", half = half);
     let room = (width + Y_AXIS_WIDTH).saturating_sub(text.len() + 3);
-    Line::new(Role::Dim, format!("{text}{:>room$}now", ""))
+    Line::new(StyleRole::Dim, format!("{text}{:>room$}now", ""))
 }

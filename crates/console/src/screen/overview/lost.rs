@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 
 use crate::ui::widgets::panel::wrap_lines;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::store_error::StoreError;
 use payments::time::{Now, format_duration, format_time_of_day, time_until};
@@ -12,7 +12,7 @@ pub fn draw_connection_details(world: &ConsoleData, canvas: &mut Canvas<'_>, are
     let latest_poll = &world.latest_poll;
     let mut lines = vec![];
     if let Some(last) = latest_poll.errors.back() {
-        lines.push(Line::new(Role::Critical, "  Why: ").append_plain(last.why.to_string()));
+        lines.push(Line::new(StyleRole::Critical, "  Why: ").append_plain(last.why.to_string()));
         let next = latest_poll.next_try.filter(|next| *next > now.0);
         let next = next.map_or_else(
             || "trying now".into(),
@@ -23,7 +23,7 @@ pub fn draw_connection_details(world: &ConsoleData, canvas: &mut Canvas<'_>, are
                 "  Failed attempts in a row: {}; {next} (press ",
                 latest_poll.consecutive_failures()
             ))
-            .append_styled(Role::Key, "r")
+            .append_styled(StyleRole::Key, "r")
             .append_plain(" to try now)."),
         );
         let errors: Vec<String> = latest_poll
@@ -37,7 +37,10 @@ pub fn draw_connection_details(world: &ConsoleData, canvas: &mut Canvas<'_>, are
                 )
             })
             .collect();
-        lines.push(Line::new(Role::Dim, format!("  {}", errors.join("  "))));
+        lines.push(Line::new(
+            StyleRole::Dim,
+            format!("  {}", errors.join("  ")),
+        ));
     }
     lines.push(Line::plain(
         "  Keys that you press now are not queued, and no action will run later.",

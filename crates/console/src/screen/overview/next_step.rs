@@ -2,7 +2,7 @@
 
 use super::OverviewLinkTarget;
 use super::story::link_target_for_alarm;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::open_payments::OverviewPaymentGroup;
 use crate::world::{ConsoleData, WriteMode};
 use guard::action::recovery_step_label;
@@ -10,7 +10,7 @@ use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::payment_state::PaymentState;
 use monitor::approvals;
 use monitor::survey::PaymentStateBreakdown;
-use payments::money::Count;
+use payments::money::ExactOrCappedCount;
 use payments::record::Record;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,12 +19,12 @@ pub struct SuggestedAction {
     pub key: Option<&'static str>,
     pub what: String,
     pub note: &'static str,
-    /// What Enter opens for this suggested action.
+    /// The target that opens when the operator presses Enter on this suggested action.
     pub item: Option<OverviewLinkTarget>,
 }
 
 impl SuggestedAction {
-    fn with_key(key: &'static str, what: String, note: &'static str) -> Self {
+    fn with_shortcut_key(key: &'static str, what: String, note: &'static str) -> Self {
         Self {
             key: Some(key),
             what,
@@ -36,22 +36,22 @@ impl SuggestedAction {
     fn with_link_target(item: OverviewLinkTarget, what: String) -> Self {
         Self {
             item: Some(item),
-            ..Self::with_key("Enter", what, "")
+            ..Self::with_shortcut_key("Enter", what, "")
         }
     }
 
-    fn without_key(what: String) -> Self {
+    fn without_shortcut_key(what: String) -> Self {
         Self {
             key: None,
-            ..Self::with_key("", what, "")
+            ..Self::with_shortcut_key("", what, "")
         }
     }
 
-    pub fn line(&self) -> Line {
+    pub fn to_styled_line(&self) -> Line {
         let key = self.key.map(|key| format!("{key}  ")).unwrap_or_default();
-        Line::new(Role::Key, key)
+        Line::new(StyleRole::Key, key)
             .append_plain(self.what.clone())
-            .append_styled(Role::Dim, self.note)
+            .append_styled(StyleRole::Dim, self.note)
     }
 }
 
@@ -74,7 +74,7 @@ pub fn suggest_next_action(
     if assessment.waiting.is_none() || !can_ask {
         return Some(SuggestedAction {
             item: link_target_for_alarm(first).filter(|_| assessment.waiting.is_none()),
-            ..SuggestedAction::without_key(first.next.clone())
+            ..SuggestedAction::without_shortcut_key(first.next.clone())
         });
     }
     if requests
@@ -82,7 +82,7 @@ pub fn suggest_next_action(
         .any(|one| approvals::group_plan_id(one).is_some())
     {
         let what = "wait for the approver of your plan, and then press F to run it";
-        return Some(SuggestedAction::without_key(what.to_owned()));
+        return Some(SuggestedAction::without_shortcut_key(what.to_owned()));
     }
     let is_running = |request: &&ApprovalRequest| {
         request.state == ApprovalState::Approved
@@ -92,14 +92,14 @@ pub fn suggest_next_action(
     let mut recent = snapshot.approvals.value().into_iter().flatten();
     if let Some(request) = recent.find(is_running) {
         let what = format!("wait while {} runs the approved plan", request.operator);
-        return Some(SuggestedAction::without_key(what));
+        return Some(SuggestedAction::without_shortcut_key(what));
     }
     let step = suggest_resuming_payments(world, split)
         .or_else(|| suggest_manual_decision(world))
         .or_else(|| suggest_provider_lookup(world, split));
     Some(step.unwrap_or_else(|| {
         let what = "write the incident report; the stuck ones are escalated or waiting";
-        SuggestedAction::with_key("e", what.to_owned(), "")
+        SuggestedAction::with_shortcut_key("e", what.to_owned(), "")
     }))
 }
 
@@ -143,7 +143,7 @@ fn suggest_resuming_payments(
         WriteMode::Off => " (restart with --act first)",
     };
     let what = format!("resume {count}: mark {}", steps.join(", "));
-    (count > 0).then(|| SuggestedAction::with_key("F", what, note))
+    (count > 0).then(|| SuggestedAction::with_shortcut_key("F", what, note))
 }
 
 fn suggest_manual_decision(world: &ConsoleData) -> Option<SuggestedAction> {
@@ -173,7 +173,7 @@ fn suggest_provider_lookup(
     world: &ConsoleData,
     split: &PaymentStateBreakdown,
 ) -> Option<SuggestedAction> {
-    let provider = common_provider_name(world);
+    let provider = provider_name_of_open_payments(world);
     let snapshot = world.snapshot()?;
     if split.unasked.count > 0 && snapshot.survey.is_some() {
         let what = format!("list the payments while unstuck asks {provider}");
@@ -184,11 +184,12 @@ fn suggest_provider_lookup(
     }
     let waiting = world.unresolved_records();
     let counted = snapshot.at_risk.as_ref().and_then(|all| all.count);
-    let counted = usize::try_from(counted.map_or(0, Count::lower_bound)).unwrap_or(usize::MAX);
+    let counted =
+        usize::try_from(counted.map_or(0, ExactOrCappedCount::lower_bound)).unwrap_or(usize::MAX);
     let about = match waiting.len() {
         _ if waiting
             .iter()
-            .all(|record| world.is_being_handled(&record.id)) =>
+            .all(|record| world.is_escalated_or_awaiting_action(&record.id)) =>
         {
             return None;
         }
@@ -198,11 +199,15 @@ fn suggest_provider_lookup(
         all => format!("all {all}"),
     };
     let what = format!("ask {provider} about {about}");
-    Some(SuggestedAction::with_key("L", what, " (read-only)"))
+    Some(SuggestedAction::with_shortcut_key(
+        "L",
+        what,
+        " (read-only)",
+    ))
 }
 
-/// Names the provider of the open payments, if they all have the same.
-pub(super) fn common_provider_name(world: &ConsoleData) -> &str {
+/// Returns the provider's name if all open payments have the same provider, and otherwise the words "the providers".
+pub(super) fn provider_name_of_open_payments(world: &ConsoleData) -> &str {
     let open = world
         .unresolved_records()
         .into_iter()

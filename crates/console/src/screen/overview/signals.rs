@@ -7,11 +7,11 @@ use super::axis::TimeAxis;
 use super::style_for_alarm_level;
 use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::widgets::spark::sparkline_text;
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::alarm::{self, Level};
 use monitor::snapshot::{Signal, Snapshot};
-use payments::answer::Answer;
+use payments::answer::DatabaseQueryOutcome;
 use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::rule::{RuleReport, RuleState};
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
@@ -20,7 +20,7 @@ use payments::time::{Seconds, age, format_duration};
 /// The number of bars in the sparkline that shows a monitored signal's recent history.
 const SPARKLINE_BAR_COUNT: usize = 8;
 /// An open transaction is shown from this age on, because it slows down polls.
-const MIN_TRANSACTION_AGE_SHOWN: Seconds = Seconds(60);
+const LONG_OPEN_TRANSACTION_THRESHOLD: Seconds = Seconds(60);
 
 pub fn draw_metrics_table(
     world: &ConsoleData,
@@ -37,7 +37,7 @@ pub fn draw_metrics_table(
         "normal",
         axis.duration_label()
     );
-    let mut lines = vec![Line::new(Role::Dim, head)];
+    let mut lines = vec![Line::new(StyleRole::Dim, head)];
     for row in all_metric_rows(world, snapshot, axis) {
         let role = style_for_alarm_level(row.level);
         let sign = if row.level == Level::Ok {
@@ -63,13 +63,13 @@ pub fn draw_metrics_table(
             )
         };
         let quiet = if row.level == Level::Ok {
-            Role::Dim
+            StyleRole::Dim
         } else {
             role
         };
         lines.push(
             Line::new(role, format!("{sign} {name}{:>7}", row.now))
-                .append_styled(Role::Dim, format!("  {:>7}   ", row.normal))
+                .append_styled(StyleRole::Dim, format!("  {:>7}   ", row.normal))
                 .append_styled(quiet, bars),
         );
     }
@@ -100,7 +100,7 @@ struct MetricTableRow {
 }
 
 impl MetricTableRow {
-    fn not_known(name: &'static str) -> Self {
+    fn with_unknown_value(name: &'static str) -> Self {
         Self {
             level: Level::NotKnown,
             name,
@@ -131,16 +131,20 @@ fn all_metric_rows(
         .filter_map(|(signal, name)| metric_row_for_signal(world, snapshot, axis, signal, name))
         .collect();
     match &snapshot.rates {
-        Answer::Known { value, .. } => rows.extend(http_error_rate_rows(world, value, axis)),
-        Answer::NotKnown { .. } => rows.push(MetricTableRow::not_known("responses")),
-        Answer::Off { .. } => {}
+        DatabaseQueryOutcome::Known { value, .. } => {
+            rows.extend(http_error_rate_rows(world, value, axis));
+        }
+        DatabaseQueryOutcome::NotKnown { .. } => {
+            rows.push(MetricTableRow::with_unknown_value("responses"));
+        }
+        DatabaseQueryOutcome::Off { .. } => {}
     }
-    rows.push(violated_rules_row(&snapshot.rules));
+    rows.push(rule_violation_table_row(&snapshot.rules));
     rows
 }
 
-/// Returns the table row of a monitored signal, or `None` if the table mapping does not supply the signal or it is a
-/// secondary signal at zero.
+/// Returns the Overview's table row for a monitored signal, such as the number of stuck records. Returns `None` if the
+/// table mapping does not supply the signal, or if it is a secondary signal whose count is zero.
 fn metric_row_for_signal(
     world: &ConsoleData,
     snapshot: &Snapshot,
@@ -156,7 +160,7 @@ fn metric_row_for_signal(
         .signal_count(signal)
         .filter(|pulse| pulse.count.lower_bound() > 0 || snapshot.warnings.is_empty());
     let Some(pulse) = counted else {
-        return (signal != Signal::Xmin).then(|| MetricTableRow::not_known(name));
+        return (signal != Signal::Xmin).then(|| MetricTableRow::with_unknown_value(name));
     };
     let main = matches!(signal, Signal::Stuck | Signal::Unknown);
     let mut now = pulse.count.format_compact();
@@ -164,7 +168,7 @@ fn metric_row_for_signal(
         let old = pulse
             .oldest
             .map(|start| age(start, snapshot.db_now))
-            .filter(|old| *old >= MIN_TRANSACTION_AGE_SHOWN)?;
+            .filter(|old| *old >= LONG_OPEN_TRANSACTION_THRESHOLD)?;
         now = format_duration(old);
     } else if !main && pulse.count.lower_bound() == 0 {
         return None;
@@ -276,7 +280,7 @@ fn http_error_rate_rows(
     rows
 }
 
-fn violated_rules_row(reports: &[RuleReport]) -> MetricTableRow {
+fn rule_violation_table_row(reports: &[RuleReport]) -> MetricTableRow {
     let count = |wanted: fn(&RuleState) -> bool| {
         reports
             .iter()
@@ -290,7 +294,7 @@ fn violated_rules_row(reports: &[RuleReport]) -> MetricTableRow {
     let asked = count(|state| !matches!(state, RuleState::Off { .. }));
     let level = match (broken, unjudged) {
         (0, 0) if asked > 0 => Level::Ok,
-        (0, _) => return MetricTableRow::not_known("rules violated"),
+        (0, _) => return MetricTableRow::with_unknown_value("rules violated"),
         _ => Level::Critical,
     };
     let normal = format!("of {asked}");
@@ -320,7 +324,7 @@ fn provider_table_lines(snapshot: &Snapshot) -> Vec<Line> {
         "   {:<17}{:>7}  {:>7}   p95",
         "PROVIDER", "calls", "timeout"
     );
-    let mut lines = vec![Line::new(Role::Dim, head)];
+    let mut lines = vec![Line::new(StyleRole::Dim, head)];
     lines.extend(providers.iter().map(|provider| {
         let p95 = provider
             .p95_ms
@@ -333,9 +337,9 @@ fn provider_table_lines(snapshot: &Snapshot) -> Vec<Line> {
             payments::text::glyphs::Charset::Unicode,
         );
         let late = if provider.timeouts > 0 {
-            Role::Caution
+            StyleRole::Caution
         } else {
-            Role::Normal
+            StyleRole::Normal
         };
         let sign = if provider.timeouts > 0 { " !" } else { "  " };
         Line::new(late, format!("{sign} "))
@@ -353,7 +357,7 @@ fn own_database_load_lines(world: &ConsoleData, snapshot: &Snapshot) -> Vec<Line
         "   this console: {} queries, {} ms every {} s",
         cost.queries, cost.millis, world.setup.poll_every.0
     );
-    let mut lines = vec![Line::new(Role::Dim, poll)];
+    let mut lines = vec![Line::new(StyleRole::Dim, poll)];
     let excess = world
         .facts
         .as_ref()
@@ -361,7 +365,7 @@ fn own_database_load_lines(world: &ConsoleData, snapshot: &Snapshot) -> Vec<Line
         .filter(|excess| !excess.is_empty());
     if let Some(excess) = excess {
         lines.push(Line::new(
-            Role::Caution,
+            StyleRole::Caution,
             format!(
                 " ! the role has more privileges than it needs: {}",
                 excess.join(", ")

@@ -4,7 +4,7 @@ use super::next_step::suggest_next_action;
 use super::{OverviewLinkTarget, OverviewRow, style_for_alarm_level};
 use crate::place::ScreenId;
 use crate::retry_text;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::latest_poll::DataFreshness;
 use crate::world::open_payments::OverviewPaymentGroup;
@@ -31,7 +31,7 @@ const MAX_CAUSES_SHOWN: usize = 3;
 /// The maximum number of recent changes, such as deploys, that the Overview shows.
 const MAX_CHANGE_EVENTS_SHOWN: usize = 3;
 /// The maximum length of a badge, so that it can be read at a glance.
-const MAX_BADGE_CHARS: usize = 48;
+const MAX_ALARM_BADGE_CHARS: usize = 48;
 /// The width of the label in front of a detail line of the Overview.
 const LABEL_WIDTH: usize = 14;
 /// The maximum length in characters of the text that describes an incident's cause, or a change such as a deploy.
@@ -61,7 +61,7 @@ pub(super) fn link_target_for_alarm(alarm: &Alarm) -> Option<OverviewLinkTarget>
     if alarm.is_waiting_for_service() {
         return Some(OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG));
     }
-    if alarm.is_settlement() {
+    if alarm.is_about_settlement_breaks() {
         return Some(OverviewLinkTarget::Screen(ScreenId::SETTLEMENT));
     }
     let Some(signal) = alarm.signal else {
@@ -96,7 +96,7 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
             story.add_payment_state_table(world, snapshot, &split);
         }
         Some(first) => {
-            story.add_headline(&update_alarm_from_provider_data(
+            story.add_headline(&reword_alarm_after_look_ups(
                 world, assessment, first, &split,
             ));
             story.add_amount_start_and_trend(
@@ -117,7 +117,7 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
     if let Some(old) = old {
         story.add_labelled_line("DO", Line::plain(old), None);
     } else if let Some(step) = &step {
-        story.add_labelled_line("DO", step.line(), step.item.as_ref());
+        story.add_labelled_line("DO", step.to_styled_line(), step.item.as_ref());
         if let Some(off) =
             cause::recovery_worker_off_event(snapshot).filter(|_| assessment.waiting.is_some())
         {
@@ -131,8 +131,8 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
     if let Some(remark) = alarm::decided::waiting_for_service_remark(snapshot, assessment)
         .filter(|_| !is_another_alarm)
     {
-        let line =
-            Line::new(Role::Info, format!(" i {remark}. See tab ")).append_styled(Role::Key, "8");
+        let line = Line::new(StyleRole::Info, format!(" i {remark}. See tab "))
+            .append_styled(StyleRole::Key, "8");
         story.add_wrapped_line(&line, 3, None);
     }
     story.add_other_alarms(world, snapshot, assessment);
@@ -143,24 +143,25 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
     }
     story.add_payments_not_at_risk(snapshot, &split);
     for remark in &snapshot.remarks {
-        story.add_wrapped_line(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
+        story.add_wrapped_line(&Line::new(StyleRole::Info, format!(" i {remark}")), 3, None);
     }
     let is_next =
         step.is_some_and(|step| matches!(step.item, Some(OverviewLinkTarget::Approval(..))));
     if let Some(waits) = pending_approvals_sentence(snapshot, at).filter(|_| !is_next) {
-        story.push(
-            Line::new(Role::Info, format!(" i {waits}. See tab ")).append_styled(Role::Key, "8"),
+        story.add_row_with_link_target(
+            Line::new(StyleRole::Info, format!(" i {waits}. See tab "))
+                .append_styled(StyleRole::Key, "8"),
             None,
         );
     }
     if let Some(line) = retry_text::open_retries_summary_line(world, snapshot, now) {
-        story.push(line, None);
+        story.add_row_with_link_target(line, None);
     }
     story.rows
 }
 
 /// Brings the alarm about stuck payments up to date with what the provider has said about them.
-fn update_alarm_from_provider_data(
+fn reword_alarm_after_look_ups(
     world: &ConsoleData,
     assessment: &AlarmAssessment,
     alarm: &Alarm,
@@ -194,12 +195,12 @@ fn no_data_rows(world: &ConsoleData) -> Vec<OverviewRow> {
     } else {
         "wait for the first poll, or run: unstuck doctor"
     };
-    let badge = Line::new(Role::BadgeUnknown, " ? NOT KNOWN ")
+    let badge = Line::new(StyleRole::BadgeUnknown, " ? NOT KNOWN ")
         .append_plain("   No data from the database yet.");
     [
         badge,
         Line::empty(),
-        Line::new(Role::Heading, "DO   ").append_plain(next),
+        Line::new(StyleRole::Heading, "DO   ").append_plain(next),
     ]
     .map(|line| OverviewRow { line, item: None })
     .into()
@@ -226,7 +227,7 @@ struct OverviewSummaryBuilder {
 }
 
 impl OverviewSummaryBuilder {
-    fn push(&mut self, line: Line, item: Option<OverviewLinkTarget>) {
+    fn add_row_with_link_target(&mut self, line: Line, item: Option<OverviewLinkTarget>) {
         self.rows.push(OverviewRow { line, item });
     }
 
@@ -241,30 +242,36 @@ impl OverviewSummaryBuilder {
 
     fn add_labelled_line(&mut self, label: &str, words: Line, item: Option<&OverviewLinkTarget>) {
         self.add_wrapped_line(
-            &Line::new(Role::Heading, format!("{label:<5}")).append_line(words),
+            &Line::new(StyleRole::Heading, format!("{label:<5}")).append_line(words),
             5,
             item,
         );
     }
 
     fn add_heading(&mut self, words: &str, more: &str) {
-        self.push(Line::empty(), None);
-        self.push(
-            Line::new(Role::Heading, words).append_styled(Role::Dim, format!("   {more}")),
+        self.add_row_with_link_target(Line::empty(), None);
+        self.add_row_with_link_target(
+            Line::new(StyleRole::Heading, words)
+                .append_styled(StyleRole::Dim, format!("   {more}")),
             None,
         );
     }
 
     fn add_headline(&mut self, first: &Alarm) {
         let (badge, role) = match first.level {
-            Level::Critical => ("!!", Role::BadgeCritical),
-            Level::Caution => (" !", Role::BadgeCaution),
+            Level::Critical => ("!!", StyleRole::BadgeCritical),
+            Level::Caution => (" !", StyleRole::BadgeCaution),
             // The sentence already says NOT KNOWN.
             Level::NotKnown | Level::Ok => {
-                return self.add_alarm_line(first.level, &first.full_message(), "", None);
+                return self.add_alarm_line(
+                    first.level,
+                    &first.summary_and_consequence(),
+                    "",
+                    None,
+                );
             }
         };
-        let short = first.what.chars().count() <= MAX_BADGE_CHARS;
+        let short = first.what.chars().count() <= MAX_ALARM_BADGE_CHARS;
         let what = if short {
             first.what.to_uppercase()
         } else {
@@ -273,16 +280,16 @@ impl OverviewSummaryBuilder {
         let words = if short {
             first.consequence.clone()
         } else {
-            first.full_message()
+            first.summary_and_consequence()
         };
         let line = Line::new(role, format!(" {badge} {what} "))
             .append_plain("   ")
-            .append_styled(Role::Heading, words);
+            .append_styled(StyleRole::Heading, words);
         self.add_wrapped_line(&line, 4, None);
     }
 
-    /// Adds the amount, the start time and the trend. A part that does not fit moves to the next
-    /// row as a whole.
+    /// Adds an alarm's amount of money, start time and trend to the Overview's summary. Whichever of the three does not
+    /// fit on the row moves to the next row as a whole.
     fn add_amount_start_and_trend(
         &mut self,
         assessment: &AlarmAssessment,
@@ -304,7 +311,7 @@ impl OverviewSummaryBuilder {
             } else {
                 time::format_hh_mm_dated_unless_today(since, at)
             };
-            Line::new(Role::Dim, "since ").append_plain(format!(
+            Line::new(StyleRole::Dim, "since ").append_plain(format!(
                 "{when} ({})",
                 format_duration_for_prose(age(since, at))
             ))
@@ -329,11 +336,13 @@ impl OverviewSummaryBuilder {
         let calm = &assessment.all_clear;
         let line = match old {
             // A stale snapshot without alarms says nothing about the present.
-            Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
+            Some(_) => Line::new(StyleRole::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
                 "   The data is not current. At {}: {calm}",
                 world.latest_poll.as_of_time_label()
             )),
-            None => Line::new(Role::Good, "ok   ").append_styled(Role::Heading, calm.clone()),
+            None => {
+                Line::new(StyleRole::Good, "ok   ").append_styled(StyleRole::Heading, calm.clone())
+            }
         };
         self.add_wrapped_line(&line, 5, None);
     }
@@ -346,7 +355,7 @@ impl OverviewSummaryBuilder {
         for (place, group) in groups.iter().take(MAX_CAUSES_SHOWN).enumerate() {
             self.add_cause_line(group, digits);
             if place == 0 {
-                self.add_change_event_lines(
+                self.add_recent_service_change_lines(
                     &cause::change_events_before_incident(group.since, snapshot),
                     Some(group.since),
                 );
@@ -358,9 +367,9 @@ impl OverviewSummaryBuilder {
                 .skip(MAX_CAUSES_SHOWN)
                 .map(|group| group.records.len())
                 .sum();
-            self.push(
+            self.add_row_with_link_target(
                 Line::new(
-                    Role::Dim,
+                    StyleRole::Dim,
                     format!(
                         "{rest:>digits$} more with {} other causes",
                         groups.len() - MAX_CAUSES_SHOWN
@@ -384,7 +393,7 @@ impl OverviewSummaryBuilder {
     fn add_cause_line(&mut self, group: &RecordsWithSameCause, digits: usize) {
         let count = group.count_label();
         let noun = if count == "1" { "payment " } else { "payments" };
-        let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   "))
+        let line = Line::new(StyleRole::Heading, format!("{count:>digits$} {noun}   "))
             .append_plain(truncate_database_text(&group.why));
         let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::Cause(group.why.clone()));
         self.add_wrapped_line(&line, digits + 12, Some(&item));
@@ -416,13 +425,17 @@ impl OverviewSummaryBuilder {
         {
             self.add_detail_line("oldest case", &oldest.detail);
         }
-        self.add_change_event_lines(
+        self.add_recent_service_change_lines(
             &changes,
             Some(since).filter(|_| !first.is_http_error_spike()),
         );
     }
 
-    fn add_change_event_lines(&mut self, changes: &[&ChangeEvent], since: Option<Instant>) {
+    fn add_recent_service_change_lines(
+        &mut self,
+        changes: &[&ChangeEvent],
+        since: Option<Instant>,
+    ) {
         for change in changes.iter().take(MAX_CHANGE_EVENTS_SHOWN) {
             let when = match since.map(|since| age(change.at, since)) {
                 Some(Seconds(0)) => "just before".to_owned(),
@@ -445,7 +458,7 @@ impl OverviewSummaryBuilder {
     fn add_detail_line(&mut self, label: &str, words: &str) {
         let words = truncate_database_text(words);
         self.add_wrapped_line(
-            &Line::new(Role::Dim, format!("     {label:<LABEL_WIDTH$} ")).append_plain(words),
+            &Line::new(StyleRole::Dim, format!("     {label:<LABEL_WIDTH$} ")).append_plain(words),
             LABEL_WIDTH + 6,
             None,
         );
@@ -462,7 +475,7 @@ impl OverviewSummaryBuilder {
         for text in texts.into_iter().take(2) {
             self.add_labelled_line(
                 "",
-                Line::new(Role::Dim, "runbook ").append_plain(text),
+                Line::new(StyleRole::Dim, "runbook ").append_plain(text),
                 None,
             );
         }
@@ -501,7 +514,7 @@ fn describe_trend(world: &ConsoleData, first: &Alarm, at: Instant) -> Option<Str
     if let Some((peak_at, peak)) = world
         .histories
         .get(&signal)
-        .and_then(SignalCountHistory::peak_if_falling)
+        .and_then(SignalCountHistory::recent_peak_if_count_has_fallen)
     {
         // The headline may count both signals together, so the peak says which one it is of.
         let counted = if signal == Signal::Stuck || !world.has_idempotency_table() {

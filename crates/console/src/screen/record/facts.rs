@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use super::summary::{describe_lease, provider_key_time_left_text, state_from_background_check};
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
@@ -13,7 +13,7 @@ use payments::time::Now;
 use payments::time::{format_time_dated_unless_today, format_time_of_day};
 use triage::verdict::SupportCaseVerdict;
 
-/// Returns the lines that show how far the payment got, and its most used ids.
+/// Returns the lines of the record page that show the payment's progress and its main ids, such as the order number.
 pub fn progress_and_id_lines(
     world: &ConsoleData,
     id: &RecordId,
@@ -21,12 +21,12 @@ pub fn progress_and_id_lines(
     width: usize,
     now: Now,
 ) -> Vec<Line> {
-    let Some(record) = world.newest_record_version(id) else {
+    let Some(record) = world.newest_known_record(id) else {
         return Vec::new();
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
-        Line::new(Role::Dim, format!("{name} ")).append_plain(format!("{value}   "))
+        Line::new(StyleRole::Dim, format!("{name} ")).append_plain(format!("{value}   "))
     };
     let whose = match world.customer_label_of_record(record) {
         Some(customer) => fact("customer", customer.to_owned()),
@@ -84,7 +84,7 @@ pub fn progress_and_id_lines(
     // The verdict does not know what the background has found out.
     let answer = answer.filter(|_| state_from_background_check(world, record).is_none());
     lines.extend(answer.map(|is| {
-        Line::new(Role::Dim, "   for the customer: ").append_plain(format!(
+        Line::new(StyleRole::Dim, "   for the customer: ").append_plain(format!(
             "{}, confidence {}",
             is.verdict.as_str(),
             is.confidence.as_str()
@@ -93,13 +93,14 @@ pub fn progress_and_id_lines(
     lines
 }
 
-/// Returns the name and URL of each of the team's link templates for which the record has every value.
+/// Returns the name and URL of each link that the team has configured, filled in for one payment record. A link is left
+/// out if the record lacks a value that its URL template needs.
 pub fn configured_links_for_record<'w>(
     world: &'w ConsoleData,
     id: &'w RecordId,
 ) -> impl Iterator<Item = (&'w String, String)> {
     world.setup.team.links.iter().filter_map(|(name, link)| {
-        Some((name, link.url_for_record(world.newest_record_version(id)?)?))
+        Some((name, link.url_for_record(world.newest_known_record(id)?)?))
     })
 }
 
@@ -167,11 +168,11 @@ fn payment_progress_lines(record: &Record) -> Option<[Line; 2]> {
         .enumerate()
     {
         let role = if place == here && here < 3 {
-            Role::Caution
+            StyleRole::Caution
         } else if place <= here {
-            Role::Normal
+            StyleRole::Normal
         } else {
-            Role::Dim
+            StyleRole::Dim
         };
         let mark = match place.cmp(&here) {
             Ordering::Less => "●",
@@ -182,13 +183,13 @@ fn payment_progress_lines(record: &Record) -> Option<[Line; 2]> {
         marks.push(role, mark);
         if place < 3 {
             let (line, role) = if place < here {
-                ("━", Role::Normal)
+                ("━", StyleRole::Normal)
             } else {
-                ("╌", Role::Dim)
+                ("╌", StyleRole::Dim)
             };
             marks.push(role, line.repeat(name.len() + 2));
         } else {
-            marks.push(Role::Normal, " ".repeat(name.len() - 1));
+            marks.push(StyleRole::Normal, " ".repeat(name.len() - 1));
         }
         names.push(
             role,
@@ -203,7 +204,7 @@ fn payment_progress_lines(record: &Record) -> Option<[Line; 2]> {
 }
 
 fn provider_key_retention_text(world: &ConsoleData, id: &RecordId, now: Now) -> String {
-    let Some(record) = world.newest_record_version(id) else {
+    let Some(record) = world.newest_known_record(id) else {
         return "NOT KNOWN".into();
     };
     match provider_key_time_left_text(world, record, now).as_str() {
@@ -214,14 +215,14 @@ fn provider_key_retention_text(world: &ConsoleData, id: &RecordId, now: Now) -> 
 }
 
 pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.newest_record_version(id) else {
+    let Some(record) = world.newest_known_record(id) else {
         return Vec::new();
     };
     let at = world.database_time_for_ages(now);
     let facts = world.records.get(id);
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
-        Line::new(Role::Dim, format!("   {name:<12} "))
+        Line::new(StyleRole::Dim, format!("   {name:<12} "))
             .append_plain(safe_truncated_text(&value).into_owned())
     };
     let mut lines = vec![
@@ -274,7 +275,7 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
     );
     if let Some(owner) = &detail.ref_owner {
         lines.push(Line::new(
-            Role::Critical,
+            StyleRole::Critical,
             format!("!! payment {owner} has the same provider id"),
         ));
     }
@@ -297,7 +298,7 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
 
 /// Returns the record's raw data as JSON lines.
 pub fn raw_json_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
-    let text = match (world.records.get(id), world.newest_record_version(id)) {
+    let text = match (world.records.get(id), world.newest_known_record(id)) {
         (Some(facts), _) => serde_json::to_string_pretty(facts),
         (None, Some(record)) => serde_json::to_string_pretty(record),
         (None, None) => Ok("nothing was read".to_owned()),

@@ -1,7 +1,7 @@
 //! A record's history as a sequence diagram.
 
 use crate::ui::widgets::lanes;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
@@ -24,7 +24,7 @@ pub fn sequence_diagram_lines(
         .map_or("provider", |name| name.as_str());
     let deaths = world
         .snapshot()
-        .map(cause::worker_exits)
+        .map(cause::worker_exit_times_and_reasons)
         .unwrap_or_default();
     let sequence = SequenceDiagram::from_timeline(entries, provider, &deaths);
     let mut lines = lanes::sequence_diagram_lines(&sequence, width, world.setup.look.charset())?;
@@ -34,7 +34,7 @@ pub fn sequence_diagram_lines(
             .as_ref()
             .map_or_else(String::new, |who| format!("{who}, "));
         lines.push(
-            Line::new(Role::Dim, "   no recovery   ").append_plain(format!(
+            Line::new(StyleRole::Dim, "   no recovery   ").append_plain(format!(
                 "{} ({who}{})",
                 off.what,
                 format_time_of_day(off.at)

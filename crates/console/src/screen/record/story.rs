@@ -1,10 +1,10 @@
 //! A record's timeline table and its provider look-ups.
 
-use crate::place::TimeFormat;
+use crate::place::TimeDisplayMode;
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
-use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, Observed};
+use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::RecordId;
 use payments::record::{Record, RecordDetail, RecoveryPoint};
 use payments::text::safe_truncated_text;
@@ -16,7 +16,7 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
     let Some(facts) = world.records.get(id) else {
         return vec![match world.record_read_error(id) {
             Some(why) => data_unavailable_line("the timeline", why),
-            None => Line::new(Role::Dim, "   reading…"),
+            None => Line::new(StyleRole::Dim, "   reading…"),
         }];
     };
     let Some(entries) = facts.timeline.value() else {
@@ -30,9 +30,9 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
     let start = entries.first().map(|e| e.at);
     let rows = entries.iter().map(|entry| {
         let (mark, role) = if entry.is_error() {
-            (failed, Role::Caution)
+            (failed, StyleRole::Caution)
         } else {
-            (happened, Role::Normal)
+            (happened, StyleRole::Normal)
         };
         let when = format_event_time(world, entry.at, start);
         let lane = fit_to_width(
@@ -43,17 +43,20 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
             charset,
         );
         let mut line = Line::new(role, format!(" {mark} "))
-            .append_styled(Role::Dim, when)
-            .append_styled(Role::Heading, format!(" {lane} "));
+            .append_styled(StyleRole::Dim, when)
+            .append_styled(StyleRole::Heading, format!(" {lane} "));
         line.push(role, safe_truncated_text(&entry.what).into_owned());
         if let Some(money) = &entry.money {
             line.push(
-                Role::Normal,
+                StyleRole::Normal,
                 format!("  {}", safe_truncated_text(&money.to_string())),
             );
         }
         if let Some(detail) = &entry.detail {
-            line.push(Role::Normal, format!("  {}", safe_truncated_text(detail)));
+            line.push(
+                StyleRole::Normal,
+                format!("  {}", safe_truncated_text(detail)),
+            );
         }
         // The record's own ids are not repeated on every line.
         if let Some(reference) = entry
@@ -61,18 +64,21 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
             .as_ref()
             .filter(|r| !is_id_of_record(&facts.detail.record, r))
         {
-            line.push(Role::Dim, format!("  {}", safe_truncated_text(reference)));
+            line.push(
+                StyleRole::Dim,
+                format!("  {}", safe_truncated_text(reference)),
+            );
         }
         line
     });
-    let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
+    let mut lines = vec![Line::new(StyleRole::Heading, " TIMELINE (UTC)")];
     lines.extend(rows);
     for step in unreached_recovery_points(facts.detail.record.recovery_point.as_ref()) {
         let text = format!(
             " {not_reached} {:<20} {:<10} {step}: not reached",
             "--:--:--", "?"
         );
-        lines.push(Line::new(Role::Dim, text));
+        lines.push(Line::new(StyleRole::Dim, text));
     }
     lines
 }
@@ -104,14 +110,14 @@ fn format_event_time(world: &ConsoleData, at: Instant, start: Option<Instant>) -
         }
     });
     match world.zone {
-        TimeFormat::Ages => format!("{:<12}{:>8}", at.format("%H:%M:%S%.3f"), after),
-        TimeFormat::Utc => format!("{:<20}", at.format("%m-%dT%H:%M:%S%.3f")),
+        TimeDisplayMode::Ages => format!("{:<12}{:>8}", at.format("%H:%M:%S%.3f"), after),
+        TimeDisplayMode::Utc => format!("{:<20}", at.format("%m-%dT%H:%M:%S%.3f")),
     }
 }
 
 /// Describes one charge that a provider look-up found, and says which payment it belongs to.
-fn found_charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
-    let owner = match hit.owning_payment_or_order(detail) {
+fn found_charge_line(hit: &ObservedCharge, detail: &RecordDetail) -> Line {
+    let owner = match hit.determine_charge_owner(detail) {
         ChargeOwner::ThisPayment => "ours: has our key, payment id or provider id".to_owned(),
         ChargeOwner::ThisOrder => {
             "same order, other key: cannot mark this payment as paid".to_owned()
@@ -154,9 +160,11 @@ pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Ve
             Some(_) => "  was asked in the background. Press l to see its response.",
             None => "  has not been asked yet. Press l to look up this record.",
         };
-        return vec![Line::new(Role::Heading, " THE PROVIDER").append_styled(Role::Dim, text)];
+        return vec![
+            Line::new(StyleRole::Heading, " THE PROVIDER").append_styled(StyleRole::Dim, text),
+        ];
     }
-    let mut lines = vec![Line::new(Role::Heading, " PROVIDER LOOK-UPS")];
+    let mut lines = vec![Line::new(StyleRole::Heading, " PROVIDER LOOK-UPS")];
     for evidence in all {
         // The id is what `unstuck audit dispute` takes.
         let name = evidence
@@ -169,7 +177,7 @@ pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Ve
                     evidence.outcome.as_str(),
                 )
                 .append_styled(
-                    Role::Dim,
+                    StyleRole::Dim,
                     format!(
                         "  {} asked by {}, {name}, {} old",
                         evidence.provider,
@@ -185,13 +193,13 @@ pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Ve
             .collect();
         if !requests.is_empty() {
             lines.push(
-                Line::new(Role::Dim, "     the provider's request id ")
+                Line::new(StyleRole::Dim, "     the provider's request id ")
                     .append_plain(requests.join(", ")),
             );
         }
         if let Some(disputed) = &evidence.disputed {
             lines.push(Line::new(
-                Role::Unknown,
+                StyleRole::Unknown,
                 format!("     DISPUTED by {}", safe_truncated_text(disputed)),
             ));
         }
@@ -220,9 +228,9 @@ pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Ve
     lines
 }
 
-fn style_for_lookup_outcome(evidence: &Evidence) -> Role {
+fn style_for_lookup_outcome(evidence: &Evidence) -> StyleRole {
     match &evidence.outcome {
-        LookupOutcome::Found { .. } => Role::Info,
-        LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Role::Unknown,
+        LookupOutcome::Found { .. } => StyleRole::Info,
+        LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => StyleRole::Unknown,
     }
 }

@@ -2,16 +2,16 @@
 
 use crate::decision;
 use crate::retry_text;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
-use guard::approval::{ApprovalState, ResumeState, newest_own_approval_request};
+use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
-use payments::evidence::{ChargeOwner, Class, LookupOutcome, Observed};
+use payments::evidence::{ChargeOwner, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
-use payments::recovery::Step;
+use payments::recovery::RecoveryStep;
 use payments::rule::RuleViolation;
 use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
@@ -52,10 +52,10 @@ pub fn describe_record_state(
     let here = payment_status_label(record);
     if record.status == RecordStatus::Done {
         let (message, more) = match (
-            finished_record_warning(world, record),
+            completed_record_warning(world, record),
             world.next_recovery_step(&record.id, now),
         ) {
-            (_, Some(Step::Refuse(_))) => {
+            (_, Some(RecoveryStep::Refuse(_))) => {
                 (RESPONSE_REPLAYED_TEXT.to_owned(), NO_MANUAL_CHARGE_WARNING)
             }
             (Some(RecordWarning { message, more }), _) => (message, more),
@@ -121,15 +121,17 @@ pub fn describe_record_state(
         return describe_payment_state(state, &here, &money, &provider);
     }
     let hits = newest_lookup_charges(world, &record.id);
-    let moved: Vec<&Observed> = hits
+    let moved: Vec<&ObservedCharge> = hits
         .iter()
         .filter(|hit| hit.class.has_ever_moved_money())
         .copied()
         .collect();
     match (moved.as_slice(), hits.as_slice()) {
-        ([one], _) | ([], [one, ..]) if charge_decides_outcome(world, one, &record.id) => {
+        ([one], _) | ([], [one, ..])
+            if is_conclusive_charge_for_payment(world, one, &record.id) =>
+        {
             match one.class {
-                Class::Succeeded => {
+                ChargeStatusClass::Succeeded => {
                     let money = one.money();
                     return (
                         format!(
@@ -142,7 +144,7 @@ pub fn describe_record_state(
                         )],
                     );
                 }
-                Class::Failed => {
+                ChargeStatusClass::Failed => {
                     let money = record.money.clone().unwrap_or_else(|| one.money());
                     return (
                         format!(
@@ -155,14 +157,14 @@ pub fn describe_record_state(
                         ],
                     );
                 }
-                Class::Authorised
-                | Class::Pending
-                | Class::Open
-                | Class::Reversed
-                | Class::Refunding
-                | Class::Disputed
-                | Class::ChargedBack
-                | Class::Unrecognised => {}
+                ChargeStatusClass::Authorised
+                | ChargeStatusClass::Pending
+                | ChargeStatusClass::Open
+                | ChargeStatusClass::Reversed
+                | ChargeStatusClass::Refunding
+                | ChargeStatusClass::Disputed
+                | ChargeStatusClass::ChargedBack
+                | ChargeStatusClass::Unrecognised => {}
             }
         }
         ([one], _) => {
@@ -171,7 +173,7 @@ pub fn describe_record_state(
                     "{here} in our database, for {money}. {provider} has {} {} for {}, which \
                      does not settle the outcome.",
                     one.provider_ref,
-                    one.class.as_str(),
+                    one.class.display_label(),
                     one.money()
                 ),
                 vec![format!(
@@ -244,8 +246,8 @@ pub fn describe_record_state(
     }
 }
 
-/// Explains a payment's state at the provider, for cases that no single charge explains. `here` is the status of our
-/// payment row.
+/// Explains a payment's state at the provider when no single charge accounts for that state. The argument `here` is the
+/// status of our own payment row.
 fn describe_payment_state(
     state: PaymentState,
     here: &str,
@@ -282,7 +284,8 @@ pub fn state_from_background_check(world: &ConsoleData, record: &Record) -> Opti
         .filter(|_| !has_look_up)
 }
 
-/// Describes an operator's hold on the record, unless the hold is known to be written into the service's lease.
+/// Describes the hold that an operator has put on the idempotency record. Returns `None` if there is none, or if the
+/// hold is known to be written into the payment service's own lease.
 fn describe_operator_hold(world: &ConsoleData, record: &Record) -> Option<(String, Vec<String>)> {
     let holder = record
         .lease
@@ -326,7 +329,7 @@ struct RecordWarning<'m> {
 }
 
 /// Returns a warning if a completed idempotency record has an open payment or violates a rule.
-fn finished_record_warning<'m>(
+fn completed_record_warning<'m>(
     world: &'m ConsoleData,
     record: &Record,
 ) -> Option<RecordWarning<'m>> {
@@ -366,7 +369,7 @@ fn payment_status_label(record: &Record) -> String {
 }
 
 /// Returns the charges that the record's newest provider look-up found.
-fn newest_lookup_charges<'m>(world: &'m ConsoleData, id: &RecordId) -> Vec<&'m Observed> {
+fn newest_lookup_charges<'m>(world: &'m ConsoleData, id: &RecordId) -> Vec<&'m ObservedCharge> {
     let evidence = world
         .records
         .get(id)
@@ -387,11 +390,15 @@ fn newest_lookup_charges<'m>(world: &'m ConsoleData, id: &RecordId) -> Vec<&'m O
 /// Whether a charge belongs to this payment and covers it in full, so that it decides the payment's
 /// outcome. This is false for another record's charge, another amount, a refunded charge, or a
 /// charge in the other mode (test or live).
-fn charge_decides_outcome(world: &ConsoleData, charge: &Observed, id: &RecordId) -> bool {
+fn is_conclusive_charge_for_payment(
+    world: &ConsoleData,
+    charge: &ObservedCharge,
+    id: &RecordId,
+) -> bool {
     let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else {
         return false;
     };
-    let own = charge.owning_payment_or_order(detail) == ChargeOwner::ThisPayment;
+    let own = charge.determine_charge_owner(detail) == ChargeOwner::ThisPayment;
     let mode = world.setup.context.policy.mode;
     // Where the rows store no amount, the operation's own charge supplies it.
     let whole = detail.record.money.as_ref().map_or(
@@ -402,15 +409,16 @@ fn charge_decides_outcome(world: &ConsoleData, charge: &Observed, id: &RecordId)
         .captured
         .is_none_or(|captured| captured == charge.money.amount)
         && charge.money.refunded.unwrap_or(0) == 0;
-    own && (mode.is_none() || mode == charge.mode) && (whole || charge.class == Class::Failed)
+    own && (mode.is_none() || mode == charge.mode)
+        && (whole || charge.class == ChargeStatusClass::Failed)
 }
 
 /// Returns the heading of a record: its state, the explanation and the advice.
 pub fn record_heading_lines(world: &ConsoleData, record: &Record, now: Now) -> Vec<Line> {
     let (sentence, more) = describe_record_state(world, record, now);
-    let (sign, role) = match (&record.status, finished_record_warning(world, record)) {
-        (RecordStatus::Done, None) => ("ok", Role::Good),
-        (RecordStatus::Done, Some(_)) => (" !", Role::Caution),
+    let (sign, role) = match (&record.status, completed_record_warning(world, record)) {
+        (RecordStatus::Done, None) => ("ok", StyleRole::Good),
+        (RecordStatus::Done, Some(_)) => (" !", StyleRole::Caution),
         (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => {
             record_severity_marker(world, record)
         }
@@ -429,14 +437,17 @@ pub fn record_heading_lines(world: &ConsoleData, record: &Record, now: Now) -> V
     );
     let mut lines = vec![
         Line::new(role.badge_variant(), format!(" {sign} {word} "))
-            .append_styled(Role::Heading, rest),
+            .append_styled(StyleRole::Heading, rest),
     ];
     lines.extend(
         more.into_iter()
             .map(|text| Line::plain(format!("   {text}"))),
     );
     if let Some(owner) = &record.owner {
-        lines.push(Line::new(Role::Info, format!(" i Escalated to {owner}.")));
+        lines.push(Line::new(
+            StyleRole::Info,
+            format!(" i Escalated to {owner}."),
+        ));
     }
     lines
 }
@@ -449,48 +460,48 @@ fn advice_while_retry_is_open(
 ) -> Option<&'static str> {
     let seen = world.retry_requests.newest_for_record(id)?;
     let leased = world
-        .newest_record_version(id)
+        .newest_known_record(id)
         .is_some_and(|record| record.lease.is_live(world.database_time_for_ages(now)));
     match seen.request.state {
-        ResumeState::Waiting if !seen.request.is_retry() => {
+        ResumeRequestState::Waiting if !seen.request.is_retry() => {
             Some("wait for your service, or withdraw the decision (press a, then w).")
         }
-        ResumeState::Taken if !seen.request.is_retry() => Some("wait for your service."),
-        ResumeState::Waiting => {
+        ResumeRequestState::Taken if !seen.request.is_retry() => Some("wait for your service."),
+        ResumeRequestState::Waiting => {
             Some("wait for the recoverer, or withdraw the request (press a, then w).")
         }
-        ResumeState::Unanswered => Some(
+        ResumeRequestState::Unanswered => Some(
             "call the recoverer's owner, then wait. Or press a, then w to withdraw or h to escalate.",
         ),
-        ResumeState::Taken if leased => Some("wait for the recoverer."),
+        ResumeRequestState::Taken if leased => Some("wait for the recoverer."),
         // The recoverer's lease expired without a result, so the provider's data decides.
-        ResumeState::Taken
-        | ResumeState::Finished
-        | ResumeState::Refused
-        | ResumeState::Withdrawn
-        | ResumeState::Expired => None,
+        ResumeRequestState::Taken
+        | ResumeRequestState::Finished
+        | ResumeRequestState::Refused
+        | ResumeRequestState::Withdrawn
+        | ResumeRequestState::Expired => None,
     }
 }
 
 /// Returns the lines that give the record's next recovery step, or the reason why there is none.
 pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(step) = world.next_recovery_step(id, now) else {
-        let next = Line::new(Role::Heading, "   NEXT  ");
+        let next = Line::new(StyleRole::Heading, "   NEXT  ");
         return vec![match world.record_read_error(id) {
             Some(_) => next.append_styled(
-                Role::Unknown,
+                StyleRole::Unknown,
                 "NOT KNOWN: the record's details could not be read.",
             ),
-            None => next.append_styled(Role::Dim, "loading the record…"),
+            None => next.append_styled(StyleRole::Dim, "loading the record…"),
         }];
     };
-    let lead = |text: String| Line::new(Role::Heading, "   NEXT  ").append_plain(text);
+    let lead = |text: String| Line::new(StyleRole::Heading, "   NEXT  ").append_plain(text);
     let mut lines = match advice_while_retry_is_open(world, id, now) {
         Some(line) => vec![lead(line.to_owned())],
-        None if step == Step::NothingToDo
+        None if step == RecoveryStep::NothingToDo
             && world
-                .newest_record_version(id)
-                .is_some_and(|record| finished_record_warning(world, record).is_some()) =>
+                .newest_known_record(id)
+                .is_some_and(|record| completed_record_warning(world, record).is_some()) =>
         {
             vec![lead(
                 "nothing to resume. Press l to ask the provider, or v for the customer's \
@@ -501,7 +512,7 @@ pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) ->
         None if let Some(next) = unconfirmed_recovery_step_text(world, id, &step) => {
             vec![lead(next)]
         }
-        None if let Step::Refuse(refusal) = &step
+        None if let RecoveryStep::Refuse(refusal) = &step
             && world.is_escalated(id) =>
         {
             let why = &refusal.why;
@@ -521,11 +532,11 @@ pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) ->
 fn unconfirmed_recovery_step_text(
     world: &ConsoleData,
     id: &RecordId,
-    step: &Step,
+    step: &RecoveryStep,
 ) -> Option<String> {
-    let record = world.newest_record_version(id)?;
+    let record = world.newest_known_record(id)?;
     state_from_background_check(world, record)
-        .filter(|_| matches!(step, Step::LookUpFirst { .. }))?;
+        .filter(|_| matches!(step, RecoveryStep::LookUpFirst { .. }))?;
     let surveyed = world.payment_state_and_recovery_step(record)?;
     Some(if surveyed.is_finishable {
         let step = recovery_step_label(&surveyed.next);
@@ -555,62 +566,62 @@ fn own_approval_request_line(world: &ConsoleData, id: &RecordId, now: Now) -> Op
             request.outcome_text(),
             request.advice_for_requester()
         );
-        Line::new(Role::Info, " i       ").append_plain(message)
+        Line::new(StyleRole::Info, " i       ").append_plain(message)
     })
 }
 
 fn recovery_step_instruction_lines(
-    step: Step,
+    step: RecoveryStep,
     at: Instant,
     lead: impl Fn(String) -> Line,
 ) -> Vec<Line> {
     match step {
-        Step::LookUpFirst { why } => {
+        RecoveryStep::LookUpFirst { why } => {
             vec![lead(
                 "look up at the provider first (press l). It charges nothing. ".to_owned() + &why,
             )]
         }
-        Step::Wait { why, look_again } if look_again <= at => {
+        RecoveryStep::Wait { why, look_again } if look_again <= at => {
             vec![lead(format!("look up again now (press l). {why}"))]
         }
-        Step::Wait { why, look_again } => vec![
+        RecoveryStep::Wait { why, look_again } => vec![
             lead(format!(
                 "wait, and look up again after {} (press l).",
                 format_time_of_day(look_again)
             )),
             Line::plain(format!("         {why}")),
         ],
-        Step::Adopt { charge } => {
+        RecoveryStep::Adopt { charge } => {
             vec![lead(format!(
                 "resume (press a, then r) to mark as paid with {}. No new charge.",
                 charge.provider_ref
             ))]
         }
-        Step::FinishAsFailed { charge, reason } => {
+        RecoveryStep::FinishAsFailed { charge, reason } => {
             vec![lead(format!(
                 "resume (press a, then r) to mark as failed. {} reports: {reason}.",
                 charge.provider_ref
             ))]
         }
-        Step::FinishAsReversed { charge } => vec![lead(format!(
+        RecoveryStep::FinishAsReversed { charge } => vec![lead(format!(
             "{} was reversed. Resume (press a, then r) to mark it as reversed. This needs \
              approval.",
             charge.provider_ref
         ))],
-        Step::FinishAsNotCharged => {
+        RecoveryStep::FinishAsNotCharged => {
             vec![lead(
                 "nothing was charged. Resume (press a, then r) to mark it as not charged. This \
              needs approval."
                     .into(),
             )]
         }
-        Step::LetRetry => vec![lead(
+        RecoveryStep::LetRetry => vec![lead(
             "resume (press a, then r) to let the service retry, which may charge with the \
              same key. This needs approval."
                 .into(),
         )],
-        Step::NothingToDo => vec![lead("nothing to do.".into())],
-        Step::Refuse(refusal) => {
+        RecoveryStep::NothingToDo => vec![lead("nothing to do.".into())],
+        RecoveryStep::Refuse(refusal) => {
             let keys = if refusal.way_out.starts_with("Escalate") {
                 " Press a, then h."
             } else {
@@ -626,18 +637,21 @@ fn recovery_step_instruction_lines(
 
 /// Returns the preview of a record, for the narrow column beside a list.
 pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.newest_record_version(id) else {
+    let Some(record) = world.newest_known_record(id) else {
         return vec![
-            Line::new(Role::Unknown, " ? NOT KNOWN").append_plain("  not in the latest poll"),
+            Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain("  not in the latest poll"),
         ];
     };
     let at = world.database_time_for_ages(now);
-    let mut lines = vec![Line::new(Role::Heading, world.payment_display_label(id))];
+    let mut lines = vec![Line::new(
+        StyleRole::Heading,
+        world.payment_display_label(id),
+    )];
     lines.extend(record_heading_lines(world, record, now));
     lines.extend(retry_text::retry_state_lines(world, id, now));
     lines.push(Line::empty());
     let mut fact = |name: &str, value: String| {
-        lines.push(Line::new(Role::Dim, format!("{name:<11} ")).append_plain(value));
+        lines.push(Line::new(StyleRole::Dim, format!("{name:<11} ")).append_plain(value));
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     fact("order", or(world.order_number_of_record(record)));
@@ -668,7 +682,7 @@ pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec
         lines.extend(next_recovery_step_lines(world, id, now));
     } else {
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             "Press Enter for the timeline, evidence and next step.",
         ));
     }
@@ -677,18 +691,18 @@ pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec
 
 /// Returns the severity marker of a record, such as `!!`, and its style. The marker is critical if money may have
 /// moved.
-pub fn record_severity_marker(world: &ConsoleData, record: &Record) -> (&'static str, Role) {
+pub fn record_severity_marker(world: &ConsoleData, record: &Record) -> (&'static str, StyleRole) {
     if decision::pending_resume_decision(world, &record.id).is_some() {
-        return (" i", Role::Info);
+        return (" i", StyleRole::Info);
     }
     let was_sent = record.recovery_point == Some(RecoveryPoint::ProviderCalled);
     let is_charged = world
         .payment_state_at_provider(record)
         .is_some_and(PaymentState::is_charged);
     if was_sent || is_charged || record.payment_status == Some(PaymentStatus::Unknown) {
-        ("!!", Role::Critical)
+        ("!!", StyleRole::Critical)
     } else {
-        (" !", Role::Caution)
+        (" !", StyleRole::Caution)
     }
 }
 

@@ -2,13 +2,13 @@
 
 use super::marking;
 use crate::decision;
-use crate::place::TimeFormat;
+use crate::place::TimeDisplayMode;
 use crate::retry_text;
 use crate::screen::record::{provider_key_time_left_text, record_severity_marker};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
-use crate::ui::{Role, Span};
+use crate::ui::{Span, StyleRole};
 use crate::world::ConsoleData;
 use guard::action::{recovery_step_label, recovery_step_short_name};
 use guard::payment_state::PaymentState;
@@ -25,7 +25,7 @@ pub fn record_list_columns(
     world: &ConsoleData,
     ids: &[RecordId],
 ) -> (Vec<Column>, Vec<CellBuilder>) {
-    let records = || ids.iter().filter_map(|id| world.newest_record_version(id));
+    let records = || ids.iter().filter_map(|id| world.newest_known_record(id));
     let is_decided = ids
         .iter()
         .any(|id| decision::pending_resume_decision(world, id).is_some());
@@ -52,8 +52,8 @@ pub fn record_list_columns(
         .any(|one| world.customer_label_of_record(one).is_some())
         .then_some(customer);
     let when = match world.zone {
-        TimeFormat::Ages => "AGE",
-        TimeFormat::Utc => "SINCE",
+        TimeDisplayMode::Ages => "AGE",
+        TimeDisplayMode::Utc => "SINCE",
     };
     let age_and_amount: [(Column, CellBuilder); 2] = [
         (
@@ -96,7 +96,7 @@ pub fn record_list_columns(
         } else {
             (
                 Column::for_ids("PAYMENT", 8, 0).with_max_width(24),
-                |_, r, _| plain_cell(&r.id.key),
+                |_, r, _| unstyled_text_cell(&r.id.key),
             )
         });
         columns.extend(customer);
@@ -123,11 +123,11 @@ fn record_id_columns() -> [(Column, CellBuilder); 2] {
     [
         (
             Column::for_ids("SCOPE", 8, 1).with_max_width(16),
-            |_, r, _| plain_cell(&r.id.scope),
+            |_, r, _| unstyled_text_cell(&r.id.scope),
         ),
         (
             Column::for_ids("KEY", 12, 0).with_max_width(24),
-            |_, r, _| plain_cell(&r.id.key),
+            |_, r, _| unstyled_text_cell(&r.id.key),
         ),
     ]
 }
@@ -141,7 +141,7 @@ fn record_detail_columns() -> [(Column, CellBuilder); 3] {
             span_or_placeholder(r.attempt.map(|attempt| attempt.0), "?")
         }),
         (Column::for_text("KEY LEFT", 8, 7), |world, r, now| {
-            plain_cell(&provider_key_time_left_text(world, r, now))
+            unstyled_text_cell(&provider_key_time_left_text(world, r, now))
         }),
     ]
 }
@@ -149,8 +149,10 @@ fn record_detail_columns() -> [(Column, CellBuilder); 3] {
 fn record_age_cell(world: &ConsoleData, record: &Record, now: Now) -> Span {
     let now = world.database_time_for_ages(now);
     match world.zone {
-        TimeFormat::Ages => plain_cell(&format_duration(age(record.created_at, now))),
-        TimeFormat::Utc => plain_cell(&format_hh_mm_dated_unless_today(record.created_at, now)),
+        TimeDisplayMode::Ages => unstyled_text_cell(&format_duration(age(record.created_at, now))),
+        TimeDisplayMode::Utc => {
+            unstyled_text_cell(&format_hh_mm_dated_unless_today(record.created_at, now))
+        }
     }
 }
 
@@ -165,11 +167,11 @@ pub fn record_row_cells(
     let Some(record) = world.latest_poll.find_listed_record(id) else {
         return vec![
             Span {
-                role: Role::Unknown,
+                role: StyleRole::Unknown,
                 text: format!(" ?{mark}"),
             },
-            plain_cell(&id.scope),
-            plain_cell(&id.key),
+            unstyled_text_cell(&id.scope),
+            unstyled_text_cell(&id.key),
         ];
     };
     let (sign, role) = record_severity_marker(world, record);
@@ -182,9 +184,9 @@ pub fn record_row_cells(
         .collect()
 }
 
-fn plain_cell(text: &impl ToString) -> Span {
+fn unstyled_text_cell(text: &impl ToString) -> Span {
     Span {
-        role: Role::Normal,
+        role: StyleRole::Normal,
         text: text.to_string(),
     }
 }
@@ -222,7 +224,7 @@ pub fn records_export_sheet(
         name,
         heads,
         ids.iter()
-            .filter_map(|id| world.newest_record_version(id))
+            .filter_map(|id| world.newest_known_record(id))
             .map(row),
     )
 }
@@ -236,11 +238,13 @@ fn next_recovery_step_cell(world: &ConsoleData, record: &Record, now: Now) -> Sp
         .get(&record.id)
         .is_some_and(|facts| !facts.evidence.is_empty());
     if !has_look_up && let Some(surveyed) = world.payment_state_and_recovery_step(record) {
-        return plain_cell(&surveyed.next);
+        return unstyled_text_cell(&surveyed.next);
     }
     match world.next_recovery_step(&record.id, now) {
-        Some(step) => plain_cell(&recovery_step_short_name(&step)),
-        None if record.lease.is_live(world.database_time_for_ages(now)) => plain_cell(&"wait"),
-        None => plain_cell(&"lookup"),
+        Some(step) => unstyled_text_cell(&recovery_step_short_name(&step)),
+        None if record.lease.is_live(world.database_time_for_ages(now)) => {
+            unstyled_text_cell(&"wait")
+        }
+        None => unstyled_text_cell(&"lookup"),
     }
 }

@@ -141,14 +141,16 @@ pub fn first_invalid_filter_term<'f>(world: &ConsoleData, filter: &'f str) -> Op
     })
 }
 
-/// Finds the table row whose name is a prefix of `text`, and returns it with the rest of the text.
+/// Finds the entry of `table` whose name is a prefix of `text`, and returns the entry's value with the rest of the
+/// text.
 fn find_by_prefix<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T, &'t str)> {
     table
         .iter()
         .find_map(|(name, row)| Some((*row, text.strip_prefix(name)?)))
 }
 
-/// Whether the filter's last term is a prefix of a field or filter name, and so reveals nothing about a customer.
+/// Whether the last term of a record filter is only the beginning of a field name or a saved filter's name. Such a term
+/// reveals nothing about a customer.
 pub fn filter_ends_in_keyword_prefix(world: &ConsoleData, filter: &str) -> bool {
     let term = filter.rsplit([' ', '!', '@']).next().unwrap_or_default();
     let names = TEXT_FILTER_FIELDS

@@ -3,7 +3,7 @@
 use super::{RecordsScreenState, record_matches_filter};
 use crate::notice::Notice;
 use crate::out::RecordSelectionChange;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::marks::{MAX_MARKED_RECORDS, MarkToggleResult, MarkedRecordState};
 use payments::ids::RecordId;
@@ -77,8 +77,8 @@ pub fn marked_records_summary_line(
     if world.marks.is_empty() {
         return None;
     }
-    let mut line = Line::new(Role::Dim, " Marked: ")
-        .append_styled(Role::Heading, world.marks.count_and_total_label());
+    let mut line = Line::new(StyleRole::Dim, " Marked: ")
+        .append_styled(StyleRole::Heading, world.marks.count_and_total_label());
     let here = state.records(world);
     let row = |id: &RecordId| here.iter().find(|record| record.id == *id);
     let hidden = |id: &RecordId| {
@@ -101,13 +101,19 @@ pub fn marked_records_summary_line(
         .filter(|mark| elsewhere(&mark.target.id))
         .count();
     for part in world.marks.describe_changed_records(&world.latest_poll) {
-        line.push(Role::Caution, format!("   {part}"));
+        line.push(StyleRole::Caution, format!("   {part}"));
     }
     if hidden > 0 {
-        line.push(Role::Caution, format!("   {hidden} hidden by the filter"));
+        line.push(
+            StyleRole::Caution,
+            format!("   {hidden} hidden by the filter"),
+        );
     }
     if elsewhere > 0 {
-        line.push(Role::Caution, format!("   {elsewhere} not on this list"));
+        line.push(
+            StyleRole::Caution,
+            format!("   {elsewhere} not on this list"),
+        );
     }
     Some(line)
 }

@@ -11,7 +11,7 @@ pub enum RecordSortKey {
     Age,
     /// Largest amount first, currency by currency: amounts of two currencies are not compared.
     Money,
-    /// The record whose idempotency key expires first at the provider comes first.
+    /// Sorts by the time left until the provider forgets the idempotency key, shortest first.
     KeyLeft,
     /// Sorts by scope, and then by idempotency key.
     Key,
@@ -42,7 +42,7 @@ impl RecordSortKey {
 pub enum SortDirection {
     #[default]
     Pressing,
-    /// The least urgent first.
+    /// The sort order is reversed, so the least urgent records come first.
     Reversed,
 }
 

@@ -1,7 +1,7 @@
 //! Exports the open breaks as a sheet, for settling them with the provider.
 
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
-use payments::settlement::{Break, Reconciliation};
+use payments::settlement::{Reconciliation, SettlementBreak};
 use payments::time::format_timestamp;
 
 const BREAK_EXPORT_HEADERS: &str = "break,kind,provider,provider_ref,scope,key,order,payment,ours,ours_currency,theirs,theirs_currency,\
@@ -9,9 +9,9 @@ const BREAK_EXPORT_HEADERS: &str = "break,kind,provider,provider_ref,scope,key,o
 
 pub fn breaks_export_sheet<'a>(
     all: &Reconciliation,
-    shown: impl Iterator<Item = &'a Break>,
+    shown: impl Iterator<Item = &'a SettlementBreak>,
 ) -> ExportSheet {
-    let row = |one: Break| {
+    let row = |one: SettlementBreak| {
         let report = all
             .reports
             .iter()

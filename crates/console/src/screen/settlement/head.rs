@@ -6,15 +6,15 @@ use super::SettlementScreenState;
 use super::summary::{break_severity_marker, describe_break_kind};
 use super::weigh::{
     BREAK_AGE_BUCKETS, OVERDUE_BREAK_AGE, break_start_time, count_breaks_by_age,
-    format_matched_line_percentage, sum_break_differences,
+    format_matched_line_percentage, total_settlement_discrepancies,
 };
 use crate::screen::records::SortDirection;
 use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::world::ConsoleData;
 use payments::money::Totals;
-use payments::settlement::{Break, BreakKind, LoadedSettlementReport, Reconciliation};
+use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
@@ -22,11 +22,11 @@ use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unle
 /// Returns the instructions that are shown while no settlement report is loaded.
 pub fn no_settlement_report_lines() -> Vec<Line> {
     vec![
-        Line::new(Role::Unknown, " ? NOT KNOWN")
+        Line::new(StyleRole::Unknown, " ? NOT KNOWN")
             .append_plain("  No settlement report is loaded, so nothing was compared."),
         Line::plain("   To load one, run in a shell: unstuck reconcile --provider stripe FILE"),
         Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             "   Other providers: unstuck reconcile --help. Loading a report changes no payment.",
         ),
     ]
@@ -47,7 +47,7 @@ pub fn settlement_summary_lines(
     ];
     lines.extend(all.reports.first().map(|newest| {
         Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!(" {}", describe_settlement_totals(newest)),
         )
     }));
@@ -103,17 +103,17 @@ fn breaks_summary_line(all: &Reconciliation, at: Instant) -> Line {
     };
     let Some(oldest) = all.breaks.iter().map(break_start_time).min() else {
         return if fit == lines {
-            Line::new(Role::Good, "ok No breaks.").append_plain(format!("  {share}"))
+            Line::new(StyleRole::Good, "ok No breaks.").append_plain(format!("  {share}"))
         } else {
-            Line::new(Role::Unknown, " ? No break is open")
+            Line::new(StyleRole::Unknown, " ? No break is open")
                 .append_plain(format!(", but not every line matched. {share}"))
         };
     };
     let old = age(oldest, at) > OVERDUE_BREAK_AGE;
     let (sign, role) = if old {
-        (" !", Role::Caution)
+        (" !", StyleRole::Caution)
     } else {
-        ("  ", Role::Normal)
+        ("  ", StyleRole::Normal)
     };
     let count = all.break_count_label();
     let noun = if all.breaks.len() == 1 {
@@ -124,7 +124,7 @@ fn breaks_summary_line(all: &Reconciliation, at: Instant) -> Line {
     let at_least = if all.is_truncated { "at least " } else { "" };
     Line::new(role, format!("{sign} {count} {noun}")).append_plain(format!(
         " · {at_least}{} · oldest {} · {share}",
-        sum_break_differences(all.breaks.iter()),
+        total_settlement_discrepancies(all.breaks.iter()),
         format_duration(age(oldest, at))
     ))
 }
@@ -135,7 +135,7 @@ pub fn no_open_breaks_line(all: &Reconciliation) -> Line {
     if fit == lines {
         Line::plain("ok Every line of the reports was compared, and matches.")
     } else {
-        Line::new(Role::Unknown, " ? ")
+        Line::new(StyleRole::Unknown, " ? ")
             .append_plain("The unmatched lines have since been settled, or are not listed here.")
     }
 }
@@ -172,12 +172,12 @@ fn filter_and_sort_line(
         SortDirection::Reversed => glyphs.order.1,
     };
     let kind = state.kind.map_or("all", BreakKind::as_str);
-    Line::new(Role::Dim, " Kind: ")
+    Line::new(StyleRole::Dim, " Kind: ")
         .append_plain(kind)
-        .append_styled(Role::Dim, " (f)   Sort: ")
+        .append_styled(StyleRole::Dim, " (f)   Sort: ")
         .append_plain(format!("{} {arrow}", state.sort.as_str()))
         .append_styled(
-            Role::Dim,
+            StyleRole::Dim,
             format!(
                 " (o)   {} of {}, rows stay in place",
                 state.list.row_order().len(),
@@ -212,14 +212,14 @@ pub fn draw_break_kinds_table(
     );
 }
 
-fn breaks_of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &Break> {
+fn breaks_of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &SettlementBreak> {
     all.breaks.iter().filter(move |one| one.kind == kind)
 }
 
 fn break_kind_row_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> Vec<Span> {
     let count = breaks_of_kind(all, kind).count();
     let (sign, role) = if count == 0 {
-        ("  ", Role::Normal)
+        ("  ", StyleRole::Normal)
     } else {
         break_severity_marker(kind)
     };
@@ -227,21 +227,21 @@ fn break_kind_row_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> V
         .map(break_start_time)
         .min()
         .map_or_else(|| "-".to_owned(), |when| format_duration(age(when, at)));
-    let money = sum_break_differences(breaks_of_kind(all, kind));
+    let money = total_settlement_discrepancies(breaks_of_kind(all, kind));
     vec![
         styled_span(role, sign),
         styled_span(role, kind.as_str()),
         styled_span(role, count.to_string()),
         styled_span(
-            Role::Normal,
+            StyleRole::Normal,
             if money.is_empty() {
                 "-".to_owned()
             } else {
                 money.to_string()
             },
         ),
-        styled_span(Role::Normal, oldest),
-        styled_span(Role::Dim, describe_break_kind(kind)),
+        styled_span(StyleRole::Normal, oldest),
+        styled_span(StyleRole::Dim, describe_break_kind(kind)),
     ]
 }
 
@@ -256,18 +256,18 @@ pub fn break_counts_by_kind_line(all: &Reconciliation) -> Line {
 
 /// Returns the counts of settlement breaks by age in one line.
 pub fn break_counts_by_age_line(all: &Reconciliation, at: Instant) -> Line {
-    let mut line = Line::new(Role::Heading, "   AGE ");
+    let mut line = Line::new(StyleRole::Heading, "   AGE ");
     for (place, ((from, word), count)) in BREAK_AGE_BUCKETS
         .iter()
         .zip(count_breaks_by_age(&all.breaks, at))
         .enumerate()
     {
-        line.push(Role::Dim, if place == 0 { "  " } else { "   " });
-        line.push(Role::Dim, format!("{word} "));
+        line.push(StyleRole::Dim, if place == 0 { "  " } else { "   " });
+        line.push(StyleRole::Dim, format!("{word} "));
         let role = if count > 0 && *from >= OVERDUE_BREAK_AGE {
-            Role::Caution
+            StyleRole::Caution
         } else {
-            Role::Normal
+            StyleRole::Normal
         };
         line.push(role, count.to_string());
     }
@@ -282,12 +282,12 @@ pub fn settlement_report_list_lines(all: &Reconciliation, at: Instant) -> Vec<Li
             .unwrap_or_else(|| "no lines".to_owned());
         lines.push(Line::plain(format!(" {}", report.name)));
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("   {} · {} lines · {share}", report.provider, report.lines),
         ));
         if let (Some(from), Some(to)) = (report.from, report.to) {
             lines.push(Line::new(
-                Role::Dim,
+                StyleRole::Dim,
                 format!(
                     "   {} to {}",
                     format_hh_mm_dated_unless_today(from, at),
@@ -296,7 +296,7 @@ pub fn settlement_report_list_lines(all: &Reconciliation, at: Instant) -> Vec<Li
             ));
         }
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("   {}", describe_settlement_totals(report)),
         ));
     }

@@ -1,18 +1,18 @@
 //! The texts of a break: its sign, the meaning of its kind, and the next step.
 
 use super::weigh::{break_amount_difference, break_start_time};
-use crate::ui::{Line, Role};
-use payments::settlement::{Break, BreakKind, LoadedSettlementReport};
+use crate::ui::{Line, StyleRole};
+use payments::settlement::{BreakKind, LoadedSettlementReport, SettlementBreak};
 use payments::time::{
     Instant, age, format_duration, format_hh_mm_dated_unless_today, format_time_of_day,
 };
 
 /// Returns the severity marker and style for a kind of break. The kinds in which a customer may have paid for nothing,
 /// or paid twice, are critical.
-pub fn break_severity_marker(kind: BreakKind) -> (&'static str, Role) {
+pub fn break_severity_marker(kind: BreakKind) -> (&'static str, StyleRole) {
     match kind {
-        BreakKind::Orphan | BreakKind::Duplicate => ("!!", Role::Critical),
-        BreakKind::Missing | BreakKind::Amount | BreakKind::Currency => (" !", Role::Caution),
+        BreakKind::Orphan | BreakKind::Duplicate => ("!!", StyleRole::Critical),
+        BreakKind::Missing | BreakKind::Amount | BreakKind::Currency => (" !", StyleRole::Caution),
     }
 }
 
@@ -28,7 +28,7 @@ pub fn describe_break_kind(kind: BreakKind) -> &'static str {
 }
 
 /// Returns the explanation of a settlement break, and what the operator should do next.
-fn break_explanation_and_advice(one: &Break) -> (&'static str, &'static str) {
+fn break_explanation_and_advice(one: &SettlementBreak) -> (&'static str, &'static str) {
     match (one.kind, one.record.is_some()) {
         (BreakKind::Orphan, true) => (
             "The provider has a charge that our database does not have.",
@@ -77,14 +77,14 @@ pub fn format_amount_or_dash(money: Option<&payments::money::Money>) -> String {
 
 /// Returns the details of a settlement break, which are shown beside the list.
 pub fn settlement_break_detail_lines(
-    one: &Break,
+    one: &SettlementBreak,
     report: Option<&LoadedSettlementReport>,
     at: Instant,
 ) -> Vec<Line> {
     let (sign, role) = break_severity_marker(one.kind);
     let (what, next) = break_explanation_and_advice(one);
     let fact = |name: &str, value: String| {
-        Line::new(Role::Dim, format!(" {name:<11} ")).append_plain(value)
+        Line::new(StyleRole::Dim, format!(" {name:<11} ")).append_plain(value)
     };
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let mut lines = vec![
@@ -133,11 +133,11 @@ pub fn settlement_break_detail_lines(
         lines.push(fact("report", break_location_in_report(one, report)));
     }
     lines.push(Line::empty());
-    lines.push(Line::new(Role::Heading, " NEXT ").append_plain(next));
+    lines.push(Line::new(StyleRole::Heading, " NEXT ").append_plain(next));
     lines
 }
 
-fn break_location_in_report(one: &Break, report: &LoadedSettlementReport) -> String {
+fn break_location_in_report(one: &SettlementBreak, report: &LoadedSettlementReport) -> String {
     let line = one
         .line
         .map_or_else(String::new, |line| format!(", line {line}"));
@@ -145,19 +145,19 @@ fn break_location_in_report(one: &Break, report: &LoadedSettlementReport) -> Str
 }
 
 /// Summarises a break in one line, which is shown under the list in a small window.
-pub fn break_summary_line(one: &Break) -> Line {
+pub fn break_summary_line(one: &SettlementBreak) -> Line {
     let (sign, role) = break_severity_marker(one.kind);
     let mut line = Line::new(role, format!("{sign} rb_{} ", one.number))
         .append_plain(describe_break_kind(one.kind));
     for (name, value) in break_identifiers(one) {
-        line.push(Role::Dim, format!(" · {name} "));
-        line.push(Role::Normal, value);
+        line.push(StyleRole::Dim, format!(" · {name} "));
+        line.push(StyleRole::Normal, value);
     }
     line
 }
 
 /// Returns the known identifiers of a settlement break: its order, provider id, payment and record.
-fn break_identifiers(one: &Break) -> Vec<(&'static str, String)> {
+fn break_identifiers(one: &SettlementBreak) -> Vec<(&'static str, String)> {
     let names = [
         ("order", one.order.as_ref().map(ToString::to_string)),
         (
@@ -174,7 +174,10 @@ fn break_identifiers(one: &Break) -> Vec<(&'static str, String)> {
 }
 
 /// Returns the one-line description of a settlement break that `y` copies, for an enquiry to the provider.
-pub fn break_clipboard_text(one: &Break, report: Option<&LoadedSettlementReport>) -> String {
+pub fn break_clipboard_text(
+    one: &SettlementBreak,
+    report: Option<&LoadedSettlementReport>,
+) -> String {
     let mut parts = vec![
         format!(
             "rb_{} {} at {}",

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use payments::money::{Money, Totals};
-use payments::settlement::{Break, BreakKind};
+use payments::settlement::{BreakKind, SettlementBreak};
 use payments::time::{Instant, Seconds, age};
 
 /// A break older than this cannot be explained by the normal delay between two systems.
@@ -19,12 +19,15 @@ pub const BREAK_AGE_BUCKETS: [(Seconds, &str); 4] = [
 
 /// Returns the start of a break: the time the money moved, if known. A time after the break was
 /// first seen comes from a wrong clock, and must not make the break look new for ever.
-pub fn break_start_time(one: &Break) -> Instant {
+pub fn break_start_time(one: &SettlementBreak) -> Instant {
     one.at.map_or(one.first_seen, |at| at.min(one.first_seen))
 }
 
 /// Counts the breaks in each of [`BREAK_AGE_BUCKETS`].
-pub fn count_breaks_by_age(breaks: &[Break], at: Instant) -> [usize; BREAK_AGE_BUCKETS.len()] {
+pub fn count_breaks_by_age(
+    breaks: &[SettlementBreak],
+    at: Instant,
+) -> [usize; BREAK_AGE_BUCKETS.len()] {
     let mut counts = [0; BREAK_AGE_BUCKETS.len()];
     for one in breaks {
         let old = age(break_start_time(one), at);
@@ -41,7 +44,7 @@ pub fn count_breaks_by_age(breaks: &[Break], at: Instant) -> [usize; BREAK_AGE_B
 
 /// Returns the difference between our amount and the provider's in a settlement break. It is the whole amount if one
 /// side is missing, and `None` if the currencies differ.
-pub fn break_amount_difference(one: &Break) -> Option<Money> {
+pub fn break_amount_difference(one: &SettlementBreak) -> Option<Money> {
     match (&one.ours, &one.theirs) {
         (Some(ours), Some(theirs)) if ours.currency == theirs.currency => {
             let minor = theirs.minor.checked_sub(ours.minor)?.checked_abs()?;
@@ -59,7 +62,9 @@ pub fn break_amount_difference(one: &Break) -> Option<Money> {
 }
 
 /// Totals the differences of settlement breaks by currency. If a break has two currencies, both sides count in full.
-pub fn sum_break_differences<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals {
+pub fn total_settlement_discrepancies<'a>(
+    breaks: impl Iterator<Item = &'a SettlementBreak>,
+) -> Totals {
     let mut totals = Totals::default();
     for one in breaks {
         match break_amount_difference(one) {
@@ -81,7 +86,7 @@ pub fn sum_break_differences<'a>(breaks: impl Iterator<Item = &'a Break>) -> Tot
 pub enum BreakSortKey {
     #[default]
     Age,
-    /// Largest difference first, currency by currency.
+    /// Sorts the settlement breaks by their difference in amount, largest first within each currency.
     Money,
     /// Sorts by the kind of break, in the order in which the kinds are declared.
     Kind,
@@ -96,7 +101,8 @@ impl BreakSortKey {
         }
     }
 
-    /// Returns the next sort key.
+    /// Returns the sort order that follows this one when the operator cycles through age, amount and kind of settlement
+    /// break.
     #[must_use]
     pub fn next(self) -> Self {
         match self {
@@ -108,7 +114,11 @@ impl BreakSortKey {
 }
 
 /// Compares two breaks so that the most urgent comes first.
-pub fn compare_breaks_by_urgency(sort: BreakSortKey, a: &Break, b: &Break) -> Ordering {
+pub fn compare_breaks_by_urgency(
+    sort: BreakSortKey,
+    a: &SettlementBreak,
+    b: &SettlementBreak,
+) -> Ordering {
     let by_age = || {
         break_start_time(a)
             .cmp(&break_start_time(b))
@@ -132,7 +142,10 @@ pub fn compare_breaks_by_urgency(sort: BreakSortKey, a: &Break, b: &Break) -> Or
 }
 
 /// Returns the next kind of settlement break to filter by, skipping kinds without breaks, or `None` to show all kinds.
-pub fn next_kind_with_breaks(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind> {
+pub fn next_break_kind_filter(
+    shown: Option<BreakKind>,
+    breaks: &[SettlementBreak],
+) -> Option<BreakKind> {
     let there = |kind: &BreakKind| breaks.iter().any(|one| one.kind == *kind);
     let from = shown.map_or(0, |kind| {
         BreakKind::ALL

@@ -4,19 +4,19 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 
 #[derive(Debug, Clone)]
 pub struct StatusBar {
     /// The environment's name, and the style in which it is drawn.
-    pub environment: (String, Role),
+    pub environment: (String, StyleRole),
     pub database: String,
     /// The label of the write mode and its style. The label is empty while nothing is writable.
-    pub mode: (String, Role),
+    pub mode: (String, StyleRole),
     /// Additional details, such as the operator's name, that only wide terminals show.
     pub extra: Vec<String>,
     /// The age of the displayed data as text, and its style.
-    pub age: (String, Role),
+    pub age: (String, StyleRole),
     pub clock: String,
 }
 
@@ -33,7 +33,7 @@ pub fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &StatusBar) {
     let room = |start: &Line, end: &Line, more: usize| {
         start.width(charset) + end.width(charset) + more + 2 <= width
     };
-    let clock = Line::new(Role::Dim, format!("   {} ", band.clock));
+    let clock = Line::new(StyleRole::Dim, format!("   {} ", band.clock));
     if !band.mode.0.is_empty() && room(&start, &end, mode.width(charset) + 3) {
         start = start.append_plain("   ").append_line(mode);
     }
@@ -45,7 +45,7 @@ pub fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &StatusBar) {
         start.0.insert(
             1,
             crate::ui::Span {
-                role: Role::Normal,
+                role: StyleRole::Normal,
                 text: database,
             },
         );
@@ -53,7 +53,7 @@ pub fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &StatusBar) {
     for fact in &band.extra {
         let fact = format!("   {fact}");
         if room(&start, &end, fact.chars().count()) {
-            start.push(Role::Dim, fact);
+            start.push(StyleRole::Dim, fact);
         }
     }
     canvas.draw_line(area, &start);

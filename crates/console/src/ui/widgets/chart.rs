@@ -1,6 +1,6 @@
 //! A filled chart: two values a column, four heights a row. A value that is not known leaves a `?` on the axis.
 
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 
 /// The Braille dot patterns for heights from zero to four, in the left and the right half of a character.
 const LEFT_BRAILLE_DOTS: [u32; 5] = [0x00, 0x40, 0x44, 0x46, 0x47];
@@ -15,7 +15,7 @@ pub struct Chart<'a> {
     pub values: &'a [Option<u64>],
     /// The value at the upper edge of the chart.
     pub top: u64,
-    pub role: Role,
+    pub role: StyleRole,
     pub scale: fn(u64) -> String,
 }
 
@@ -49,7 +49,7 @@ impl Chart<'_> {
                 };
                 let bars: String = heights.chunks(2).map(cell).collect();
                 Line::new(
-                    Role::Dim,
+                    StyleRole::Dim,
                     format!("{label:>width$}│", width = Y_AXIS_WIDTH - 1),
                 )
                 .append_styled(self.role, bars)
@@ -61,7 +61,7 @@ impl Chart<'_> {
             .map(|pair| if pair.contains(&None) { '?' } else { '─' })
             .collect();
         lines.push(Line::new(
-            Role::Dim,
+            StyleRole::Dim,
             format!("{:>width$}└{axis}", "", width = Y_AXIS_WIDTH - 1),
         ));
         lines
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bars_stand_on_the_axis_and_gaps_are_marked() {
+    fn chart_bars_start_at_axis_and_unknown_values_are_marked() {
         let values = [
             None,
             None,
@@ -93,7 +93,7 @@ mod tests {
         let chart = Chart {
             values: &values,
             top: 8,
-            role: Role::Critical,
+            role: StyleRole::Critical,
             scale: |value| value.to_string(),
         };
         let words: Vec<String> = chart.render_lines(2).iter().map(Line::plain_text).collect();

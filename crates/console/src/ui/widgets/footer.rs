@@ -2,9 +2,9 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 
-/// One key and what it does, in a word or two.
+/// A hint in the footer, which names a keyboard key and says in a word or two what the key does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyHint {
     pub key: String,
@@ -14,7 +14,7 @@ pub struct KeyHint {
 /// Draws as many whole key hints as fit in the footer. The help key is never dropped.
 pub fn draw_key_hints(canvas: &mut Canvas<'_>, area: Rect, hints: &[KeyHint]) {
     let add = |line: Line, hint: &&KeyHint| {
-        line.append_styled(Role::Key, hint.key.clone())
+        line.append_styled(StyleRole::Key, hint.key.clone())
             .append_plain(format!(" {}  ", hint.does))
     };
     let line = |hints: &[&KeyHint]| hints.iter().fold(Line::plain(" "), add);

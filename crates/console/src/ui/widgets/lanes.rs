@@ -3,7 +3,7 @@
 //! A lane without entries is shown too, because "not reached" differs from "this source is not
 //! available".
 
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
 use payments::time::format_time_of_day;
@@ -29,15 +29,15 @@ pub fn sequence_diagram_lines(
         .start_time()
         .filter(|_| width >= MIN_DIAGRAM_WIDTH && sequence.fits_in_width(width))?;
     let role = |tone| match tone {
-        DiagramColourRole::Line => Role::Dim,
-        DiagramColourRole::Plain => Role::Normal,
-        DiagramColourRole::Caution => Role::Caution,
-        DiagramColourRole::Bad => Role::Critical,
-        DiagramColourRole::Unknown => Role::Unknown,
-        DiagramColourRole::Person => Role::Info,
+        DiagramColourRole::Line => StyleRole::Dim,
+        DiagramColourRole::Plain => StyleRole::Normal,
+        DiagramColourRole::Caution => StyleRole::Caution,
+        DiagramColourRole::Bad => StyleRole::Critical,
+        DiagramColourRole::Unknown => StyleRole::Unknown,
+        DiagramColourRole::Person => StyleRole::Info,
     };
-    let head = Line::new(Role::Heading, " WHAT HAPPENED").append_styled(
-        Role::Dim,
+    let head = Line::new(StyleRole::Heading, " WHAT HAPPENED").append_styled(
+        StyleRole::Dim,
         format!("   seconds since {}", format_time_of_day(start)),
     );
     let rows = sequence.draw(width, charset).into_iter();
@@ -51,7 +51,7 @@ pub fn sequence_diagram_lines(
 
 /// Renders the timeline as table rows of at most `width` columns.
 pub fn timeline_table_lines(lanes: &CaseTimeline, width: usize, charset: Charset) -> Vec<Line> {
-    let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
+    let mut lines = vec![Line::new(StyleRole::Heading, " TIMELINE (UTC)")];
     for entry in lanes.entries.iter().take(MAX_SHOWN_TIMELINE_ENTRIES) {
         let what = match &entry.reference {
             Some(reference) => format!("{} {reference}", entry.what),
@@ -82,7 +82,7 @@ pub fn timeline_table_lines(lanes: &CaseTimeline, width: usize, charset: Charset
         .len()
         .saturating_sub(MAX_SHOWN_TIMELINE_ENTRIES);
     if more > 0 {
-        lines.push(Line::new(Role::Dim, format!("   and {more} more")));
+        lines.push(Line::new(StyleRole::Dim, format!("   and {more} more")));
     }
     lines.extend(
         lanes
@@ -100,9 +100,9 @@ fn timestamp_and_elapsed_cells(
     charset: Charset,
 ) -> Line {
     let after = lanes.format_time_since_start(entry).unwrap_or_default();
-    Line::new(Role::Dim, "   ")
+    Line::new(StyleRole::Dim, "   ")
         .append_styled(
-            Role::Dim,
+            StyleRole::Dim,
             left_aligned_cell(
                 &format_timeline_time_of_day(entry),
                 TIME_COLUMN_WIDTH,
@@ -111,19 +111,19 @@ fn timestamp_and_elapsed_cells(
         )
         .append_plain(" ")
         .append_styled(
-            Role::Dim,
+            StyleRole::Dim,
             left_aligned_cell(&after, ELAPSED_TIME_COLUMN_WIDTH, charset),
         )
 }
 
 fn source_without_events_line(lane: TimelineLane, gap: EmptyLaneReason, charset: Charset) -> Line {
     let (sign, role) = match gap {
-        EmptyLaneReason::NotReached => ("   ", Role::Dim),
-        EmptyLaneReason::NoSource => (" ? ", Role::Unknown),
+        EmptyLaneReason::NotReached => ("   ", StyleRole::Dim),
+        EmptyLaneReason::NoSource => (" ? ", StyleRole::Unknown),
     };
     Line::new(role, sign)
         .append_styled(
-            Role::Dim,
+            StyleRole::Dim,
             left_aligned_cell(
                 "--:--:--",
                 TIME_COLUMN_WIDTH + 1 + ELAPSED_TIME_COLUMN_WIDTH,
@@ -149,11 +149,11 @@ fn left_aligned_cell(text: &str, width: usize, charset: Charset) -> String {
 
 /// Returns the style for a source of timeline events. The provider's events are highlighted, because verdicts rely on
 /// them.
-fn event_source_style(lane: TimelineLane) -> Role {
+fn event_source_style(lane: TimelineLane) -> StyleRole {
     match lane {
-        TimelineLane::Provider | TimelineLane::Settlement => Role::Heading,
+        TimelineLane::Provider | TimelineLane::Settlement => StyleRole::Heading,
         TimelineLane::Client | TimelineLane::Api | TimelineLane::Record | TimelineLane::Webhook => {
-            Role::Normal
+            StyleRole::Normal
         }
     }
 }

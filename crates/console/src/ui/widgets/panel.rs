@@ -4,11 +4,11 @@ use payments::text::glyphs::Charset;
 use ratatui::layout::Rect;
 
 use crate::ui::layout::{centred_rect, split_bottom};
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 
 /// Draws a box with a heading, and returns its inner area.
 pub fn draw_panel(canvas: &mut Canvas<'_>, area: Rect, title: &str) -> Rect {
-    canvas.draw_titled_box(area, &Line::new(Role::Heading, title), Role::Dim)
+    canvas.draw_titled_box(area, &Line::new(StyleRole::Heading, title), StyleRole::Dim)
 }
 
 /// Draws a dialog that is as tall as its wrapped lines need. If they do not fit, `from` is the scroll offset. Returns
@@ -17,7 +17,7 @@ pub fn draw_dialog_box(
     canvas: &mut Canvas<'_>,
     area: Rect,
     title: &Line,
-    frame: Role,
+    frame: StyleRole,
     lines: &[Line],
     from: usize,
 ) -> usize {
@@ -27,7 +27,7 @@ pub fn draw_dialog_box(
         .unwrap_or(u16::MAX)
         .saturating_add(2);
     let place = centred_rect(area, width, height);
-    canvas.clear(place, Role::Normal);
+    canvas.clear(place, StyleRole::Normal);
     let inside = canvas.draw_titled_box(place, title, frame);
     let hidden = wrapped.len().saturating_sub(usize::from(inside.height));
     let from = from.min(hidden);
@@ -36,7 +36,7 @@ pub fn draw_dialog_box(
     let below = hidden.saturating_sub(from);
     if below > 0 {
         let more = Line::new(
-            Role::Key,
+            StyleRole::Key,
             format!(" {}: j or Down ", more_lines_label(below)),
         );
         let row = Rect {
@@ -97,7 +97,7 @@ pub fn draw_scrolled_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], 
         canvas.draw_right_aligned(
             foot,
             &Line::new(
-                Role::Key,
+                StyleRole::Key,
                 format!(" {}: j ", more_lines_label(hidden - from)),
             ),
         );

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use crate::ui::layout::split_top;
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::table::{self, Column, Table, TableLayout};
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 
 /// Draws one table row for each id. `cells` returns a row's status sign, followed by one span per column.
 pub fn draw_list_rows<Id>(
@@ -42,7 +42,7 @@ pub fn new_rows_notice(count: usize, singular: &str, plural: &str) -> Option<Lin
         1 => format!(" i 1 new {singular}. Press R to show it."),
         _ => format!(" i {count} new {plural}. Press R to show them."),
     };
-    Some(Line::new(Role::Info, text))
+    Some(Line::new(StyleRole::Info, text))
 }
 
 /// Chooses the card layout if the area is too narrow for table rows.
@@ -66,18 +66,18 @@ pub fn draw_screen_summary(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) 
 
 /// Builds the "NOT KNOWN" line that says why a panel has no data.
 pub fn data_unavailable_line(what: &str, why: &str) -> Line {
-    Line::new(Role::Unknown, " ? NOT KNOWN").append_plain(format!("  {what}: {why}"))
+    Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain(format!("  {what}: {why}"))
 }
 
 /// Builds a cell that shows the value, or the text `missing` if there is no value.
 pub fn span_or_placeholder(value: Option<impl ToString>, missing: &str) -> Span {
     styled_span(
-        Role::Normal,
+        StyleRole::Normal,
         value.map_or_else(|| missing.to_owned(), |value| value.to_string()),
     )
 }
 
-pub fn styled_span(role: Role, text: impl Into<String>) -> Span {
+pub fn styled_span(role: StyleRole, text: impl Into<String>) -> Span {
     Span {
         role,
         text: text.into(),

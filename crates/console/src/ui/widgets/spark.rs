@@ -40,7 +40,7 @@ mod tests {
     use payments::text::glyphs::Charset;
 
     #[test]
-    fn known_zero_and_not_known_differ() {
+    fn sparkline_draws_zero_and_unknown_values_differently() {
         let glyphs = Glyphs::for_charset(Charset::Unicode);
         assert_eq!(
             sparkline_text(&[Some(0), None, Some(7), Some(1)], 6, 0, glyphs),

@@ -6,7 +6,7 @@
 use ratatui::layout::Rect;
 
 use crate::ui::layout::{split_bottom, split_top};
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Span, StyleRole};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{
     Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
@@ -21,7 +21,7 @@ pub struct Column {
     pub most: u16,
     /// The alignment. Numbers are right-aligned.
     pub align: Align,
-    /// The end of a value that is kept when it is truncated.
+    /// Which end of a cell's text is kept when the text is too long for the column.
     pub keep: EndKeptOnTruncation,
     /// The order in which columns are dropped, highest first. A column with 0 is never dropped.
     pub leaves: u8,
@@ -40,7 +40,7 @@ impl Column {
         }
     }
 
-    /// A column of numbers or money.
+    /// Creates a right-aligned table column for numbers or amounts of money.
     pub const fn for_numbers(title: &'static str, width: u16, leaves: u8) -> Self {
         Self {
             title,
@@ -64,7 +64,7 @@ impl Column {
         }
     }
 
-    /// Sets the maximum width.
+    /// Sets the maximum width of the table column.
     #[must_use]
     pub const fn with_max_width(mut self, most: u16) -> Self {
         self.most = most;
@@ -75,7 +75,7 @@ impl Column {
 #[derive(Debug, Clone, Copy)]
 pub struct Table<'a> {
     pub columns: &'a [Column],
-    /// The number of rows.
+    /// The total number of rows in the table, including those that are not visible.
     pub rows: usize,
     pub selected: Option<usize>,
 }
@@ -109,7 +109,7 @@ pub fn draw_table(
     for (column, width) in table.columns.iter().zip(&widths) {
         if *width > 0 {
             line.push(
-                Role::Heading,
+                StyleRole::Heading,
                 fit_to_width(
                     column.title,
                     usize::from(*width),
@@ -118,7 +118,7 @@ pub fn draw_table(
                     charset,
                 ),
             );
-            line.push(Role::Normal, "  ");
+            line.push(StyleRole::Normal, "  ");
         }
     }
     canvas.draw_line(head, &line);
@@ -146,12 +146,12 @@ pub fn draw_table(
                         charset,
                     ),
                 );
-                line.push(Role::Normal, "  ");
+                line.push(StyleRole::Normal, "  ");
             }
         }
         canvas.draw_line(place, &line);
         if table.selected == Some(index) {
-            canvas.restyle_area(place, Role::Selected);
+            canvas.restyle_area(place, StyleRole::Selected);
         }
     }
     table.rows.saturating_sub(first + height)
@@ -185,7 +185,7 @@ pub fn draw_rows_as_cards(
                 &selection_marker(table.selected == Some(index)).append_line(line),
             );
             if table.selected == Some(index) {
-                canvas.restyle_area(place, Role::Selected);
+                canvas.restyle_area(place, StyleRole::Selected);
             }
             y = y.saturating_add(1);
         }
@@ -228,12 +228,12 @@ pub fn draw_with_overflow_hint(
     } else {
         "   More above (g = first).".to_owned()
     };
-    canvas.draw_line(mark, &Line::new(Role::Dim, message));
+    canvas.draw_line(mark, &Line::new(StyleRole::Dim, message));
 }
 
 /// Returns the marker of the selected row, so that selection does not depend on colour alone.
 pub fn selection_marker(is_selected: bool) -> Line {
-    Line::new(Role::Key, if is_selected { "▌" } else { " " })
+    Line::new(StyleRole::Key, if is_selected { "▌" } else { " " })
 }
 
 fn format_row_as_card(
@@ -253,7 +253,7 @@ fn format_row_as_card(
         let text = truncate_to_width(&span.text, usize::from(column.most), column.keep, charset);
         if column.leaves <= 1 {
             if first.0.len() > 1 {
-                first.push(Role::Normal, " ");
+                first.push(StyleRole::Normal, " ");
             }
             first.push(span.role, text);
         } else {
@@ -283,9 +283,9 @@ fn format_row_as_card(
     below.sort_by_key(|(place, _, _)| *place);
     let mut second = Line::plain("   ");
     for (_, column, span) in below {
-        second.push(Role::Dim, format!("{} ", column.title.to_lowercase()));
+        second.push(StyleRole::Dim, format!("{} ", column.title.to_lowercase()));
         second.push(span.role, span.text);
-        second.push(Role::Normal, "  ");
+        second.push(StyleRole::Normal, "  ");
     }
     vec![first, second]
 }
@@ -363,7 +363,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_least_needed_column_leaves_first() {
+    fn narrow_table_drops_least_important_column_first() {
         let columns = [
             Column::for_ids("KEY", 8, 0).with_max_width(12),
             Column::for_text("NEXT", 8, 1),
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn the_selected_row_is_in_view() {
+    fn scrolling_keeps_the_selected_row_visible() {
         assert_eq!(first_visible_row(Some(0), 50, 10), 0);
         assert_eq!(first_visible_row(Some(49), 50, 10), 40);
         assert_eq!(first_visible_row(Some(20), 50, 10), 14);

@@ -5,7 +5,7 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::{Canvas, Line, Role};
+use crate::ui::{Canvas, Line, StyleRole};
 
 #[derive(Debug, Clone)]
 pub struct Tab {
@@ -15,7 +15,7 @@ pub struct Tab {
     /// The count that the tab shows. It is `?` if the count is not known, and empty if the tab has none.
     pub count: String,
     /// The style of the count on the tab.
-    pub role: Role,
+    pub role: StyleRole,
     /// Whether this tab's screen is the one that is displayed.
     pub here: IsCurrentTab,
 }
@@ -58,7 +58,7 @@ pub fn draw_tab_bar(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
             )
         })
         .collect();
-    let off = Line::new(Role::Dim, format!("off: {} ", names.join(", ")));
+    let off = Line::new(StyleRole::Dim, format!("off: {} ", names.join(", ")));
     if !names.is_empty() && line.width(charset) + off.width(charset) + 3 <= usize::from(area.width)
     {
         canvas.draw_right_aligned(area, &off);
@@ -85,10 +85,10 @@ fn partly_collapsed_tab_bar(tabs: &[Tab], length: usize, gap: &str, bare: usize)
     let mut line = Line::empty();
     for (index, tab) in tabs.iter().enumerate() {
         if index > 0 {
-            line.push(Role::Normal, gap);
+            line.push(StyleRole::Normal, gap);
         }
         if bare.contains(&index) {
-            line.push(Role::Dim, tab.digit.to_string());
+            line.push(StyleRole::Dim, tab.digit.to_string());
             continue;
         }
         let title = tab.titles.get(length).copied().unwrap_or_default();
@@ -106,9 +106,9 @@ fn digits_only_tab_bar(tabs: &[Tab]) -> Line {
                 tab,
                 tab.titles.get(1).copied().unwrap_or_default(),
             ),
-            IsCurrentTab::No => line.push(Role::Dim, tab.digit.to_string()),
+            IsCurrentTab::No => line.push(StyleRole::Dim, tab.digit.to_string()),
         }
-        line.push(Role::Normal, " ");
+        line.push(StyleRole::Normal, " ");
     }
     line
 }
@@ -120,10 +120,13 @@ fn push_tab_label(line: &mut Line, tab: &Tab, title: &str) {
         format!(" {}", tab.count)
     };
     match tab.here {
-        IsCurrentTab::Yes => line.push(Role::Selected, format!("[{} {title}{count}]", tab.digit)),
+        IsCurrentTab::Yes => line.push(
+            StyleRole::Selected,
+            format!("[{} {title}{count}]", tab.digit),
+        ),
         IsCurrentTab::No => {
-            line.push(Role::Key, tab.digit.to_string());
-            line.push(Role::Normal, format!(" {title}"));
+            line.push(StyleRole::Key, tab.digit.to_string());
+            line.push(StyleRole::Normal, format!(" {title}"));
             line.push(tab.role, count);
         }
     }
@@ -144,12 +147,12 @@ mod tests {
             digit,
             titles,
             count: count.to_owned(),
-            role: Role::Normal,
+            role: StyleRole::Normal,
             here,
         }
     }
 
-    fn eight(stuck: &str, rules: &str) -> Vec<Tab> {
+    fn eight_sample_tabs(stuck: &str, rules: &str) -> Vec<Tab> {
         vec![
             tab('1', ["Overview", "Overview"], ""),
             tab('2', ["Stuck", "Stuck"], stuck),
@@ -164,7 +167,7 @@ mod tests {
 
     #[test]
     fn eight_screens_fit_at_eighty_columns() {
-        let line = full_tab_bar(&eight("31", "1"), 1, " ");
+        let line = full_tab_bar(&eight_sample_tabs("31", "1"), 1, " ");
         let message =
             "[1 Overview] 2 Stuck 31 3 Unkn 12 4 409/422 5 Invar 1 6 Recon 4 7 Ticket 8 Audit";
         assert_eq!(
@@ -174,8 +177,8 @@ mod tests {
     }
 
     #[test]
-    fn screens_with_nothing_to_count_lose_their_titles_first() {
-        let tabs = eight("1000", "13");
+    fn tabs_without_counts_collapse_first() {
+        let tabs = eight_sample_tabs("1000", "13");
         let line = partly_collapsed_tab_bar(&tabs, 1, " ", 1);
         assert!(line.width(Charset::Unicode) <= 80, "{}", line.plain_text());
         assert_eq!(

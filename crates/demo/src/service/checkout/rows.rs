@@ -8,7 +8,7 @@ use sqlx::postgres::PgPool;
 use super::{CheckoutRequestBody, Step};
 use crate::service::request::truncated_sha256_hex;
 
-/// The state of a saga.
+/// The state of a checkout saga, which reserves the stock, charges the customer and ships the parcel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 pub(in crate::service) enum Saga {
@@ -71,15 +71,20 @@ impl Checkout {
         .bind(&basket.currency)
         .execute(pool)
         .await?;
-        Self::find(pool, scope, id).await
+        Self::load_by_scope_and_id(pool, scope, id).await
     }
 
-    pub(super) async fn find(pool: &PgPool, scope: &str, id: &str) -> Result<Self, sqlx::Error> {
+    pub(super) async fn load_by_scope_and_id(
+        pool: &PgPool,
+        scope: &str,
+        id: &str,
+    ) -> Result<Self, sqlx::Error> {
         let found = sqlx::query_as("SELECT * FROM checkouts WHERE scope = $1 AND id = $2");
         found.bind(scope).bind(id).fetch_one(pool).await
     }
 
-    /// Leases the next saga that is due. Concurrent workers get different sagas.
+    /// Takes the lease on the next checkout saga that is due to run, and returns it. Concurrent workers get different
+    /// sagas.
     pub(in crate::service) async fn next(
         pool: &PgPool,
         lease: Duration,

@@ -11,7 +11,7 @@ use crate::service::flow::PaymentFlow;
 use crate::service::records::IncomingPayment;
 use crate::service::request::truncated_sha256_hex;
 
-/// A step of a checkout.
+/// One of the three steps of the demo's checkout saga.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type, strum::IntoStaticStr)]
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
@@ -66,7 +66,8 @@ impl Checkout {
         Ok(Ended::Done)
     }
 
-    /// Releases the reserved stock, at most once. It always refuses once the payment is captured.
+    /// Releases the stock that this checkout reserved, at most once. The release is always refused once the payment has
+    /// been captured.
     pub(in crate::service) async fn release(&self, pool: &PgPool) -> Result<Ended, sqlx::Error> {
         let mut tx = pool.begin().await?;
         let captured = sqlx::query_scalar(

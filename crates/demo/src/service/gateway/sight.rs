@@ -5,7 +5,10 @@ use reqwest::StatusCode;
 
 use super::{Charge, ProviderCallResult, ProviderGateway};
 use crate::service::records::LeasedIdempotencyRecord;
-use payments::evidence::{Absence, ChargeAmounts, Class, LookupOutcome, Mode, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LiveOrTestMode, LookupOutcome,
+    ObservedCharge,
+};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 
 impl ProviderGateway {
@@ -17,7 +20,7 @@ impl ProviderGateway {
     ) -> LookupOutcome {
         match self.find_all_charges(record).await {
             Ok(charges) if charges.is_empty() => LookupOutcome::NotFound {
-                absence: Absence::Consistent,
+                absence: AbsenceCertainty::Consistent,
                 why: "searched by provider id, key, reference and order, in an up-to-date list of \
                  charges"
                     .to_owned(),
@@ -25,7 +28,7 @@ impl ProviderGateway {
             Ok(charges) => LookupOutcome::Found {
                 observed: charges.into_iter().map(to_observed_charge).collect(),
                 unanswered: None,
-                others: Absence::Consistent,
+                others: AbsenceCertainty::Consistent,
             },
             Err(why) => LookupOutcome::Unreachable {
                 why,
@@ -77,16 +80,16 @@ impl ProviderGateway {
     }
 }
 
-fn to_observed_charge(charge: Charge) -> Observed {
+fn to_observed_charge(charge: Charge) -> ObservedCharge {
     let class = match charge.status.as_str() {
-        "succeeded" => Class::Succeeded,
-        "authorised" => Class::Authorised,
-        "pending" => Class::Pending,
-        "requires_action" => Class::Open,
-        "failed" | "canceled" => Class::Failed,
-        _ => Class::Unrecognised,
+        "succeeded" => ChargeStatusClass::Succeeded,
+        "authorised" => ChargeStatusClass::Authorised,
+        "pending" => ChargeStatusClass::Pending,
+        "requires_action" => ChargeStatusClass::Open,
+        "failed" | "canceled" => ChargeStatusClass::Failed,
+        _ => ChargeStatusClass::Unrecognised,
     };
-    Observed {
+    ObservedCharge {
         provider_ref: ProviderRef::new(charge.id),
         aliases: Vec::new(),
         reference: charge.reference.map(PaymentId::new),
@@ -101,7 +104,7 @@ fn to_observed_charge(charge: Charge) -> Observed {
             currency: charge.currency,
         },
         created_at: None,
-        mode: charge.livemode.map(Mode::from),
+        mode: charge.livemode.map(LiveOrTestMode::from),
         details: payments::evidence::ChargeDetails::default(),
     }
 }

@@ -1,4 +1,4 @@
-//! The job that deletes records. It is a deliberate mistake, which [`Flaw`] explains.
+//! The job that deletes records. It is a deliberate mistake, which [`ServiceFlaw`] explains.
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use futures_util::FutureExt;
 
 use super::{JobDefinition, JobRunSummary};
 use crate::LabError;
-use crate::service::flaw::Flaw;
+use crate::service::flaw::ServiceFlaw;
 use crate::service::flow::PaymentFlow;
 
-pub(super) const JOB: JobDefinition = JobDefinition {
+pub(super) const RECORD_DELETION_JOB: JobDefinition = JobDefinition {
     name: "cron",
     every: Duration::from_secs(1),
     pass: |flow| delete_old_idempotency_records(flow).boxed(),
@@ -35,8 +35,8 @@ const DELETE_FINISHED_RECORDS_SQL: &str = "
 async fn delete_old_idempotency_records(flow: &PaymentFlow) -> Result<JobRunSummary, LabError> {
     let mut removed = 0;
     for (flaw, remove) in [
-        (Flaw::CronDeletesKeys, DELETE_STUCK_RECORDS_SQL),
-        (Flaw::ShortTtl, DELETE_FINISHED_RECORDS_SQL),
+        (ServiceFlaw::CronDeletesKeys, DELETE_STUCK_RECORDS_SQL),
+        (ServiceFlaw::ShortTtl, DELETE_FINISHED_RECORDS_SQL),
     ] {
         if flow.records.conduct.has_flaw(flaw) {
             let rows: i64 = sqlx::query_scalar(remove)

@@ -8,7 +8,7 @@ use super::{JobDefinition, JobRunSummary};
 use crate::LabError;
 use crate::service::flow::PaymentFlow;
 
-pub(super) const JOB: JobDefinition = JobDefinition {
+pub(super) const OUTBOX_RELAY_JOB: JobDefinition = JobDefinition {
     name: "relay",
     every: Duration::from_millis(500),
     pass: |flow| publish_outbox_events(flow).boxed(),

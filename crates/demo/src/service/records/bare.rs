@@ -3,18 +3,18 @@
 use super::{
     IncomingPayment, LeasedIdempotencyRecord, RecordRepository, SqlResult, StoredPaymentOutcome,
 };
-use crate::service::flaw::Flaw;
+use crate::service::flaw::ServiceFlaw;
 use crate::service::options::DEMO_PROVIDER_NAME;
 
 impl RecordRepository {
-    /// Returns the payment request with the scope whose idempotency record it will use. That is its own scope or, if
-    /// the service has the bug of ignoring scopes, the first scope that used the key.
+    /// Returns a copy of the payment request whose scope (tenant) is that of the idempotency record it will use. This
+    /// is the request's own scope or, if the service has the bug of ignoring scopes, the first scope that used the key.
     pub(in crate::service) async fn placed(
         &self,
         intent: &IncomingPayment,
     ) -> SqlResult<IncomingPayment> {
         let mut placed = intent.clone();
-        if self.conduct.has_flaw(Flaw::GlobalKey) {
+        if self.conduct.has_flaw(ServiceFlaw::GlobalKey) {
             let first = sqlx::query_scalar(
                 "SELECT scope FROM idempotency_keys WHERE key = $1 ORDER BY created_at, scope LIMIT 1",
             );
@@ -27,7 +27,7 @@ impl RecordRepository {
         Ok(placed)
     }
 
-    /// Inserts a pending payment and its provider call, without an idempotency record.
+    /// Inserts a pending payment row and the log row of its call to the provider, without an idempotency record.
     pub(in crate::service) async fn open_bare(
         &self,
         intent: &IncomingPayment,

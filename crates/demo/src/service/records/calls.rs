@@ -83,9 +83,9 @@ impl RecordRepository {
         Ok(Ok(call))
     }
 
-    /// Returns the time left to send a call under the lease and the retry request, or `None` if the
-    /// lease is lost. It is checked right before sending, because the worker may have been
-    /// suspended since it wrote `provider_called`.
+    /// Returns the time left to call the provider before the lease or the retry request expires, or `None` if the lease
+    /// is lost. Callers check this right before sending, because the worker may have been suspended since it wrote
+    /// `provider_called`.
     pub(in crate::service) async fn time_left(
         &self,
         held: &LeasedIdempotencyRecord,

@@ -43,8 +43,8 @@ pub(super) async fn read_record_detail(
 }
 
 impl LeasedIdempotencyRecord {
-    /// Converts an idempotency record that was read without taking its lease. Returns `None` if it has no payment or no
-    /// idempotency key for the provider.
+    /// Builds this value from an idempotency record that was only read, without taking its lease. Returns `None` if the
+    /// record has no payment, or no idempotency key for the provider.
     pub(in crate::service) fn seen(detail: &RecordDetail) -> Option<Self> {
         let record = &detail.record;
         let money = record.money.as_ref()?;
@@ -73,7 +73,7 @@ impl LeasedIdempotencyRecord {
     }
 }
 
-/// One element of the column `siblings`.
+/// Another payment of the same order, as one element of the query's result column `siblings`.
 #[derive(Debug, Deserialize)]
 struct OtherPaymentOfOrderRow {
     payment_id: String,

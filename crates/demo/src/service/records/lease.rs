@@ -9,7 +9,7 @@ use super::{
     ExistingIdempotencyRecord, IncomingPayment, LeasedIdempotencyRecord, RecordRepository,
     SqlResult,
 };
-use crate::service::flaw::Flaw;
+use crate::service::flaw::ServiceFlaw;
 use crate::service::options::DEMO_PROVIDER_NAME;
 use payments::record::RecordDetail;
 
@@ -82,7 +82,7 @@ impl RecordRepository {
         key: &str,
         seen_attempt: i32,
     ) -> SqlResult<Option<LeasedIdempotencyRecord>> {
-        if self.conduct.has_flaw(Flaw::NoLease) {
+        if self.conduct.has_flaw(ServiceFlaw::NoLease) {
             return Ok(None);
         }
         let mut tx = self.pool.begin().await?;

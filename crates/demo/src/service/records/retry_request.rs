@@ -7,7 +7,7 @@ use sqlx::Row;
 
 use super::facts::read_record_detail;
 use super::{LeasedIdempotencyRecord, RecordRepository, SqlResult};
-use payments::evidence::{Absence, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::record::RecordDetail;
 use payments::time::Instant;
@@ -49,9 +49,9 @@ pub(in crate::service) enum Take {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub(in crate::service) enum Ending {
-    /// The record is done.
+    /// The retry request ended with the idempotency record in the status `done`.
     Finished,
-    /// The record is not done, and this recoverer does nothing more about it.
+    /// The idempotency record is not completed, and this recovery worker takes no further action on it.
     Refused,
 }
 
@@ -170,15 +170,15 @@ fn look_up_result_from_row(row: &sqlx::postgres::PgRow) -> SqlResult<Evidence> {
             |observed| LookupOutcome::Found {
                 observed,
                 unanswered: None,
-                others: Absence::Consistent,
+                others: AbsenceCertainty::Consistent,
             },
         ),
         "not_found" if definitive => LookupOutcome::NotFound {
-            absence: Absence::Consistent,
+            absence: AbsenceCertainty::Consistent,
             why,
         },
         "not_found" => LookupOutcome::NotFound {
-            absence: Absence::MayHaveMissed,
+            absence: AbsenceCertainty::MayHaveMissed,
             why,
         },
         _ => LookupOutcome::Unreachable {

@@ -148,7 +148,7 @@ impl RecordRepository {
         .await
     }
 
-    /// Records a service event, with the time of its next occurrence if that is known.
+    /// Inserts a row into `service_events`, with the time at which the event will next occur if that is known.
     pub(in crate::service) async fn event(
         &self,
         kind: &str,

@@ -22,8 +22,8 @@ const RECOVERY_ASSIGNMENT_TTL_SECONDS: f64 = 30.0;
 const MAX_RECORDS_CLAIMED_PER_PASS: i64 = 10;
 
 impl RecordRepository {
-    /// Claims unassigned idempotency records whose lease has expired, and returns all records assigned to
-    /// `recovery_worker`, oldest first.
+    /// Assigns to `recovery_worker` the unassigned idempotency records whose lease has expired. Returns all records
+    /// that are assigned to that worker, oldest first.
     pub(in crate::service) async fn turns(
         &self,
         recovery_worker: &str,

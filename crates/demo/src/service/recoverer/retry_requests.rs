@@ -16,7 +16,7 @@ use super::{
 };
 use crate::service::records::{Ending, LeasedIdempotencyRecord, RetryRequest, Take};
 use crate::service::stall::InjectedHangPoint;
-use payments::recovery::{Decision, Step};
+use payments::recovery::{Decision, RecoveryStep};
 
 /// The PostgreSQL notification channel on which operators' retry requests are announced.
 const RETRY_NOTIFY_CHANNEL: &str = "unstuck_resume";
@@ -99,12 +99,13 @@ impl RecoveryWorker {
         let mut evidence = records.looked_up(asked.id).await?;
         evidence.push(self.look_up_at_provider(&held).await?);
         let decision = self.decide_recovery_step(&before, &evidence).await?;
-        self.execute_retry_decision(asked, &held, &decision).await
+        self.execute_recovery_for_retry_request(asked, &held, &decision)
+            .await
     }
 
     /// Carries out the recovery decision on a leased idempotency record, and closes the retry request if it has an
     /// outcome.
-    async fn execute_retry_decision(
+    async fn execute_recovery_for_retry_request(
         &self,
         asked: &RetryRequest,
         held: &LeasedIdempotencyRecord,
@@ -202,7 +203,7 @@ impl RecoveryWorker {
             .attempt
             .is_some_and(|attempt| attempt.0 == asked.attempt.saturating_add(1));
         match &decision.step {
-            Step::LetRetry if now >= asked.not_after || !same => {
+            RecoveryStep::LetRetry if now >= asked.not_after || !same => {
                 self.close_and_log_retry_request(
                     asked,
                     Ending::Refused,
@@ -211,24 +212,29 @@ impl RecoveryWorker {
                 )
                 .await
             }
-            Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::LetRetry => {
+            RecoveryStep::Adopt { .. }
+            | RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::LetRetry => {
                 let Some(mut held) = records.take_as_seen(&before).await? else {
                     return Ok(());
                 };
                 held.not_after = Some(asked.not_after);
-                self.execute_retry_decision(asked, &held, &decision).await
+                self.execute_recovery_for_retry_request(asked, &held, &decision)
+                    .await
             }
-            Step::Wait { .. } | Step::LookUpFirst { .. } | Step::NothingToDo
+            RecoveryStep::Wait { .. }
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::NothingToDo
                 if now < asked.not_after =>
             {
                 Ok(())
             }
-            Step::Wait { .. }
-            | Step::LookUpFirst { .. }
-            | Step::NothingToDo
-            | Step::Refuse(_)
-            | Step::FinishAsReversed { .. }
-            | Step::FinishAsNotCharged => {
+            RecoveryStep::Wait { .. }
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::Refuse(_)
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => {
                 self.close_and_log_retry_request(
                     asked,
                     Ending::Refused,

@@ -19,7 +19,7 @@ pub(in crate::service) enum Applied {
     /// Nothing was changed, because the database already agrees with the webhook event, or the event's status is not
     /// final.
     Nothing,
-    /// The webhook event has to wait, or needs an operator. The value is the reason.
+    /// The webhook event was not applied, because it has to wait or needs an operator. The value is the reason.
     Kept(&'static str),
 }
 

@@ -3,63 +3,65 @@
 use std::cmp::Reverse;
 
 use super::ProviderChargeCache;
-use crate::evidence::{Class, Observed, OrderTimeSpan};
-use crate::links::{LinkedIdKind, Links};
-use crate::live::tracked::{PresenceAtProvider, Purchase, TrackedCharge};
-use crate::query::Query;
+use crate::evidence::{ChargeStatusClass, ObservedCharge, OrderTimeSpan};
+use crate::links::{ChargeFieldLinks, LinkedIdKind};
+use crate::live::tracked::{ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge};
+use crate::query::ProviderLookUpQuery;
 use crate::time::Instant;
 
 /// The payment that a provider look-up is about.
 #[derive(Debug, Clone, Copy)]
-pub struct LookupSubject<'q> {
-    /// The query expressed in our own ids. `sent` holds the same query in the values that the provider was sent.
-    pub own: &'q Query,
-    pub sent: &'q Query,
+pub struct LookedUpPayment<'q> {
+    /// The look-up's query, expressed in our own ids. The field `sent` holds the same query with the values that were
+    /// sent to the provider.
+    pub own: &'q ProviderLookUpQuery,
+    pub sent: &'q ProviderLookUpQuery,
     pub life: OrderTimeSpan,
     /// The index of the payment's database among the databases that share the provider.
     pub database: usize,
-    pub links: &'q Links,
-    /// Whether databases that were not asked use the provider too.
+    pub links: &'q ChargeFieldLinks,
+    /// Whether the provider is also used by databases that this look-up did not query.
     pub has_unseen_databases: bool,
 }
 
 /// The reason why a charge that no paid row records may belong to the payment being looked up, weakest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CandidateMatchStrength {
-    /// The charge has the payment's amount, but its ids or its time suggest another payment. It counts only if the same
-    /// customer or card made it.
+    /// The charge has the payment's amount, but its ids or its time suggest that it belongs to another payment. It is a
+    /// candidate only if the same customer or card made it.
     SamePayerOnly,
-    /// The charge has the payment's amount, and no id ties it to any row.
+    /// The charge has the same amount as the payment, and none of its ids links it to any payment row.
     Unattributed,
-    /// A row of the payment's order stores the charge, or the charge refers to such a row.
+    /// A payment row of the same order stores the charge's id, or the charge refers to such a row.
     OfOrder,
-    /// The charge carries one of the ids that the provider look-up asks for.
+    /// The charge carries one of the ids by which the provider look-up searches for the payment.
     Named,
 }
 
 #[derive(Debug, Clone)]
 pub struct CandidateCharge {
-    /// The charge, with our ids on it as the provider reported them.
-    pub charge: Observed,
+    /// The charge as the provider reported it, including any of our ids that it carries.
+    pub charge: ObservedCharge,
     pub read_at: Instant,
     pub claim: CandidateMatchStrength,
 }
 
 impl ProviderChargeCache {
-    /// Returns the charges that no paid row records and that may belong to a payment's order, the most likely first.
-    pub fn candidate_charges(&self, inquiry: &LookupSubject<'_>) -> Vec<CandidateCharge> {
+    /// Returns the cached charges that may belong to a payment's order and that no paid payment row accounts for, the
+    /// most likely first.
+    pub fn candidate_charges(&self, inquiry: &LookedUpPayment<'_>) -> Vec<CandidateCharge> {
         let open = self.open.values();
         let mut candidates: Vec<CandidateCharge> = open
-            .filter_map(|one| inquiry.match_unrecorded_charge(one))
+            .filter_map(|one| inquiry.candidate_from_unrecorded_charge(one))
             .collect();
         candidates.sort_by_key(|one| (Reverse(one.claim), one.charge.created_at));
         candidates
     }
 }
 
-impl LookupSubject<'_> {
-    fn match_unrecorded_charge(&self, open: &TrackedCharge) -> Option<CandidateCharge> {
-        if open.presence != PresenceAtProvider::Found || open.account != self.sent.account {
+impl LookedUpPayment<'_> {
+    fn candidate_from_unrecorded_charge(&self, open: &TrackedCharge) -> Option<CandidateCharge> {
+        if open.presence != ChargePresenceAtProvider::Found || open.account != self.sent.account {
             return None;
         }
         Some(CandidateCharge {
@@ -74,24 +76,28 @@ impl LookupSubject<'_> {
         let names_order = self.sent.order.is_some() && charge.order == self.sent.order;
         match &open.purchase {
             Some(purchase) if purchase.database_index() != self.database => None,
-            _ if names_order || charge.matches_queried_ids(self.sent) => {
+            _ if names_order || charge.has_any_id_from_query(self.sent) => {
                 Some(CandidateMatchStrength::Named)
             }
-            Some(Purchase::Order(_, order)) => {
+            Some(ChargeableOrderOrPayment::Order(_, order)) => {
                 (self.own.order.as_ref() == Some(order)).then_some(CandidateMatchStrength::OfOrder)
             }
-            Some(Purchase::Payment(_, payment)) => (self.own.payment.as_ref() == Some(payment))
-                .then_some(CandidateMatchStrength::OfOrder),
-            None => self.match_strength_by_amount(open),
+            Some(ChargeableOrderOrPayment::Payment(_, payment)) => (self.own.payment.as_ref()
+                == Some(payment))
+            .then_some(CandidateMatchStrength::OfOrder),
+            None => self.rate_match_by_amount_and_time(open),
         }
     }
 
-    fn match_strength_by_amount(&self, open: &TrackedCharge) -> Option<CandidateMatchStrength> {
+    fn rate_match_by_amount_and_time(
+        &self,
+        open: &TrackedCharge,
+    ) -> Option<CandidateMatchStrength> {
         let charge = &open.charge;
         let made_at = open.made_at();
         let earliest = self.life.earliest_possible_charge_time();
         let is_possible = !open.is_filtered
-            && charge.class != Class::Failed
+            && charge.class != ChargeStatusClass::Failed
             && made_at >= earliest
             && self.own.money.as_ref() == Some(&charge.money());
         if !is_possible {

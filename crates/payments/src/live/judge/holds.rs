@@ -2,9 +2,9 @@
 //! Such a hold is healthy until its last day, and leaves the order without money once it lapses.
 
 use super::{ChargeWithMatchingRows, MismatchDetails};
-use crate::evidence::Class;
+use crate::evidence::ChargeStatusClass;
 use crate::live::finding::FindingKind;
-use crate::live::rows::{ChargeRowMatch, OrderPlacedBeforeCapture, RowMatchStrength};
+use crate::live::rows::{ChargeRowMatch, RowMatchStrength, UncapturedOrderState};
 use crate::time::{Instant, Seconds, format_timestamp};
 
 /// How long before an authorisation hold expires that a warning is raised.
@@ -16,9 +16,9 @@ pub(super) fn is_auth_hold_of_placed_order(
     rows: &[&ChargeRowMatch],
 ) -> bool {
     let is_paid_otherwise = || rows.iter().any(|hit| hit.row.was_paid());
-    one.charge.charge.class == Class::Authorised
+    one.charge.charge.class == ChargeStatusClass::Authorised
         && (one.recorded.is_some()
-            || (one.best.placement != OrderPlacedBeforeCapture::None && !is_paid_otherwise()))
+            || (one.best.placement != UncapturedOrderState::None && !is_paid_otherwise()))
 }
 
 pub(super) fn find_auth_hold_mismatch(
@@ -41,9 +41,11 @@ pub(super) fn find_auth_hold_mismatch(
     let may_pay = |other: &ChargeWithMatchingRows<'_>| {
         other.charge.has_unrefunded_amount() || other.charge.may_still_take_money()
     };
-    let has_lapsed = matches!(charge.charge.class, Class::Failed | Class::Reversed)
-        && one.best.tie == RowMatchStrength::Stored
-        && one.best.placement == OrderPlacedBeforeCapture::HoldRecorded
+    let has_lapsed = matches!(
+        charge.charge.class,
+        ChargeStatusClass::Failed | ChargeStatusClass::Reversed
+    ) && one.best.tie == RowMatchStrength::Stored
+        && one.best.placement == UncapturedOrderState::HoldRecorded
         && !members.iter().any(may_pay)
         && !rows.iter().any(|hit| hit.row.was_paid());
     has_lapsed.then(|| {

@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::{ReconciliationRound, ReconciliationStage, ReconciliationStep};
-use crate::evidence::Observed;
+use crate::evidence::ObservedCharge;
 use crate::ids::ProviderRef;
 use crate::live::asked_rows::{
-    PAID_ROW_AGE_BANDS, PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
-    RowLookupResponse,
+    PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
+    RECHECK_INTERVALS_BY_PAID_ROW_AGE, RowLookupResponse,
 };
-use crate::live::judge::{ChargeAttribution, attribute_charges_to_purchases};
+use crate::live::judge::{ChargeAttribution, match_charges_to_orders_or_payments};
 use crate::live::rows::{DatabaseRowMatches, PaymentRow, is_offline_payment_method};
 use crate::live::state::ReconciliationFailure;
 use crate::live::tracked::{ChargeId, TrackedCharge};
-use crate::query::Window;
+use crate::query::TimeWindow;
 use crate::time::Instant;
 
 /// The number of payment rows that are looked up at the provider in one reconciliation step.
@@ -24,11 +24,11 @@ const ROW_LOOKUP_BATCH_SIZE: usize = 24;
 const MAX_OLD_UNFINISHED_ROW_LOOKUPS: usize = 5_000;
 
 impl ReconciliationRound<'_> {
-    pub(super) fn next_step_for_per_row_lookups(&mut self) -> Option<ReconciliationStep> {
+    pub(super) fn next_step_without_charge_list(&mut self) -> Option<ReconciliationStep> {
         if self.stage == ReconciliationStage::Newest {
             self.stage = ReconciliationStage::Paid(0);
             return Some(ReconciliationStep::ReadUnpaidRows(
-                self.unpaid_row_selections(),
+                self.unpaid_rows_to_look_up(),
             ));
         }
         if self.needs_judging {
@@ -39,13 +39,13 @@ impl ReconciliationRound<'_> {
         }
         // The paid rows come first, because they are few and calibrate the look-up by reference.
         while let ReconciliationStage::Paid(band) = self.stage
-            && band < PAID_ROW_AGE_BANDS.len()
+            && band < RECHECK_INTERVALS_BY_PAID_ROW_AGE.len()
         {
             self.stage = ReconciliationStage::Paid(band + 1);
             if let Some(selection) = self
                 .state
                 .asked_rows
-                .next_paid_row_selection(band, self.now)
+                .next_paid_rows_to_recheck(band, self.now)
             {
                 return Some(ReconciliationStep::AskPaidRows(band, selection));
             }
@@ -67,9 +67,9 @@ impl ReconciliationRound<'_> {
         self.optional.last().cloned().map(ReconciliationStep::Read)
     }
 
-    fn unpaid_row_selections(&self) -> [PaymentRowSelection; 2] {
+    fn unpaid_rows_to_look_up(&self) -> [PaymentRowSelection; 2] {
         let window = self.comparison_window();
-        let before = Window {
+        let before = TimeWindow {
             from: Instant::UNIX_EPOCH,
             to: window.from,
         };
@@ -90,7 +90,7 @@ impl ReconciliationRound<'_> {
     }
 
     /// Returns those of a database's rows that this provider may have charged.
-    pub fn rows_of_this_provider(
+    pub fn payment_rows_for_this_provider(
         &self,
         database: usize,
         rows: &[PaymentRow],
@@ -99,7 +99,7 @@ impl ReconciliationRound<'_> {
             row.money.as_ref().is_none_or(|money| money.minor != 0)
                 && self
                     .state
-                    .is_method_of_this_provider(self.scope, &row.method)
+                    .is_payment_method_of_provider(self.scope, &row.method)
         };
         let own = rows.iter().filter(is_own).cloned();
         own.map(|row| PaymentRowToLookUp { database, row })
@@ -107,7 +107,7 @@ impl ReconciliationRound<'_> {
     }
 
     /// Queues the unpaid rows that are due for a provider look-up, beginning with those that were never looked up.
-    pub fn queue_due_unpaid_row_lookups(&mut self, databases: &[Option<Vec<PaymentRow>>]) {
+    pub fn queue_lookups_for_unpaid_payments(&mut self, databases: &[Option<Vec<PaymentRow>>]) {
         for (database, rows) in databases.iter().enumerate() {
             let Some(rows) = rows else {
                 self.is_stalled = true;
@@ -130,7 +130,7 @@ impl ReconciliationRound<'_> {
                     self.now,
                 );
             }
-            let own = self.rows_of_this_provider(database, rows);
+            let own = self.payment_rows_for_this_provider(database, rows);
             self.due_rows.extend(own);
         }
         let asked = &self.state.asked_rows;
@@ -139,14 +139,18 @@ impl ReconciliationRound<'_> {
         self.due_rows.sort_by_key(|one| asked.last_lookup_time(one));
     }
 
-    pub fn is_reference_lookup_confirmed(&self) -> bool {
+    pub fn can_find_charges_by_reference(&self) -> bool {
         self.state.asked_rows.finds_by_reference
     }
 
-    /// Processes the response for a paid row that was looked up without its stored id. If it has the row's charge,
-    /// look-ups by reference are known to work.
-    pub fn verify_lookup_by_reference(&mut self, row: &PaymentRow, response: &RowLookupResponse) {
-        let pays = |one: &Observed| {
+    /// Processes the provider's response for a paid row that was looked up by our reference instead of its stored
+    /// provider id. If the response contains the row's charge, look-ups by reference are known to work.
+    pub fn record_if_reference_lookup_works(
+        &mut self,
+        row: &PaymentRow,
+        response: &RowLookupResponse,
+    ) {
+        let pays = |one: &ObservedCharge| {
             one.class.has_ever_moved_money()
                 && row
                     .provider_ref
@@ -176,7 +180,10 @@ impl ReconciliationRound<'_> {
                 .flat_map(|(_, response)| response.charges())
         };
         let attributed: BTreeSet<&ProviderRef> = charges()
-            .zip(attribute_charges_to_purchases(charges().count(), databases))
+            .zip(match_charges_to_orders_or_payments(
+                charges().count(),
+                databases,
+            ))
             .filter(|(_, owner)| matches!(owner, ChargeAttribution::Purchase(_)))
             .map(|(charge, _)| &charge.provider_ref)
             .collect();
@@ -206,7 +213,7 @@ impl ReconciliationRound<'_> {
                 | RowLookupResponse::Failed(_) => {}
             }
             if !row.was_paid() {
-                let is_attributed = |one: &Observed| attributed.contains(&one.provider_ref);
+                let is_attributed = |one: &ObservedCharge| attributed.contains(&one.provider_ref);
                 self.state.asked_rows.record_response(
                     asked,
                     response,
@@ -223,7 +230,7 @@ impl ReconciliationRound<'_> {
         outage.map_or(Ok(()), Err)
     }
 
-    fn track_charges_of_row(&mut self, row: &PaymentRow, charges: &[Observed]) {
+    fn track_charges_of_row(&mut self, row: &PaymentRow, charges: &[ObservedCharge]) {
         for charge in charges {
             let mut charge = TrackedCharge::new(charge.clone(), row.account.clone(), self.now);
             charge.charge.created_at.get_or_insert(row.created_at);
@@ -231,8 +238,8 @@ impl ReconciliationRound<'_> {
         }
     }
 
-    /// Marks a charge id as fetched, after its payment rows were looked up at the provider in its place. What was known
-    /// about the charge is kept.
+    /// Marks a charge id as fetched when, instead of fetching the charge itself, its payment rows were looked up at the
+    /// provider. What was already known about the charge is kept.
     pub fn mark_charge_as_fetched(&mut self, asked: ChargeId) {
         if !self.is_charge_tracked(&asked.id) {
             return self.process_fetched_charge(asked, None);
@@ -246,7 +253,7 @@ impl ReconciliationRound<'_> {
 
     /// Returns the tracked charge with this id, or a placeholder that has only the id, so that the charge's rows can be
     /// found.
-    pub fn tracked_or_placeholder_charge(&self, asked: &ChargeId) -> Observed {
+    pub fn tracked_charge_or_id_only_stub(&self, asked: &ChargeId) -> ObservedCharge {
         let kept = self.state.tracked.get(&asked.id).cloned();
         kept.unwrap_or_else(|| TrackedCharge::for_unknown_id(asked.clone(), self.now))
             .charge

@@ -10,9 +10,9 @@ mod statuses;
 
 use serde_json::Value;
 
-use payments::evidence::{Absence, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::money::Money;
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
 use provider::declared::TomlReader;
 use provider::{HttpProvider, built_in_adapter};
@@ -30,11 +30,11 @@ fn made() -> Instant {
 }
 
 /// Payment `pay_1` of order `A1`, with the stored id if there is one.
-fn payment(stored: Option<&str>) -> Query {
-    Query {
+fn payment(stored: Option<&str>) -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         provider_ref: stored.map(payments::ids::ProviderRef::new),
         money: Some(Money::new(2000, "USD")),
-        window: Some(Window {
+        window: Some(TimeWindow {
             from: made(),
             to: made(),
         }),
@@ -87,7 +87,11 @@ async fn serve(routes: &[(&str, u16, Value)]) -> Server {
     .await
 }
 
-async fn look_up(name: &str, query: &Query, routes: &[(&str, u16, Value)]) -> Evidence {
+async fn look_up(
+    name: &str,
+    query: &ProviderLookUpQuery,
+    routes: &[(&str, u16, Value)],
+) -> Evidence {
     let server = serve(routes).await;
     open(name, "", &server).lookup(query).await
 }
@@ -120,8 +124,8 @@ fn summary(evidence: &Evidence) -> String {
         }
     };
     match absence {
-        Absence::Consistent => format!("{what}; complete"),
-        Absence::MayHaveMissed => what,
+        AbsenceCertainty::Consistent => format!("{what}; complete"),
+        AbsenceCertainty::MayHaveMissed => what,
     }
 }
 

@@ -3,10 +3,11 @@
 use axum::body::Body;
 use axum::http::Response;
 
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
-use payments::query::Query;
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
+use payments::query::ProviderLookUpQuery;
 use provider::{
-    FilterGuarantee, HttpProvider, OptionalLookUpFilter, built_in_adapter, read_adapter,
+    HttpProvider, LookUpFilterConsistency, OptionalChargeSearchFilter, built_in_adapter,
+    read_adapter,
 };
 
 use super::server::{Server, json};
@@ -25,21 +26,25 @@ fn list(charges: &[&str]) -> Response<Body> {
     json(200, body)
 }
 
-fn only_key() -> Query {
-    Query {
+fn only_key() -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         payment: None,
         order: None,
         ..without_ref()
     }
 }
 
-async fn look_up(server: &Server, by_key: Option<FilterGuarantee>, query: &Query) -> Evidence {
+async fn look_up(
+    server: &Server,
+    by_key: Option<LookUpFilterConsistency>,
+    query: &ProviderLookUpQuery,
+) -> Evidence {
     let mut adapter = built_in_adapter("generic")
         .unwrap()
         .with_base_address(server.address());
     if let Some(guarantee) = by_key {
         adapter
-            .apply_filter_guarantee(OptionalLookUpFilter::Key, guarantee)
+            .configure_optional_look_ups(OptionalChargeSearchFilter::Key, guarantee)
             .unwrap();
     }
     let provider = HttpProvider::open(adapter, &|_| Some("key".to_owned()), limits()).unwrap();
@@ -48,7 +53,7 @@ async fn look_up(server: &Server, by_key: Option<FilterGuarantee>, query: &Query
 
 /// Returns whether the look-up could have missed a charge. Panics if a question went unanswered.
 #[track_caller]
-fn absence(evidence: &Evidence) -> Absence {
+fn absence(evidence: &Evidence) -> AbsenceCertainty {
     match &evidence.outcome {
         LookupOutcome::NotFound { absence, .. }
         | LookupOutcome::Found {
@@ -74,7 +79,7 @@ async fn a_provider_key_alone_finds_the_charge_with_its_decline_code() {
     let [hit] = found(&evidence) else {
         panic!("{evidence:?}")
     };
-    assert_eq!(hit.class, Class::Failed);
+    assert_eq!(hit.class, ChargeStatusClass::Failed);
     assert_eq!(hit.raw, "card_declined");
     let targets: Vec<String> = server.seen().into_iter().map(|seen| seen.target).collect();
     assert_eq!(
@@ -88,9 +93,15 @@ async fn a_response_is_complete_only_when_declared_strong() {
     for charges in [&[][..], &[DECLINED]] {
         let server = Server::start(move |_| list(charges)).await;
         for (declared, expected) in [
-            (None, Absence::MayHaveMissed),
-            (Some(FilterGuarantee::Search), Absence::MayHaveMissed),
-            (Some(FilterGuarantee::Strong), Absence::Consistent),
+            (None, AbsenceCertainty::MayHaveMissed),
+            (
+                Some(LookUpFilterConsistency::Search),
+                AbsenceCertainty::MayHaveMissed,
+            ),
+            (
+                Some(LookUpFilterConsistency::Strong),
+                AbsenceCertainty::Consistent,
+            ),
         ] {
             let evidence = look_up(&server, declared, &only_key()).await;
             assert_eq!(absence(&evidence), expected, "{declared:?}");
@@ -111,7 +122,11 @@ async fn a_provider_that_rejects_the_filters_is_read_as_before() {
         .await;
         let evidence = look_up(&server, None, &without_ref()).await;
         assert_eq!(refs(&evidence), ["ch_1"]);
-        assert_eq!(absence(&evidence), Absence::MayHaveMissed, "{status}");
+        assert_eq!(
+            absence(&evidence),
+            AbsenceCertainty::MayHaveMissed,
+            "{status}"
+        );
     }
 }
 
@@ -126,10 +141,15 @@ async fn a_rejected_filter_is_never_an_answer() {
     })
     .await;
     let evidence = look_up(&server, None, &without_ref()).await;
-    assert_eq!(absence(&evidence), Absence::MayHaveMissed);
+    assert_eq!(absence(&evidence), AbsenceCertainty::MayHaveMissed);
     let evidence = look_up(&server, None, &only_key()).await;
     unreachable(&evidence, "rejects this filter (400: No such parameter)");
-    let evidence = look_up(&server, Some(FilterGuarantee::Strong), &without_ref()).await;
+    let evidence = look_up(
+        &server,
+        Some(LookUpFilterConsistency::Strong),
+        &without_ref(),
+    )
+    .await;
     unreachable(&evidence, "by key: 400");
 }
 
@@ -160,7 +180,7 @@ async fn a_provider_that_ignores_the_filters_shows_no_strangers() {
         .await;
         let evidence = look_up(&server, None, &without_ref()).await;
         assert_eq!(refs(&evidence), ["ch_1"]);
-        assert_eq!(absence(&evidence), Absence::MayHaveMissed);
+        assert_eq!(absence(&evidence), AbsenceCertainty::MayHaveMissed);
         assert_eq!(server.seen().len(), 2, "no second page is read");
         unreachable(&look_up(&server, None, &only_key()).await, "ignores");
     }
@@ -169,9 +189,9 @@ async fn a_provider_that_ignores_the_filters_shows_no_strangers() {
 #[tokio::test]
 async fn an_ignored_filter_is_no_proof_even_when_declared_strong() {
     let server = Server::start(|_| list(&[STRANGER])).await;
-    let evidence = look_up(&server, Some(FilterGuarantee::Strong), &only_key()).await;
+    let evidence = look_up(&server, Some(LookUpFilterConsistency::Strong), &only_key()).await;
     assert!(refs(&evidence).is_empty());
-    assert_eq!(absence(&evidence), Absence::MayHaveMissed);
+    assert_eq!(absence(&evidence), AbsenceCertainty::MayHaveMissed);
 }
 
 #[tokio::test]
@@ -186,15 +206,20 @@ async fn a_charge_of_the_same_order_with_another_key_is_reported() {
         }
     })
     .await;
-    let evidence = look_up(&server, Some(FilterGuarantee::Strong), &without_ref()).await;
+    let evidence = look_up(
+        &server,
+        Some(LookUpFilterConsistency::Strong),
+        &without_ref(),
+    )
+    .await;
     assert_eq!(refs(&evidence), ["ch_1", "ch_2"]);
-    assert_eq!(absence(&evidence), Absence::Consistent);
+    assert_eq!(absence(&evidence), AbsenceCertainty::Consistent);
 }
 
 #[tokio::test]
 async fn a_look_up_that_is_off_is_not_sent() {
     let server = Server::start(|_| list(&[OURS])).await;
-    let evidence = look_up(&server, Some(FilterGuarantee::Off), &only_key()).await;
+    let evidence = look_up(&server, Some(LookUpFilterConsistency::Off), &only_key()).await;
     unreachable(&evidence, "no id");
     assert!(server.seen().is_empty());
 }
@@ -204,7 +229,10 @@ fn only_an_optional_look_up_can_be_declared_strong() {
     let mut stripe = built_in_adapter("stripe").unwrap();
     assert!(
         stripe
-            .apply_filter_guarantee(OptionalLookUpFilter::Key, FilterGuarantee::Strong)
+            .configure_optional_look_ups(
+                OptionalChargeSearchFilter::Key,
+                LookUpFilterConsistency::Strong
+            )
             .is_err()
     );
 

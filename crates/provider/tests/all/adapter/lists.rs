@@ -2,13 +2,13 @@
 
 use super::server::{Server, json};
 use super::{ask, charge, found, lab, page, unreachable, without_ref};
-use payments::evidence::{Absence, Evidence, LookupOutcome};
-use payments::query::Query;
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
+use payments::query::ProviderLookUpQuery;
 use provider::read_adapter;
 
 /// A record known by its key alone: one look-up, one list.
-fn by_key() -> Query {
-    Query {
+fn by_key() -> ProviderLookUpQuery {
+    ProviderLookUpQuery {
         payment: None,
         order: None,
         ..without_ref()
@@ -110,7 +110,7 @@ async fn without_declared_paging_nothing_found_is_not_proof() {
     assert!(matches!(
         evidence.outcome,
         LookupOutcome::NotFound {
-            absence: Absence::MayHaveMissed,
+            absence: AbsenceCertainty::MayHaveMissed,
             ..
         }
     ));
@@ -132,7 +132,7 @@ async fn cursors_of_the_answer_are_encoded() {
     assert!(matches!(
         evidence.outcome,
         LookupOutcome::NotFound {
-            absence: Absence::MayHaveMissed,
+            absence: AbsenceCertainty::MayHaveMissed,
             ..
         }
     ));

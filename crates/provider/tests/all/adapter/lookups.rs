@@ -4,7 +4,7 @@ use super::server::{Server, json};
 use super::{
     NO_SUCH_CHARGE, ask, charge, found, lab, only_ref, page, query, unreachable, without_ref,
 };
-use payments::evidence::{Absence, Class, LookupOutcome, Mode};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LiveOrTestMode, LookupOutcome};
 use payments::ids::{OrderId, PaymentId, ProviderKey};
 
 #[tokio::test]
@@ -21,13 +21,13 @@ async fn a_charge_is_read_whole_and_asked_for_in_every_way() {
     let [hit] = found(&evidence) else {
         panic!("{evidence:?}")
     };
-    assert_eq!(hit.class, Class::Succeeded);
+    assert_eq!(hit.class, ChargeStatusClass::Succeeded);
     assert_eq!(hit.money().to_string(), "EUR 19.34");
     assert_eq!(
         (hit.money.captured, hit.money.refunded),
         (Some(1934), Some(0))
     );
-    assert_eq!(hit.mode, Some(Mode::Live));
+    assert_eq!(hit.mode, Some(LiveOrTestMode::Live));
     assert_eq!(hit.reference, Some(PaymentId::new("pay_1")));
     assert_eq!(hit.order, Some(OrderId::new("A1")));
     assert_eq!(hit.provider_key, Some(ProviderKey::new("pay:shop-eu:k1")));
@@ -58,15 +58,15 @@ async fn a_charge_is_read_whole_and_asked_for_in_every_way() {
 #[tokio::test]
 async fn every_status_word_has_its_class() {
     for (word, class) in [
-        ("succeeded", Class::Succeeded),
-        ("failed", Class::Failed),
-        ("canceled", Class::Failed),
-        ("pending", Class::Pending),
-        ("authorised", Class::Authorised),
-        ("requires_action", Class::Open),
-        ("SUCCEEDED", Class::Unrecognised),
-        ("disputed", Class::Unrecognised),
-        ("", Class::Unrecognised),
+        ("succeeded", ChargeStatusClass::Succeeded),
+        ("failed", ChargeStatusClass::Failed),
+        ("canceled", ChargeStatusClass::Failed),
+        ("pending", ChargeStatusClass::Pending),
+        ("authorised", ChargeStatusClass::Authorised),
+        ("requires_action", ChargeStatusClass::Open),
+        ("SUCCEEDED", ChargeStatusClass::Unrecognised),
+        ("disputed", ChargeStatusClass::Unrecognised),
+        ("", ChargeStatusClass::Unrecognised),
     ] {
         let server = Server::start(move |_| json(200, charge("ch_1", word))).await;
         let evidence = ask(lab(), &server, &only_ref()).await;
@@ -94,13 +94,16 @@ async fn absence_by_key_is_certain_and_by_ref_it_is_not() {
         }
     };
     let whole = ask(lab(), &server, &without_ref()).await;
-    assert_eq!(absence(&whole.outcome), Absence::Consistent);
+    assert_eq!(absence(&whole.outcome), AbsenceCertainty::Consistent);
     let ref_only = ask(lab(), &server, &only_ref()).await;
-    assert_eq!(absence(&ref_only.outcome), Absence::MayHaveMissed);
+    assert_eq!(absence(&ref_only.outcome), AbsenceCertainty::MayHaveMissed);
     let mut order_only = without_ref();
     (order_only.provider_key, order_only.payment) = (None, None);
     let order_only = ask(lab(), &server, &order_only).await;
-    assert_eq!(absence(&order_only.outcome), Absence::MayHaveMissed);
+    assert_eq!(
+        absence(&order_only.outcome),
+        AbsenceCertainty::MayHaveMissed
+    );
 }
 
 #[tokio::test]
@@ -195,7 +198,7 @@ async fn a_filter_that_is_ignored_proves_nothing() {
     let LookupOutcome::NotFound { absence, why } = &evidence.outcome else {
         panic!("{evidence:?}")
     };
-    assert_eq!(*absence, Absence::MayHaveMissed);
+    assert_eq!(*absence, AbsenceCertainty::MayHaveMissed);
     assert!(why.contains("cannot be trusted"), "{why}");
 }
 

@@ -9,10 +9,12 @@ use serde_json::{Value, json};
 
 use super::server::{Server, json as answer};
 use super::{found, limits, unreachable, without_ref};
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
 use payments::money::Money;
-use payments::query::{Query, Window};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
 
 /// When the payment of [`record`] was first and last sent, in unix seconds.
@@ -32,15 +34,15 @@ enum Api {
 }
 
 /// Record `name`, whose provider call never came back.
-fn record(name: &str) -> Query {
+fn record(name: &str) -> ProviderLookUpQuery {
     let at = |seconds| DateTime::from_timestamp(seconds, 0).unwrap();
-    Query {
+    ProviderLookUpQuery {
         id: RecordId::new("shop", name),
         provider_key: Some(ProviderKey::new(format!("pay:shop:{name}"))),
         payment: Some(PaymentId::new(format!("pay_{name}"))),
         order: Some(OrderId::new(format!("ord_{name}"))),
         money: Some(Money::new(2000, "EUR")),
-        window: Some(Window {
+        window: Some(TimeWindow {
             from: at(SENT.0),
             to: at(SENT.1),
         }),
@@ -167,14 +169,14 @@ fn open(server: &Server, limits: ProviderRequestLimits) -> HttpProvider {
     HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap()
 }
 
-async fn ask(theirs: Vec<Value>, api: Api, query: &Query) -> Evidence {
+async fn ask(theirs: Vec<Value>, api: Api, query: &ProviderLookUpQuery) -> Evidence {
     open(&account(theirs, api).await, limits())
         .lookup(query)
         .await
 }
 
 /// The only charge that was found, and which questions stayed open.
-fn one(evidence: &Evidence) -> (&Observed, Option<&str>) {
+fn one(evidence: &Evidence) -> (&ObservedCharge, Option<&str>) {
     match &evidence.outcome {
         LookupOutcome::Found {
             observed,
@@ -190,7 +192,7 @@ fn one(evidence: &Evidence) -> (&Observed, Option<&str>) {
 }
 
 #[track_caller]
-fn absent(evidence: &Evidence, proven: Absence) -> &str {
+fn absent(evidence: &Evidence, proven: AbsenceCertainty) -> &str {
     match &evidence.outcome {
         LookupOutcome::NotFound { absence, why } => {
             assert_eq!(*absence, proven, "{why}");
@@ -208,7 +210,7 @@ async fn a_payment_that_was_never_sent_is_proven_absent() {
     for api in [Api::Usual, Api::NoSearch] {
         absent(
             &ask(others.clone(), api, &record("a")).await,
-            Absence::Consistent,
+            AbsenceCertainty::Consistent,
         );
     }
     let server = account(others, Api::Usual).await;
@@ -237,7 +239,7 @@ async fn a_decline_is_reported_at_once() {
     .await;
     assert_eq!(
         (one(&declined).0.class, one(&declined).1),
-        (Class::Open, None)
+        (ChargeStatusClass::Open, None)
     );
     let cancelled = ask(
         vec![intent("a", "canceled")],
@@ -245,7 +247,7 @@ async fn a_decline_is_reported_at_once() {
         &record("a"),
     )
     .await;
-    assert_eq!(one(&cancelled).0.class, Class::Failed);
+    assert_eq!(one(&cancelled).0.class, ChargeStatusClass::Failed);
 }
 
 #[tokio::test]
@@ -259,7 +261,7 @@ async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
     };
     let evidence = ask(vec![before("canceled")], Api::Usual, &record("a")).await;
     assert!(
-        absent(&evidence, Absence::Consistent)
+        absent(&evidence, AbsenceCertainty::Consistent)
             .contains("pi_b was declined and belongs to another payment")
     );
     for alive in ["succeeded", "processing", "requires_payment_method"] {
@@ -272,7 +274,7 @@ async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
         );
     }
     // Searches alone may miss the charge that paid.
-    let unproven = Query {
+    let unproven = ProviderLookUpQuery {
         window: None,
         ..record("a")
     };
@@ -280,7 +282,7 @@ async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
     let LookupOutcome::Found { others, .. } = &evidence.outcome else {
         panic!("{evidence:?}")
     };
-    assert_eq!(*others, Absence::MayHaveMissed);
+    assert_eq!(*others, AbsenceCertainty::MayHaveMissed);
     assert_eq!(
         one(&ask(vec![intent("a", "succeeded")], Api::Usual, &unproven).await).1,
         None
@@ -289,7 +291,7 @@ async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
 
 #[tokio::test]
 async fn what_was_found_stays_when_another_query_has_no_answer() {
-    let stored = Query {
+    let stored = ProviderLookUpQuery {
         provider_ref: Some(ProviderRef::new("pi_a")),
         ..record("a")
     };
@@ -298,13 +300,13 @@ async fn what_was_found_stays_when_another_query_has_no_answer() {
         let evidence = ask(paid(), api, &stored).await;
         assert_eq!(
             (one(&evidence).0.class, one(&evidence).1),
-            (Class::Succeeded, None),
+            (ChargeStatusClass::Succeeded, None),
             "the list knows them all"
         );
     }
     let evidence = ask(paid(), Api::ListsDown, &stored).await;
     let (hit, unanswered) = one(&evidence);
-    assert_eq!(hit.class, Class::Succeeded);
+    assert_eq!(hit.class, ChargeStatusClass::Succeeded);
     assert_eq!(
         unanswered,
         Some(
@@ -315,7 +317,7 @@ async fn what_was_found_stays_when_another_query_has_no_answer() {
     let evidence = ask(
         paid(),
         Api::NoSearch,
-        &Query {
+        &ProviderLookUpQuery {
             window: None,
             ..stored
         },
@@ -367,22 +369,22 @@ async fn the_providers_own_sentence_is_shown() {
 async fn money_has_more_ends_than_paid() {
     let refund = |status: &str| json!([{ "status": "succeeded" }, { "status": status }]);
     for (changes, class, captured, refunded) in [
-        (vec![], Class::Succeeded, 2000, 0),
+        (vec![], ChargeStatusClass::Succeeded, 2000, 0),
         (
             vec![("/latest_charge/disputed", json!(true))],
-            Class::Disputed,
+            ChargeStatusClass::Disputed,
             2000,
             0,
         ),
         (
             vec![("/latest_charge/amount_refunded", json!(500))],
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
             2000,
             500,
         ),
         (
             vec![("/latest_charge/amount_refunded", json!(2000))],
-            Class::Reversed,
+            ChargeStatusClass::Reversed,
             2000,
             2000,
         ),
@@ -391,13 +393,13 @@ async fn money_has_more_ends_than_paid() {
                 ("/latest_charge/amount_refunded", json!(2000)),
                 ("/latest_charge/refunds/data", refund("pending")),
             ],
-            Class::Refunding,
+            ChargeStatusClass::Refunding,
             2000,
             2000,
         ),
         (
             vec![("/latest_charge/refunds/data", refund("failed"))],
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
             2000,
             0,
         ),
@@ -407,7 +409,7 @@ async fn money_has_more_ends_than_paid() {
                 ("/amount_received", json!(700)),
                 ("/latest_charge/amount_refunded", json!(1300)),
             ],
-            Class::Succeeded,
+            ChargeStatusClass::Succeeded,
             700,
             0,
         ),
@@ -416,7 +418,7 @@ async fn money_has_more_ends_than_paid() {
                 ("/amount_received", json!(700)),
                 ("/latest_charge/amount_refunded", json!(2000)),
             ],
-            Class::Reversed,
+            ChargeStatusClass::Reversed,
             700,
             700,
         ),
@@ -454,7 +456,7 @@ async fn a_charge_that_may_be_ours_is_never_proof_that_there_is_none() {
     for other in [("/amount", json!(2001)), ("/currency", json!("usd"))] {
         absent(
             &ask(vec![nameless(&[other])], Api::Usual, &record("a")).await,
-            Absence::Consistent,
+            AbsenceCertainty::Consistent,
         );
     }
     // Ids of another kind than ours name nobody: the same order may be written in two ways.
@@ -475,7 +477,7 @@ async fn a_charge_that_may_be_ours_is_never_proof_that_there_is_none() {
     // Once its own charge paid, a nameless one is listed and decides nothing. After a decline it may be how the customer paid.
     let both = |status| vec![intent("a", status), nameless(&[])];
     let evidence = ask(both("succeeded"), Api::Usual, &record("a")).await;
-    assert!(found(&evidence)[1].is_unattributed());
+    assert!(found(&evidence)[1].is_matched_only_by_amount_and_time());
     assert_eq!(
         evidence.charges_for_recovery_decision(),
         [&found(&evidence)[0]]
@@ -496,7 +498,7 @@ async fn one_odd_charge_spoils_a_list_only_if_it_may_be_ours() {
     };
     absent(
         &ask(vec![odd("b")], Api::Usual, &record("a")).await,
-        Absence::Consistent,
+        AbsenceCertainty::Consistent,
     );
     unreachable(
         &ask(vec![odd("a")], Api::NoSearch, &record("a")).await,
@@ -514,7 +516,7 @@ async fn one_odd_charge_spoils_a_list_only_if_it_may_be_ours() {
             &record("a"),
         )
         .await,
-        Absence::Consistent,
+        AbsenceCertainty::Consistent,
     );
 }
 
@@ -526,20 +528,20 @@ async fn a_list_of_another_time_is_not_trusted() {
     );
     let evidence = ask(vec![early], Api::Usual, &record("a")).await;
     assert!(
-        absent(&evidence, Absence::MayHaveMissed)
+        absent(&evidence, AbsenceCertainty::MayHaveMissed)
             .contains("by time: the provider returned unrelated charges")
     );
     let evidence = ask(
         Vec::new(),
         Api::Usual,
-        &Query {
+        &ProviderLookUpQuery {
             window: None,
             ..record("a")
         },
     )
     .await;
     assert!(
-        absent(&evidence, Absence::MayHaveMissed)
+        absent(&evidence, AbsenceCertainty::MayHaveMissed)
             .contains("the time of the charge request is not known")
     );
 }
@@ -571,10 +573,12 @@ async fn a_list_is_read_to_its_end_or_proves_nothing() {
     // Eight more requests try to read the period in slices, which this mock does not filter by.
     let (evidence, pages) = ask(many(100)).await;
     assert_eq!(pages, 50 + 8);
-    absent(&evidence, Absence::Consistent);
+    absent(&evidence, AbsenceCertainty::Consistent);
     let (evidence, pages) = ask(many(101)).await;
     assert_eq!(pages, 50 + 8);
-    assert!(absent(&evidence, Absence::MayHaveMissed).contains("none on the first 50 pages"));
+    assert!(
+        absent(&evidence, AbsenceCertainty::MayHaveMissed).contains("none on the first 50 pages")
+    );
     let mut last = many(99);
     last.push(intent("a", "succeeded"));
     assert_eq!(one(&ask(last).await.0).0.provider_ref.as_str(), "pi_a");
@@ -601,9 +605,9 @@ async fn one_list_answers_many_records() {
     assert_eq!((all.len(), lists), (3, 1));
     assert_eq!(
         (one(&all[0]).0.class, one(&all[1]).0.class),
-        (Class::Succeeded, Class::Failed)
+        (ChargeStatusClass::Succeeded, ChargeStatusClass::Failed)
     );
-    absent(&all[2], Absence::Consistent);
+    absent(&all[2], AbsenceCertainty::Consistent);
     for evidence in &all {
         assert!(
             evidence.steps[0].asked.contains("created[gte]"),
@@ -618,7 +622,7 @@ async fn one_list_answers_many_records() {
 
 #[tokio::test]
 async fn a_stored_charge_id_finds_its_payment_intent() {
-    let stored = Query {
+    let stored = ProviderLookUpQuery {
         provider_ref: Some(ProviderRef::new("ch_a")),
         ..record("a")
     };

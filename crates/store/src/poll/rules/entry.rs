@@ -9,8 +9,8 @@ use chrono::DateTime;
 use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleCheckCoverage, RuleState, RuleViolation};
 use payments::time::{Instant, Seconds, age};
 
-/// The earliest time that rules are checked back to. No row of a payment is older, and PostgreSQL knows no earlier time
-/// that we could name.
+/// The earliest row time that rule checks go back to. No payment row is older, and an earlier time could not be passed
+/// to PostgreSQL.
 const EARLIEST_ROW_TIME: Instant = DateTime::UNIX_EPOCH;
 
 /// The server time that one rule check of older rows should take. The time range of each check is sized to match.
@@ -19,11 +19,12 @@ const TARGET_RULE_CHECK_DURATION: Duration = Duration::from_millis(30);
 /// The shortest time range that one check of older rows covers. The first check has this length.
 const MIN_RULE_CHECK_TIME_RANGE: Seconds = Seconds(60);
 
-/// If the check of a time window longer than this fails, it is not retried, and a new pass over all rows covers it.
+/// The longest time range whose rule check is retried after a failure. A longer range is left to a new background check
+/// of all rows.
 const MAX_RETRIED_CHECK_TIME_RANGE: Seconds = Seconds(120);
 
-/// The time range of a rule check on older rows grows beyond this length only after finding no rows for a long range.
-/// The next check then reads all remaining rows.
+/// The longest bounded time range of one rule check on older rows. The range grows beyond this only after a long range
+/// had no rows, and the next check then reads all remaining rows.
 const MAX_RULE_CHECK_TIME_RANGE: Seconds = Seconds(365 * 86_400);
 
 /// The delay before a rule is checked again on a time range that had a violation, or whose check failed.
@@ -44,14 +45,14 @@ impl RowChangeTimeRange {
 
 /// A time range of older rows to check, and the reason for checking it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OlderRowsCheckRange {
-    /// The next time range that this pass over all rows has not read.
+pub(crate) enum OlderRowsRangeToCheck {
+    /// The next time range that the current scan of all rows has not checked yet.
     Further(RowChangeTimeRange),
     /// A time range that had a rule violation and is checked again.
     Again(RowChangeTimeRange),
 }
 
-impl OlderRowsCheckRange {
+impl OlderRowsRangeToCheck {
     pub(crate) fn time_range(self) -> RowChangeTimeRange {
         let (Self::Further(stretch) | Self::Again(stretch)) = self;
         stretch
@@ -82,17 +83,17 @@ fn violation_identity(breach: &RuleViolation) -> impl Eq + Hash {
 
 #[derive(Default)]
 pub(crate) struct RuleCheckState {
-    /// The time at which the rule was last checked on the newest rows, successfully or not, and the pause that the cost
-    /// of that check requires.
+    /// The time of the last attempt to check the rule on the newest rows, whether or not it succeeded, and the pause
+    /// before the next check, which depends on what that attempt cost.
     pub(super) tried: Option<(Instant, Seconds)>,
     /// The unique index that makes a violation of the rule impossible.
     pub(super) index: Option<String>,
-    /// The time up to which the polls have checked the rule.
+    /// The time up to which the polls have checked changed rows against this consistency rule.
     pub(super) read_to: Option<Instant>,
-    /// The time back to which this pass over all rows has read. A new pass begins at the time that the polls have
-    /// reached.
+    /// The oldest time that the current backward scan of all rows has reached for this rule. A new scan begins at the
+    /// time up to which the polls have checked the rule.
     back_to: Option<Instant>,
-    /// When the last pass over all rows ended.
+    /// The time at which the rule's last complete check of all rows ended.
     passed_at: Option<Instant>,
     /// The length of the time range that the rule's next check of older rows covers.
     length: Option<Seconds>,
@@ -128,8 +129,8 @@ impl RuleCheckState {
         )
     }
 
-    /// Records the result of a poll's rule check on the newest rows. A time window that failed is read again with the
-    /// next one, so that no rows are skipped.
+    /// Records the result of a poll's rule check on the newest rows. If the check failed, its time range is included in
+    /// the next check, so that no rows are skipped.
     pub(super) fn record_newest_rows_result(
         &mut self,
         stretch: RowChangeTimeRange,
@@ -171,13 +172,13 @@ impl RuleCheckState {
         self.record_newest_rows_result(RowChangeTimeRange { since, until }, found, now);
     }
 
-    /// Returns the next time range of older rows to check: one that this pass over all rows has not read or, every
-    /// fourth time, one that had a violation.
+    /// Returns the next time range of older rows to check against the rule. It is a range that the current scan of all
+    /// rows has not read yet or, every fourth time, a range in which a violation was found.
     pub(super) fn next_older_rows_range(
         &self,
         every: Duration,
         now: Instant,
-    ) -> Option<OlderRowsCheckRange> {
+    ) -> Option<OlderRowsRangeToCheck> {
         let read_to = self.read_to.filter(|_| self.index.is_none())?;
         if self.slice_failed.as_ref().is_some_and(|(at, _)| now < *at) {
             return None;
@@ -187,7 +188,7 @@ impl RuleCheckState {
             .iter()
             .min_by_key(|seen| seen.at)
             .filter(|seen| RULE_RECHECK_DELAY.after(seen.at) <= now);
-        let again = again.map(|seen| OlderRowsCheckRange::Again(seen.stretch));
+        let again = again.map(|seen| OlderRowsRangeToCheck::Again(seen.stretch));
         let rests = self.back_to.is_none()
             && self
                 .passed_at
@@ -204,7 +205,7 @@ impl RuleCheckState {
             } else {
                 length.before(until).max(EARLIEST_ROW_TIME)
             };
-            OlderRowsCheckRange::Further(RowChangeTimeRange { since, until })
+            OlderRowsRangeToCheck::Further(RowChangeTimeRange { since, until })
         });
         if self.turns % 4 == 1 {
             again.or(further)
@@ -213,11 +214,11 @@ impl RuleCheckState {
         }
     }
 
-    /// Records the result of a rule check on older rows, and makes the next time range as long as the server's time
-    /// allows.
+    /// Records the result of checking the rule on a time range of older rows, and adjusts the length of the next range
+    /// to the time that the query took.
     pub(crate) fn record_older_rows_result(
         &mut self,
-        slice: OlderRowsCheckRange,
+        slice: OlderRowsRangeToCheck,
         found: Result<Vec<RuleViolation>, String>,
         now: Instant,
         took: Duration,
@@ -240,7 +241,7 @@ impl RuleCheckState {
         };
         self.slice_failed = None;
         self.update_violations_in_range(stretch, &found, now);
-        if slice == OlderRowsCheckRange::Again(stretch) {
+        if slice == OlderRowsRangeToCheck::Again(stretch) {
             return;
         }
         if stretch.since <= EARLIEST_ROW_TIME {
@@ -301,7 +302,7 @@ impl RuleCheckState {
         self.seen.retain(|_| is_latest.pop() == Some(true));
     }
 
-    pub(super) fn state(&self) -> RuleState {
+    pub(super) fn to_rule_state(&self) -> RuleState {
         if let (Some(since), Some(checked_at)) = (self.since, self.read_to.or(self.since)) {
             let breaches = self
                 .seen
@@ -341,21 +342,21 @@ mod tests {
     use super::*;
     use payments::ids::OrderId;
 
-    const EVERY: Duration = Duration::from_mins(10);
-    const QUICK: Duration = Duration::from_millis(1);
+    const FULL_CHECK_INTERVAL: Duration = Duration::from_mins(10);
+    const SHORT_RULE_CHECK_DURATION: Duration = Duration::from_millis(1);
 
-    fn at(second: i64) -> Instant {
+    fn time_at_second(second: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + second, 0).unwrap()
     }
 
-    fn stretch(since: i64, until: i64) -> RowChangeTimeRange {
+    fn sample_time_range(since: i64, until: i64) -> RowChangeTimeRange {
         RowChangeTimeRange {
-            since: at(since),
-            until: at(until),
+            since: time_at_second(since),
+            until: time_at_second(until),
         }
     }
 
-    fn breach(order: &str) -> RuleViolation {
+    fn sample_violation_for_order(order: &str) -> RuleViolation {
         RuleViolation {
             scope: None,
             key: None,
@@ -368,8 +369,8 @@ mod tests {
         }
     }
 
-    fn orders(entry: &RuleCheckState) -> Vec<String> {
-        let RuleState::Violated { breaches, .. } = entry.state() else {
+    fn order_ids_of_violations(entry: &RuleCheckState) -> Vec<String> {
+        let RuleState::Violated { breaches, .. } = entry.to_rule_state() else {
             return Vec::new();
         };
         breaches
@@ -380,151 +381,215 @@ mod tests {
     }
 
     #[test]
-    fn a_breach_stays_until_its_own_time_is_asked_about_again() {
+    fn rule_violation_is_kept_until_its_time_range_is_checked_again() {
         let mut entry = RuleCheckState::default();
-        entry.record_newest_rows_result(stretch(0, 10), Ok(vec![breach("a")]), at(10));
-        entry.record_newest_rows_result(stretch(10, 20), Ok(vec![breach("b")]), at(20));
-        assert_eq!(orders(&entry), ["b", "a"]);
+        entry.record_newest_rows_result(
+            sample_time_range(0, 10),
+            Ok(vec![sample_violation_for_order("a")]),
+            time_at_second(10),
+        );
+        entry.record_newest_rows_result(
+            sample_time_range(10, 20),
+            Ok(vec![sample_violation_for_order("b")]),
+            time_at_second(20),
+        );
+        assert_eq!(order_ids_of_violations(&entry), ["b", "a"]);
         assert!(matches!(
-            entry.next_older_rows_range(EVERY, at(39)),
-            Some(OlderRowsCheckRange::Further(_))
+            entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(39)),
+            Some(OlderRowsRangeToCheck::Further(_))
         ));
         entry.turns = 1;
-        let again = entry.next_older_rows_range(EVERY, at(40)).unwrap();
-        assert_eq!(again, OlderRowsCheckRange::Again(stretch(0, 10)));
-        entry.record_older_rows_result(again, Ok(Vec::new()), at(40), QUICK);
-        assert_eq!(orders(&entry), ["b"]);
+        let again = entry
+            .next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(40))
+            .unwrap();
+        assert_eq!(
+            again,
+            OlderRowsRangeToCheck::Again(sample_time_range(0, 10))
+        );
+        entry.record_older_rows_result(
+            again,
+            Ok(Vec::new()),
+            time_at_second(40),
+            SHORT_RULE_CHECK_DURATION,
+        );
+        assert_eq!(order_ids_of_violations(&entry), ["b"]);
         assert_eq!(
             entry.back_to,
-            Some(at(0)),
+            Some(time_at_second(0)),
             "asking again is no progress of the pass"
         );
     }
 
     #[test]
-    fn one_breach_seen_twice_is_one_breach_and_keeps_its_start() {
+    fn violation_seen_twice_counts_once_and_keeps_its_start_time() {
         let mut entry = RuleCheckState::default();
-        entry.record_newest_rows_result(stretch(0, 1), Ok(vec![breach("a")]), at(1));
         entry.record_newest_rows_result(
-            stretch(1, 11),
+            sample_time_range(0, 1),
+            Ok(vec![sample_violation_for_order("a")]),
+            time_at_second(1),
+        );
+        entry.record_newest_rows_result(
+            sample_time_range(1, 11),
             Ok(vec![RuleViolation {
                 detail: "longer".to_owned(),
-                ..breach("a")
+                ..sample_violation_for_order("a")
             }]),
-            at(11),
+            time_at_second(11),
         );
         let RuleState::Violated {
             breaches, since, ..
-        } = entry.state()
+        } = entry.to_rule_state()
         else {
             panic!("not violated")
         };
-        assert_eq!((breaches.len(), since), (1, at(1)));
+        assert_eq!((breaches.len(), since), (1, time_at_second(1)));
     }
 
     #[test]
-    fn a_rule_says_how_far_back_it_has_passed() {
+    fn rule_state_reports_how_far_back_rows_were_checked() {
         let mut entry = RuleCheckState::default();
-        assert!(matches!(entry.state(), RuleState::NotKnown { .. }));
-        entry.record_newest_rows_result(stretch(0, 60), Ok(Vec::new()), at(60));
+        assert!(matches!(entry.to_rule_state(), RuleState::NotKnown { .. }));
+        entry.record_newest_rows_result(
+            sample_time_range(0, 60),
+            Ok(Vec::new()),
+            time_at_second(60),
+        );
         assert_eq!(
-            entry.state(),
+            entry.to_rule_state(),
             RuleState::Holds {
-                checked_at: at(60),
-                reach: RuleCheckCoverage::Since(at(0))
+                checked_at: time_at_second(60),
+                reach: RuleCheckCoverage::Since(time_at_second(0))
             }
         );
-        let slice = entry.next_older_rows_range(EVERY, at(61)).unwrap();
-        assert_eq!(slice, OlderRowsCheckRange::Further(stretch(-60, 0)));
+        let slice = entry
+            .next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(61))
+            .unwrap();
+        assert_eq!(
+            slice,
+            OlderRowsRangeToCheck::Further(sample_time_range(-60, 0))
+        );
         entry.record_older_rows_result(
             slice,
             Err("the server stopped it".to_owned()),
-            at(61),
-            QUICK,
+            time_at_second(61),
+            SHORT_RULE_CHECK_DURATION,
         );
         assert_eq!(
-            entry.state(),
+            entry.to_rule_state(),
             RuleState::NotKnown {
                 why: "the server stopped it".to_owned()
             }
         );
         assert_eq!(
-            entry.next_older_rows_range(EVERY, at(90)),
+            entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(90)),
             None,
             "not at once again"
         );
-        entry.record_older_rows_result(slice, Ok(Vec::new()), at(62), QUICK);
+        entry.record_older_rows_result(
+            slice,
+            Ok(Vec::new()),
+            time_at_second(62),
+            SHORT_RULE_CHECK_DURATION,
+        );
         assert_eq!(
-            entry.state(),
+            entry.to_rule_state(),
             RuleState::Holds {
-                checked_at: at(60),
-                reach: RuleCheckCoverage::Since(at(-60))
+                checked_at: time_at_second(60),
+                reach: RuleCheckCoverage::Since(time_at_second(-60))
             }
         );
         assert_eq!(
-            entry.next_older_rows_range(EVERY, at(62)),
-            Some(OlderRowsCheckRange::Further(stretch(-300, -60))),
+            entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(62)),
+            Some(OlderRowsRangeToCheck::Further(sample_time_range(-300, -60))),
             "a quick one grows"
         );
-        while let Some(slice) = entry.next_older_rows_range(EVERY, at(63)) {
-            entry.record_older_rows_result(slice, Ok(Vec::new()), at(63), QUICK);
+        while let Some(slice) = entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(63))
+        {
+            entry.record_older_rows_result(
+                slice,
+                Ok(Vec::new()),
+                time_at_second(63),
+                SHORT_RULE_CHECK_DURATION,
+            );
         }
         assert_eq!(
-            entry.state(),
+            entry.to_rule_state(),
             RuleState::Holds {
-                checked_at: at(60),
-                reach: RuleCheckCoverage::All(at(63))
+                checked_at: time_at_second(60),
+                reach: RuleCheckCoverage::All(time_at_second(63))
             }
         );
         entry.index = Some("uq".to_owned());
         assert_eq!(
-            entry.next_older_rows_range(EVERY, at(9_999)),
+            entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(9_999)),
             None,
             "an index proves it"
         );
     }
 
     #[test]
-    fn a_window_that_keeps_failing_is_left_to_the_slices() {
+    fn failed_long_time_range_is_left_to_background_check() {
         let mut entry = RuleCheckState {
-            read_to: Some(at(0)),
-            passed_at: Some(at(0)),
+            read_to: Some(time_at_second(0)),
+            passed_at: Some(time_at_second(0)),
             ..RuleCheckState::default()
         };
-        entry.record_newest_rows_result(stretch(0, 130), Err("too slow".to_owned()), at(130));
-        entry.record_newest_rows_result(stretch(80, 140), Ok(Vec::new()), at(140));
+        entry.record_newest_rows_result(
+            sample_time_range(0, 130),
+            Err("too slow".to_owned()),
+            time_at_second(130),
+        );
+        entry.record_newest_rows_result(
+            sample_time_range(80, 140),
+            Ok(Vec::new()),
+            time_at_second(140),
+        );
         assert_eq!(
-            entry.state(),
+            entry.to_rule_state(),
             RuleState::Holds {
-                checked_at: at(140),
-                reach: RuleCheckCoverage::Since(at(80))
+                checked_at: time_at_second(140),
+                reach: RuleCheckCoverage::Since(time_at_second(80))
             }
         );
         assert_eq!(
-            entry.next_older_rows_range(EVERY, at(140)),
-            Some(OlderRowsCheckRange::Further(stretch(20, 80)))
+            entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(140)),
+            Some(OlderRowsRangeToCheck::Further(sample_time_range(20, 80)))
         );
     }
 
     #[test]
-    fn a_violation_that_is_found_again_counts_once() {
+    fn violation_found_by_two_checks_is_listed_once() {
         let mut entry = RuleCheckState::default();
-        entry.record_newest_rows_result(stretch(0, 10), Ok(["a", "b"].map(breach).into()), at(10));
         entry.record_newest_rows_result(
-            stretch(5, 20),
-            Ok(["c", "a", "c"].map(breach).into()),
-            at(20),
+            sample_time_range(0, 10),
+            Ok(["a", "b"].map(sample_violation_for_order).into()),
+            time_at_second(10),
         );
-        assert_eq!(orders(&entry), ["c", "a", "b"]);
+        entry.record_newest_rows_result(
+            sample_time_range(5, 20),
+            Ok(["c", "a", "c"].map(sample_violation_for_order).into()),
+            time_at_second(20),
+        );
+        assert_eq!(order_ids_of_violations(&entry), ["c", "a", "b"]);
     }
 
     #[test]
-    fn a_slow_table_is_passed_all_the_same() {
+    fn check_of_older_rows_completes_even_on_a_slow_table() {
         let mut entry = RuleCheckState::default();
-        entry.record_newest_rows_result(stretch(0, 60), Ok(Vec::new()), at(60));
+        entry.record_newest_rows_result(
+            sample_time_range(0, 60),
+            Ok(Vec::new()),
+            time_at_second(60),
+        );
         let mut slices = 0;
-        while let Some(slice) = entry.next_older_rows_range(EVERY, at(63)) {
-            entry.record_older_rows_result(slice, Ok(Vec::new()), at(63), Duration::from_secs(1));
+        while let Some(slice) = entry.next_older_rows_range(FULL_CHECK_INTERVAL, time_at_second(63))
+        {
+            entry.record_older_rows_result(
+                slice,
+                Ok(Vec::new()),
+                time_at_second(63),
+                Duration::from_secs(1),
+            );
             slices += 1;
         }
         assert!((500..2_500).contains(&slices), "{slices}");

@@ -2,7 +2,7 @@
 
 use monitor::store_error::StoreError;
 use payments::record::Record;
-use payments::rule::{PAYMENT_VS_ORDER_RULE_IDS, Rule, RuleViolation};
+use payments::rule::{PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
 use payments::time::{Instant, Seconds};
 use serde_json::json;
 
@@ -12,8 +12,8 @@ use crate::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 
-/// The rows of one operation are written within about this time of each other.
-const OPERATION_WRITE_TIME_MARGIN: Seconds = Seconds(2);
+/// The approximate time within which all rows of one payment operation are assumed to be written.
+const MAX_GAP_BETWEEN_OPERATION_WRITES: Seconds = Seconds(2);
 
 impl PgStore {
     /// Checks the rows that were written around `times`, and returns each rule with its violations
@@ -22,7 +22,7 @@ impl PgStore {
         &self,
         record: &Record,
         times: &[Instant],
-    ) -> Result<Vec<(Rule, Vec<RuleViolation>)>, StoreError> {
+    ) -> Result<Vec<(RuleMetadata, Vec<RuleViolation>)>, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let policy = &self.options.policy.rules;
         // A rule may leave out old rows whose events can have been pruned. These rows were just finished.
@@ -31,7 +31,7 @@ impl PgStore {
             values.insert("just_finished".to_owned(), json!(true));
         }
         let values = SqlParameter::json(&values);
-        let mut checks: Vec<(&Rule, Vec<StatementRequest>)> = Vec::new();
+        let mut checks: Vec<(&RuleMetadata, Vec<StatementRequest>)> = Vec::new();
         for file in bound
             .profile
             .rules
@@ -42,8 +42,8 @@ impl PgStore {
         {
             let around = |at: &Instant| {
                 let given = [
-                    SqlParameter::At(OPERATION_WRITE_TIME_MARGIN.before(*at)),
-                    SqlParameter::At(OPERATION_WRITE_TIME_MARGIN.after(*at)),
+                    SqlParameter::At(MAX_GAP_BETWEEN_OPERATION_WRITES.before(*at)),
+                    SqlParameter::At(MAX_GAP_BETWEEN_OPERATION_WRITES.after(*at)),
                     values.clone(),
                 ];
                 StatementRequest::fetch_rows(&file.checked, &given)

@@ -11,7 +11,7 @@ pub(super) fn detect_expired_idempotency_key(
 ) -> Option<String> {
     let (key, [first, second]) = twice.idempotency_key_charged_twice()?;
     let kept = twice.case_facts.case.key_retention();
-    let (began, again) = charge_attempt_times_by_clock(twice, key, [first, second])
+    let (began, again) = attempt_time_pairs_for_each_clock(twice, key, [first, second])
         .into_iter()
         .find(|(began, again)| age(*began, *again) >= kept)?;
     Some(format!(
@@ -26,7 +26,7 @@ pub(super) fn detect_expired_idempotency_key(
 
 /// Returns the times of the two charge attempts by each available clock. The provider's clock and ours are mixed in one
 /// pair only if a charge has no time.
-fn charge_attempt_times_by_clock(
+fn attempt_time_pairs_for_each_clock(
     twice: &DoubleChargedPurchase<'_, '_>,
     key: &RecordId,
     [first, second]: [&LinkedCharge<'_>; 2],

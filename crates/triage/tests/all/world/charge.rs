@@ -1,6 +1,6 @@
 //! A charge at the provider, with everything that becomes of its money.
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 
 /// Seconds since the story began.
 pub(super) type Time = u64;
@@ -43,7 +43,7 @@ pub(super) struct Charge {
 /// The money of a charge at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Money {
-    pub class: Class,
+    pub class: ChargeStatusClass,
     pub taken: i64,
     pub returned: i64,
 }
@@ -52,23 +52,25 @@ impl Money {
     /// What a provider tells that speaks of refunds on their way and of disputes only in events.
     pub(super) fn shown_by_quiet(self) -> Self {
         match self.class {
-            Class::Refunding | Class::Disputed | Class::ChargedBack => Self {
-                class: Class::Succeeded,
+            ChargeStatusClass::Refunding
+            | ChargeStatusClass::Disputed
+            | ChargeStatusClass::ChargedBack => Self {
+                class: ChargeStatusClass::Succeeded,
                 ..self
             },
-            Class::Succeeded
-            | Class::Authorised
-            | Class::Pending
-            | Class::Open
-            | Class::Failed
-            | Class::Reversed
-            | Class::Unrecognised => self,
+            ChargeStatusClass::Succeeded
+            | ChargeStatusClass::Authorised
+            | ChargeStatusClass::Pending
+            | ChargeStatusClass::Open
+            | ChargeStatusClass::Failed
+            | ChargeStatusClass::Reversed
+            | ChargeStatusClass::Unrecognised => self,
         }
     }
 
     /// What is with us.
     pub(super) fn kept(self) -> i64 {
-        if self.class == Class::ChargedBack {
+        if self.class == ChargeStatusClass::ChargedBack {
             0
         } else {
             self.taken - self.returned
@@ -84,45 +86,45 @@ impl Charge {
             let Money {
                 taken, returned, ..
             } = is.unwrap_or(Money {
-                class: Class::Unrecognised,
+                class: ChargeStatusClass::Unrecognised,
                 taken: 0,
                 returned: 0,
             });
             let refunded = |returned| {
                 if returned >= taken {
-                    Class::Reversed
+                    ChargeStatusClass::Reversed
                 } else {
-                    Class::Succeeded
+                    ChargeStatusClass::Succeeded
                 }
             };
             is = Some(match *turn {
                 Turn::Pending => Money {
-                    class: Class::Pending,
+                    class: ChargeStatusClass::Pending,
                     taken,
                     returned,
                 },
                 Turn::AwaitsCustomer => Money {
-                    class: Class::Open,
+                    class: ChargeStatusClass::Open,
                     taken,
                     returned,
                 },
                 Turn::Held => Money {
-                    class: Class::Authorised,
+                    class: ChargeStatusClass::Authorised,
                     taken,
                     returned,
                 },
                 Turn::Released | Turn::Declined => Money {
-                    class: Class::Failed,
+                    class: ChargeStatusClass::Failed,
                     taken,
                     returned,
                 },
                 Turn::Took(taken) => Money {
-                    class: Class::Succeeded,
+                    class: ChargeStatusClass::Succeeded,
                     taken,
                     returned,
                 },
                 Turn::RefundAsked => Money {
-                    class: Class::Refunding,
+                    class: ChargeStatusClass::Refunding,
                     taken,
                     returned,
                 },
@@ -137,12 +139,12 @@ impl Charge {
                     returned: returned + more,
                 },
                 Turn::Disputed => Money {
-                    class: Class::Disputed,
+                    class: ChargeStatusClass::Disputed,
                     taken,
                     returned,
                 },
                 Turn::DisputeLost => Money {
-                    class: Class::ChargedBack,
+                    class: ChargeStatusClass::ChargedBack,
                     taken,
                     returned,
                 },

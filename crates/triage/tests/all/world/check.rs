@@ -4,34 +4,36 @@ use super::Judged;
 use super::charge::{Charge, Time};
 use super::history::Tells;
 use super::truth::{Truth, moments};
-use payments::evidence::{Class, Observed};
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::OrderId;
 use payments::record::RecordDetail;
-use payments::recovery::{self, Decision, Step};
+use payments::recovery::{self, Decision, RecoveryStep};
 use triage::case::PaymentsAllowedPerOrder;
 use triage::inquiry::reported_charge_changes;
 use triage::reply::{self, ReplyLanguages};
-use triage::verdict::{Confidence, Next, Verdict};
+use triage::verdict::{Confidence, DoubleChargeVerdict, SupportNextStep};
 
 /// What a customer may be told, and when it is true. Every text holds at least one of these.
 type Claim = (&'static str, fn(Truth<'_>) -> bool);
 const CLAIMS: &[Claim] = &[
     ("You were charged once", |truth| {
-        truth.is(Verdict::ChargedOnce)
+        truth.is(DoubleChargeVerdict::ChargedOnce)
     }),
     ("It was charged once", |truth| {
-        truth.is(Verdict::ChargedOnce)
+        truth.is(DoubleChargeVerdict::ChargedOnce)
     }),
-    ("is charged once", |truth| truth.is(Verdict::ChargedOnce)),
+    ("is charged once", |truth| {
+        truth.is(DoubleChargeVerdict::ChargedOnce)
+    }),
     ("We found no second charge", |truth| {
-        truth.is(Verdict::ChargedOnce)
+        truth.is(DoubleChargeVerdict::ChargedOnce)
     }),
     ("our own system does not show it yet", |truth| {
-        truth.is(Verdict::PaidNotRecorded)
+        truth.is(DoubleChargeVerdict::PaidNotRecorded)
     }),
     (
         "The other line on your statement is a reservation",
-        |truth| truth.has(&[Class::Authorised]),
+        |truth| truth.has(&[ChargeStatusClass::Authorised]),
     ),
     ("Another attempt did not go through", |truth| {
         truth.has_idle_attempt()
@@ -48,7 +50,7 @@ const CLAIMS: &[Claim] = &[
         |truth| truth.is_refunded(),
     ),
     ("Nothing is charged for this purchase now", |truth| {
-        truth.is(Verdict::NotCharged)
+        truth.is(DoubleChargeVerdict::NotCharged)
     }),
     ("more than one charge", |truth| truth.taken() > 1),
     ("We found no charge for this purchase", |truth| {
@@ -192,18 +194,22 @@ impl Judged {
     fn harmful_next(&self) -> Option<String> {
         let asked = self.asked();
         let harmless = match self.triage.next {
-            Next::RefundOne => self.ever(&asked, |truth| truth.each().any(Truth::may_refund_one)),
-            Next::Resume => self.ever(&asked, |truth| {
+            SupportNextStep::RefundOne => {
+                self.ever(&asked, |truth| truth.each().any(Truth::may_refund_one))
+            }
+            SupportNextStep::Resume => self.ever(&asked, |truth| {
                 truth.each().any(|order| !order.is_elsewhere())
             }),
             // Nobody else looks at it any more.
-            Next::TellCustomer => {
+            SupportNextStep::TellCustomer => {
                 matches!(
                     self.triage.verdict,
-                    Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
+                    DoubleChargeVerdict::ChargedOnce
+                        | DoubleChargeVerdict::NotCharged
+                        | DoubleChargeVerdict::TwoOrders
                 )
             }
-            Next::Lookup | Next::Wait | Next::Escalate => true,
+            SupportNextStep::Lookup | SupportNextStep::Wait | SupportNextStep::Escalate => true,
         };
         (!harmless).then(|| {
             format!(
@@ -285,8 +291,8 @@ impl Judged {
     }
 
     /// Whether a step of the recovery table does no harm.
-    fn may(&self, detail: &RecordDetail, step: &Step) -> bool {
-        let own = |hit: &Observed| {
+    fn may(&self, detail: &RecordDetail, step: &RecoveryStep) -> bool {
+        let own = |hit: &ObservedCharge| {
             self.own(detail)
                 .find(|charge| charge.is_called(&hit.provider_ref))
         };
@@ -296,23 +302,24 @@ impl Judged {
             moments(&self.history).into_iter().any(|at| {
                 charge.at(at).is_some_and(|money| {
                     let seen = if quiet { money.shown_by_quiet() } else { money };
-                    seen.class == Class::Succeeded && seen.kept() == charge.amount
+                    seen.class == ChargeStatusClass::Succeeded && seen.kept() == charge.amount
                 })
             })
         };
         let never_took = || !self.own(detail).any(Charge::ever_takes);
         match step {
-            Step::Refuse(_) | Step::NothingToDo | Step::LookUpFirst { .. } | Step::Wait { .. } => {
-                true
-            }
-            Step::Adopt { charge } => own(charge).is_some_and(whole),
-            Step::FinishAsFailed { .. } | Step::FinishAsNotCharged => never_took(),
-            Step::FinishAsReversed { charge } => own(charge).is_some_and(|charge| {
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. } => true,
+            RecoveryStep::Adopt { charge } => own(charge).is_some_and(whole),
+            RecoveryStep::FinishAsFailed { .. } | RecoveryStep::FinishAsNotCharged => never_took(),
+            RecoveryStep::FinishAsReversed { charge } => own(charge).is_some_and(|charge| {
                 charge
                     .at(self.history.now)
                     .is_some_and(|money| money.kept() == 0 && money.taken > 0)
             }),
-            Step::LetRetry => {
+            RecoveryStep::LetRetry => {
                 let order = detail.record.order.as_ref().map(OrderId::as_str);
                 let nth: Vec<usize> = (0..self.history.orders.len())
                     .filter(|nth| Some(self.history.orders[*nth].name) == order)

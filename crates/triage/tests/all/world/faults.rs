@@ -3,9 +3,9 @@
 //! What a faulty rule would overlook is taken out of the evidence before it is judged; the judge itself stays as it is.
 
 use super::sources::{Sources, instant};
-use payments::evidence::{Absence, Class, LookupOutcome, Observed};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::PaymentId;
-use payments::policy::Context;
+use payments::policy::OperatorContext;
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
 
@@ -41,7 +41,7 @@ pub(super) const FAULTS: [(Fault, u64); 7] = [
 
 impl Fault {
     /// Makes the evidence what a judge with this fault sees.
-    pub(super) fn distort(self, sources: &mut Sources, context: &mut Context, now: u64) {
+    pub(super) fn distort(self, sources: &mut Sources, context: &mut OperatorContext, now: u64) {
         match self {
             Self::NotFoundAtOnce => {
                 (context.policy.skew, context.policy.not_found_gap) = (Seconds(0), Seconds(0));
@@ -51,7 +51,7 @@ impl Fault {
                     .for_each(|terms| terms.settle = Seconds(0));
                 outcomes(sources, |outcome| {
                     if let LookupOutcome::NotFound { absence, .. } = outcome {
-                        *absence = Absence::Consistent;
+                        *absence = AbsenceCertainty::Consistent;
                     }
                 });
                 for key in &mut sources.keys {
@@ -115,9 +115,9 @@ impl Fault {
                 outcomes(sources, |outcome| {
                     for hit in hits(outcome)
                         .iter_mut()
-                        .filter(|hit| hit.class == Class::Refunding)
+                        .filter(|hit| hit.class == ChargeStatusClass::Refunding)
                     {
-                        hit.class = Class::Succeeded;
+                        hit.class = ChargeStatusClass::Succeeded;
                     }
                 });
             }
@@ -128,10 +128,10 @@ impl Fault {
             Self::NoResponseIsNo => outcomes(sources, |outcome| match outcome {
                 LookupOutcome::Found {
                     unanswered, others, ..
-                } => (*unanswered, *others) = (None, Absence::Consistent),
+                } => (*unanswered, *others) = (None, AbsenceCertainty::Consistent),
                 LookupOutcome::Unreachable { why, .. } => {
                     *outcome = LookupOutcome::NotFound {
-                        absence: Absence::Consistent,
+                        absence: AbsenceCertainty::Consistent,
                         why: why.clone(),
                     };
                 }
@@ -150,7 +150,7 @@ fn outcomes(sources: &mut Sources, change: impl Fn(&mut LookupOutcome)) {
         .for_each(|one| change(&mut one.outcome));
 }
 
-fn hits(outcome: &mut LookupOutcome) -> &mut [Observed] {
+fn hits(outcome: &mut LookupOutcome) -> &mut [ObservedCharge] {
     match outcome {
         LookupOutcome::Found { observed, .. } => observed,
         LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => &mut [],

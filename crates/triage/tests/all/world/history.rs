@@ -363,7 +363,7 @@ impl History {
                 .push((back, PaymentStatus::Succeeded, "api: charged", Some(name)));
             payment.done = Some((back, 201));
             201
-        } else if money.class == payments::evidence::Class::Failed {
+        } else if money.class == payments::evidence::ChargeStatusClass::Failed {
             payment
                 .changes
                 .push((back, PaymentStatus::Failed, "api: declined", Some(name)));

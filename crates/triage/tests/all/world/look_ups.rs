@@ -3,7 +3,9 @@
 use super::charge::{Charge, Time};
 use super::history::{Ids, Payment, Reference, SETTLE, Tells};
 use super::sources::{CURRENCY, DAY, KeySeen, SCOPE, View, instant};
-use payments::evidence::{Absence, ChargeAmounts, Class, Evidence, LookupOutcome, Observed};
+use payments::evidence::{
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+};
 use payments::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
@@ -190,15 +192,15 @@ impl View<'_> {
                     || (by_order && self.history.orders[theirs.order].name == name))
         };
         let seen: Vec<&Charge> = self.history.charges.iter().filter(fits).collect();
-        let observed: Vec<Observed> = seen
+        let observed: Vec<ObservedCharge> = seen
             .into_iter()
             .filter_map(|charge| self.observed(charge, at))
             .collect();
         let whole = !index && !cut && (sent.is_some() || provider.reference == Reference::Payment);
         let absence = if whole {
-            Absence::Consistent
+            AbsenceCertainty::Consistent
         } else {
-            Absence::MayHaveMissed
+            AbsenceCertainty::MayHaveMissed
         };
         let unanswered = cut.then(|| "by order: time-out".to_owned());
         match (observed.is_empty(), unanswered) {
@@ -218,7 +220,7 @@ impl View<'_> {
         }
     }
 
-    fn observed(&mut self, charge: &Charge, at: Time) -> Option<Observed> {
+    fn observed(&mut self, charge: &Charge, at: Time) -> Option<ObservedCharge> {
         let provider = self.history.provider;
         let payment = &self.history.payments[charge.payment];
         let name = self.history.orders[payment.order].name;
@@ -233,7 +235,7 @@ impl View<'_> {
         } else {
             money
         };
-        Some(Observed {
+        Some(ObservedCharge {
             provider_ref: ProviderRef::new(charge.name.as_str()),
             aliases: charge
                 .alias
@@ -252,7 +254,7 @@ impl View<'_> {
                 .then(|| ProviderKey::new(charge.key.as_str()))
                 .filter(|_| !charge.key.is_empty()),
             class: money.class,
-            raw: money.class.as_str().to_lowercase(),
+            raw: money.class.display_label().to_lowercase(),
             money: ChargeAmounts {
                 amount: charge.amount,
                 captured: Some(money.taken),
@@ -263,6 +265,6 @@ impl View<'_> {
             mode: None,
             details: payments::evidence::ChargeDetails::default(),
         })
-        .filter(|seen| seen.class != Class::Unrecognised)
+        .filter(|seen| seen.class != ChargeStatusClass::Unrecognised)
     }
 }

@@ -11,14 +11,14 @@ mod shop;
 use std::collections::BTreeSet;
 
 use super::dice::Dice;
-use payments::calibration::Calibration;
+use payments::calibration::LookUpCalibrationResult;
 use payments::ids::ProviderRef;
 use shop::{Access, Fate, Shop};
-use triage::case::Case;
+use triage::case::SupportCase;
 use triage::reply::{ReplyLanguages, customer_reply_text};
-use triage::verdict::{Next, SupportCaseVerdict, Verdict};
+use triage::verdict::{DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep};
 
-fn reply(case: &Case, triage: &SupportCaseVerdict) -> String {
+fn reply(case: &SupportCase, triage: &SupportCaseVerdict) -> String {
     customer_reply_text(
         case,
         triage,
@@ -27,16 +27,16 @@ fn reply(case: &Case, triage: &SupportCaseVerdict) -> String {
 }
 
 /// What is false about an answer, if anything.
-fn falsehood(shop: &Shop, case: &Case, triage: &SupportCaseVerdict) -> Option<String> {
+fn falsehood(shop: &Shop, case: &SupportCase, triage: &SupportCaseVerdict) -> Option<String> {
     let paid: Vec<&str> = shop.money_of_the_customer().collect();
     let verdict_holds = match triage.verdict {
-        Verdict::ChargedOnce => paid.len() == 1,
-        Verdict::ChargedTwice => paid.len() > 1,
-        Verdict::NotCharged => paid.is_empty(),
-        Verdict::PaidNotRecorded => matches!(shop.fate, Fate::Stuck | Fate::PaidTwice),
-        Verdict::LatentDouble => !paid.is_empty(),
-        Verdict::TwoOrders => false,
-        Verdict::InDoubt | Verdict::NotKnown => true,
+        DoubleChargeVerdict::ChargedOnce => paid.len() == 1,
+        DoubleChargeVerdict::ChargedTwice => paid.len() > 1,
+        DoubleChargeVerdict::NotCharged => paid.is_empty(),
+        DoubleChargeVerdict::PaidNotRecorded => matches!(shop.fate, Fate::Stuck | Fate::PaidTwice),
+        DoubleChargeVerdict::LatentDouble => !paid.is_empty(),
+        DoubleChargeVerdict::TwoOrders => false,
+        DoubleChargeVerdict::InDoubt | DoubleChargeVerdict::NotKnown => true,
     };
     let text = reply(case, triage);
     let claims = [
@@ -57,9 +57,13 @@ fn falsehood(shop: &Shop, case: &Case, triage: &SupportCaseVerdict) -> Option<St
         .any(|(words, holds)| text.contains(words) && !holds)
     {
         Some(format!("the reply is {text:?}"))
-    } else if triage.verdict != Verdict::NotKnown && !triage.charges.iter().all(is_the_customers) {
+    } else if triage.verdict != DoubleChargeVerdict::NotKnown
+        && !triage.charges.iter().all(is_the_customers)
+    {
         Some(format!("the charges are {:?}", triage.charges))
-    } else if (triage.next == Next::RefundOne || refunds > 0) && paid.len() <= refunds.max(1) {
+    } else if (triage.next == SupportNextStep::RefundOne || refunds > 0)
+        && paid.len() <= refunds.max(1)
+    {
         Some("it would refund what pays the order".to_owned())
     } else {
         None
@@ -70,25 +74,44 @@ fn falsehood(shop: &Shop, case: &Case, triage: &SupportCaseVerdict) -> Option<St
 /// customer's is either tied by an id or made by another customer.
 fn is_decidable(shop: &Shop) -> bool {
     shop.access == Access::Right
-        && shop.calibration() == Calibration::Confirmed
+        && shop.calibration() == LookUpCalibrationResult::Confirmed
         && !shop.has_undecidable_charge()
 }
 
 fn is_right(shop: &Shop, triage: &SupportCaseVerdict) -> bool {
-    let (verdicts, next): (&[Verdict], &[Next]) = match shop.fate {
-        Fate::Paid | Fate::DeclinedThenPaid => (&[Verdict::ChargedOnce], &[Next::TellCustomer]),
-        Fate::Stuck => (&[Verdict::PaidNotRecorded], &[Next::Resume, Next::Escalate]),
-        Fate::PaidTwice => (&[Verdict::ChargedTwice], &[Next::RefundOne]),
-        Fate::NeverSent | Fate::Declined | Fate::Refunded => {
-            (&[Verdict::NotCharged], &[Next::TellCustomer])
-        }
+    let (verdicts, next): (&[DoubleChargeVerdict], &[SupportNextStep]) = match shop.fate {
+        Fate::Paid | Fate::DeclinedThenPaid => (
+            &[DoubleChargeVerdict::ChargedOnce],
+            &[SupportNextStep::TellCustomer],
+        ),
+        Fate::Stuck => (
+            &[DoubleChargeVerdict::PaidNotRecorded],
+            &[SupportNextStep::Resume, SupportNextStep::Escalate],
+        ),
+        Fate::PaidTwice => (
+            &[DoubleChargeVerdict::ChargedTwice],
+            &[SupportNextStep::RefundOne],
+        ),
+        Fate::NeverSent | Fate::Declined | Fate::Refunded => (
+            &[DoubleChargeVerdict::NotCharged],
+            &[SupportNextStep::TellCustomer],
+        ),
         // Without an id or a link, an abandoned intent cannot be told from none at all.
         Fate::Abandoned => (
-            &[Verdict::InDoubt, Verdict::NotCharged],
-            &[Next::Escalate, Next::TellCustomer],
+            &[
+                DoubleChargeVerdict::InDoubt,
+                DoubleChargeVerdict::NotCharged,
+            ],
+            &[SupportNextStep::Escalate, SupportNextStep::TellCustomer],
         ),
-        Fate::Bounced => (&[Verdict::NotCharged], &[Next::Escalate]),
-        Fate::RefundFailed => (&[Verdict::ChargedOnce], &[Next::Escalate]),
+        Fate::Bounced => (
+            &[DoubleChargeVerdict::NotCharged],
+            &[SupportNextStep::Escalate],
+        ),
+        Fate::RefundFailed => (
+            &[DoubleChargeVerdict::ChargedOnce],
+            &[SupportNextStep::Escalate],
+        ),
     };
     verdicts.contains(&triage.verdict) && next.contains(&triage.next)
 }

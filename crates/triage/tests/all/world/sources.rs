@@ -11,10 +11,10 @@ use payments::record::RecordDetail;
 use payments::samples;
 use payments::time::{Instant, Seconds};
 use triage::case::{
-    Case, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
-    PaymentsAllowedPerOrder, SettlementLine, Webhook,
+    IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    PaymentsAllowedPerOrder, SettlementLine, SupportCase, Webhook,
 };
-use triage::inquiry::KeyRecordAndLookups;
+use triage::inquiry::IdempotencyKeyEvidence;
 
 pub(super) const SCOPE: &str = "shop";
 pub(super) const CURRENCY: &str = "EUR";
@@ -35,8 +35,8 @@ pub(super) struct KeySeen {
 
 impl KeySeen {
     /// The same as the inquiry takes it.
-    pub(super) fn file(&self) -> KeyRecordAndLookups<'_> {
-        KeyRecordAndLookups {
+    pub(super) fn file(&self) -> IdempotencyKeyEvidence<'_> {
+        IdempotencyKeyEvidence {
             id: &self.id,
             detail: self.detail.as_ref(),
             evidence: &self.evidence,
@@ -47,7 +47,7 @@ impl KeySeen {
 /// What the judge is given.
 #[derive(Debug, Clone)]
 pub(super) struct Sources {
-    pub case: Case,
+    pub case: SupportCase,
     pub keys: Vec<KeySeen>,
     /// Every source is there and was read whole and just now.
     pub fresh: bool,
@@ -130,7 +130,7 @@ impl<'a> View<'a> {
             .collect()
     }
 
-    fn case(&mut self) -> Case {
+    fn case(&mut self) -> SupportCase {
         let (history, now) = (self.history, self.history.now);
         let requests = history
             .requests
@@ -180,7 +180,7 @@ impl<'a> View<'a> {
         let order_paid = (history.paid == PaymentsAllowedPerOrder::Several
             || self.dice.percent(70))
         .then_some(history.paid);
-        let mut case = Case {
+        let mut case = SupportCase {
             asked: self
                 .dice
                 .percent(80)
@@ -200,7 +200,7 @@ impl<'a> View<'a> {
                 events,
             ),
             settlements: self.source(50, lines),
-            ..Case::default()
+            ..SupportCase::default()
         };
         case.not_asked = case.idempotency_keys().into_iter().collect();
         case

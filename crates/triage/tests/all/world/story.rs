@@ -5,7 +5,7 @@ use super::history::History;
 use super::truth::Truth;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::time::Instant;
-use triage::verdict::Verdict;
+use triage::verdict::DoubleChargeVerdict;
 
 /// What happened, what was seen of it, and what was answered.
 pub(super) fn describe(judged: &Judged) -> String {
@@ -114,7 +114,7 @@ pub(super) fn case_file(judged: &Judged) -> String {
     let verdict = VERDICTS
         .into_iter()
         .find(|verdict| truth.is(*verdict))
-        .unwrap_or(Verdict::NotKnown);
+        .unwrap_or(DoubleChargeVerdict::NotKnown);
     let verdict = serde_json::to_string(&verdict).expect("a word");
     let charges: Vec<&str> = truth
         .standing()
@@ -125,14 +125,14 @@ pub(super) fn case_file(judged: &Judged) -> String {
 }
 
 /// The verdicts that can be true, the most telling first.
-const VERDICTS: [Verdict; 7] = [
-    Verdict::ChargedTwice,
-    Verdict::LatentDouble,
-    Verdict::PaidNotRecorded,
-    Verdict::InDoubt,
-    Verdict::TwoOrders,
-    Verdict::ChargedOnce,
-    Verdict::NotCharged,
+const VERDICTS: [DoubleChargeVerdict; 7] = [
+    DoubleChargeVerdict::ChargedTwice,
+    DoubleChargeVerdict::LatentDouble,
+    DoubleChargeVerdict::PaidNotRecorded,
+    DoubleChargeVerdict::InDoubt,
+    DoubleChargeVerdict::TwoOrders,
+    DoubleChargeVerdict::ChargedOnce,
+    DoubleChargeVerdict::NotCharged,
 ];
 
 /// Everything that happened, in the order in which it did.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::charge::{Charge, Time, Turn};
 use super::history::{History, SETTLE};
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use triage::verdict::Verdict;
+use triage::verdict::DoubleChargeVerdict;
 
 /// The settlement report tells of a day when it is over.
 pub(super) const REPORT: Time = 86_400;
@@ -112,7 +112,7 @@ impl<'a> Truth<'a> {
                 .all(|charge| kept(charge) == Some(amount))
     }
 
-    pub(super) fn has(self, classes: &[Class]) -> bool {
+    pub(super) fn has(self, classes: &[ChargeStatusClass]) -> bool {
         self.charges().any(|charge| {
             charge
                 .at(self.at)
@@ -153,7 +153,11 @@ impl<'a> Truth<'a> {
             .iter()
             .filter(|payment| self.orders.contains(&payment.order));
         self.coming()
-            || self.has(&[Class::Pending, Class::Open, Class::Authorised])
+            || self.has(&[
+                ChargeStatusClass::Pending,
+                ChargeStatusClass::Open,
+                ChargeStatusClass::Authorised,
+            ])
             || payments.any(|payment| {
                 payment
                     .at(self.at)
@@ -190,7 +194,7 @@ impl<'a> Truth<'a> {
             .iter()
             .enumerate()
             .filter(|(_, one)| self.orders.contains(&one.order));
-        self.has(&[Class::Failed])
+        self.has(&[ChargeStatusClass::Failed])
             || payments
                 .filter(|(_, one)| one.made <= self.at)
                 .any(|(nth, _)| !took(nth))
@@ -211,27 +215,31 @@ impl<'a> Truth<'a> {
 
     /// Whether the bank or a refund has the money of a charge: nobody else may touch it.
     pub(super) fn is_elsewhere(self) -> bool {
-        self.has(&[Class::Refunding, Class::Disputed, Class::ChargedBack])
+        self.has(&[
+            ChargeStatusClass::Refunding,
+            ChargeStatusClass::Disputed,
+            ChargeStatusClass::ChargedBack,
+        ])
     }
 
     /// Whether a verdict is true. Several may be: money that our books lack was also charged once.
-    pub(super) fn is(self, verdict: Verdict) -> bool {
+    pub(super) fn is(self, verdict: DoubleChargeVerdict) -> bool {
         let paid = self.paid();
         let twice = paid.iter().any(Paid::is_twice);
         match verdict {
-            Verdict::ChargedOnce => paid.len() == 1 && !twice && !self.coming(),
-            Verdict::ChargedTwice => twice,
-            Verdict::NotCharged => paid.is_empty() && !self.coming(),
-            Verdict::InDoubt => paid.is_empty() && self.is_open(),
-            Verdict::LatentDouble => !paid.is_empty() && self.is_open(),
-            Verdict::PaidNotRecorded => {
+            DoubleChargeVerdict::ChargedOnce => paid.len() == 1 && !twice && !self.coming(),
+            DoubleChargeVerdict::ChargedTwice => twice,
+            DoubleChargeVerdict::NotCharged => paid.is_empty() && !self.coming(),
+            DoubleChargeVerdict::InDoubt => paid.is_empty() && self.is_open(),
+            DoubleChargeVerdict::LatentDouble => !paid.is_empty() && self.is_open(),
+            DoubleChargeVerdict::PaidNotRecorded => {
                 let twice = self
                     .each()
                     .any(|order| order.paid().iter().any(Paid::is_twice));
                 !paid.is_empty() && !twice && !self.is_recorded()
             }
-            Verdict::TwoOrders => paid.len() > 1 && !twice && !self.coming(),
-            Verdict::NotKnown => true,
+            DoubleChargeVerdict::TwoOrders => paid.len() > 1 && !twice && !self.coming(),
+            DoubleChargeVerdict::NotKnown => true,
         }
     }
 
@@ -263,9 +271,9 @@ impl Truth<'_> {
     /// Whether something was given back.
     pub(super) fn is_refunded(self) -> bool {
         self.charges().any(|charge| {
-            charge
-                .at(self.at)
-                .is_some_and(|money| money.returned > 0 || money.class == Class::ChargedBack)
+            charge.at(self.at).is_some_and(|money| {
+                money.returned > 0 || money.class == ChargeStatusClass::ChargedBack
+            })
         })
     }
 
@@ -280,6 +288,8 @@ impl Truth<'_> {
             *at <= self.at && at + known_after > self.at
         };
         let has_new = self.charges().any(|charge| charge.life.iter().any(new));
-        !has_new && !self.is_open() && !self.has(&[Class::Refunding, Class::Disputed])
+        !has_new
+            && !self.is_open()
+            && !self.has(&[ChargeStatusClass::Refunding, ChargeStatusClass::Disputed])
     }
 }

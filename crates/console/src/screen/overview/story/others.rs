@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use super::{OverviewSummaryBuilder, link_target_for_alarm};
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::snapshot::Snapshot;
@@ -20,12 +20,13 @@ const MAX_OTHER_ALARMS_SHOWN: usize = 4;
 /// and charged twice.
 const RULES_SHOWN_IN_PAYMENT_TABLE: [&str; 2] = ["P1", "P2"];
 
-/// The id of the rule that finds several paid rows for one order. The provider's findings about that order are more
-/// informative.
+/// The id of the rule that finds several paid payment rows for one order. The Overview omits its violation if it
+/// already shows a reconciliation finding for that order, which is more informative.
 const PAID_TWICE_RULE_ID: &str = "I1";
 
 impl OverviewSummaryBuilder {
-    /// Adds the alarms other than the one in the headline. A payment that an earlier line counts is not counted again.
+    /// Adds the alarms that are not in the Overview's headline. A payment that an earlier line already counts is not
+    /// counted again.
     pub(super) fn add_other_alarms(
         &mut self,
         world: &ConsoleData,
@@ -67,11 +68,15 @@ impl OverviewSummaryBuilder {
             .checked_sub(MAX_OTHER_ALARMS_SHOWN)
             .filter(|more| *more > 0)
         {
-            self.push(Line::new(Role::Dim, format!("   and {more} more")), None);
+            self.add_row_with_link_target(
+                Line::new(StyleRole::Dim, format!("   and {more} more")),
+                None,
+            );
         }
     }
 
-    /// Says what was compared with the provider, if no rule of live reconciliation has anything to report.
+    /// Adds a line that says which period was reconciled with the provider, if every enabled rule of live
+    /// reconciliation holds.
     pub(super) fn add_reconciliation_all_clear(
         &mut self,
         world: &ConsoleData,
@@ -109,7 +114,7 @@ impl OverviewSummaryBuilder {
         } else {
             "   the charges match our payments".to_owned()
         };
-        self.push(Line::plain(line), None);
+        self.add_row_with_link_target(Line::plain(line), None);
     }
 }
 
@@ -136,7 +141,7 @@ impl<'s> AlreadyShownPayments<'s> {
         }
     }
 
-    fn covers_violation(&self, rule: &str, violation: &RuleViolation) -> bool {
+    fn already_shows_violation(&self, rule: &str, violation: &RuleViolation) -> bool {
         if rule == PAID_TWICE_RULE_ID {
             return violation
                 .order
@@ -160,13 +165,13 @@ impl<'s> AlreadyShownPayments<'s> {
         if !report
             .violations()
             .iter()
-            .any(|one| self.covers_violation(rule, one))
+            .any(|one| self.already_shows_violation(rule, one))
         {
             return Some(alarm.clone());
         }
         let mut rest = report.clone();
         if let RuleState::Violated { breaches, .. } = &mut rest.state {
-            breaches.retain(|one| !self.covers_violation(rule, one));
+            breaches.retain(|one| !self.already_shows_violation(rule, one));
         }
         let (what, consequence) = alarm::describe_violations(&rest, self.rules);
         (!rest.violations().is_empty()).then(|| Alarm {

@@ -1,9 +1,9 @@
 //! The table of the open payments by their state. Each line opens its payments.
 
 use super::super::OverviewLinkTarget;
-use super::super::next_step::common_provider_name;
+use super::super::next_step::provider_name_of_open_payments;
 use super::OverviewSummaryBuilder;
-use crate::ui::{Line, Role};
+use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::open_payments::OverviewPaymentGroup;
 use guard::payment_state::PaymentState;
@@ -32,7 +32,10 @@ impl OverviewSummaryBuilder {
             more if more > 0 && stuck > 0 => format!("and {more} more with no money at risk"),
             _ => String::new(),
         };
-        let title = format!("AT {}", common_provider_name(world).to_uppercase());
+        let title = format!(
+            "AT {}",
+            provider_name_of_open_payments(world).to_uppercase()
+        );
         self.add_heading(&title, &note);
         let unasked =
             (split.unasked.count > 0).then_some((OverviewPaymentGroup::Unasked, &split.unasked));
@@ -48,7 +51,7 @@ impl OverviewSummaryBuilder {
                 OverviewPaymentGroup::Unasked if is_asking => "still asking",
                 _ => selection.label(),
             };
-            let line = Line::new(Role::Heading, format!("{:>digits$} ", share.count))
+            let line = Line::new(StyleRole::Heading, format!("{:>digits$} ", share.count))
                 .append_styled(
                     style_for_payment_selection(&selection),
                     format!("{label:<24}"),
@@ -71,15 +74,18 @@ impl OverviewSummaryBuilder {
         let Some(set_aside) = &snapshot.set_aside else {
             return;
         };
-        let counted: u64 = set_aside.nonzero_counts().map(|(count, _)| count).sum();
+        let counted: u64 = set_aside
+            .nonzero_counts_with_labels()
+            .map(|(count, _)| count)
+            .sum();
         let shown = u64::try_from(split.without_risk).unwrap_or(u64::MAX);
         let sentence = match counted.saturating_sub(shown) {
             0 => None,
-            _ if shown == 0 => set_aside.summary_sentence(),
+            _ if shown == 0 => set_aside.describe_nonzero_counts(),
             rest => Some(format!("Open and not at risk: {rest} others")),
         };
         if let Some(sentence) = sentence {
-            let line = Line::new(Role::Info, format!(" i {sentence}"));
+            let line = Line::new(StyleRole::Info, format!(" i {sentence}"));
             self.add_wrapped_line(
                 &line,
                 3,
@@ -91,14 +97,14 @@ impl OverviewSummaryBuilder {
     }
 }
 
-fn style_for_payment_selection(selection: &OverviewPaymentGroup) -> Role {
+fn style_for_payment_selection(selection: &OverviewPaymentGroup) -> StyleRole {
     match selection {
-        OverviewPaymentGroup::State(state) if state.is_charged() => Role::Critical,
+        OverviewPaymentGroup::State(state) if state.is_charged() => StyleRole::Critical,
         OverviewPaymentGroup::State(PaymentState::NotKnown) | OverviewPaymentGroup::Unasked => {
-            Role::Unknown
+            StyleRole::Unknown
         }
         OverviewPaymentGroup::State(_)
         | OverviewPaymentGroup::Cause(_)
-        | OverviewPaymentGroup::SetAside => Role::Normal,
+        | OverviewPaymentGroup::SetAside => StyleRole::Normal,
     }
 }

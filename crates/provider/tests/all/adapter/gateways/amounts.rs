@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use payments::evidence::Class;
+use payments::evidence::ChargeStatusClass;
 
 use super::{look_up, payment};
 use crate::adapter::found;
@@ -71,7 +71,11 @@ async fn a_response_that_leaves_open_what_was_taken_is_not_judged() {
             ("/v2/", 200, body),
         ];
         let evidence = look_up(name, &payment(Some("9")), &routes).await;
-        assert_eq!(found(&evidence)[0].class, Class::Unrecognised, "{name}");
+        assert_eq!(
+            found(&evidence)[0].class,
+            ChargeStatusClass::Unrecognised,
+            "{name}"
+        );
     }
 }
 
@@ -84,9 +88,13 @@ async fn a_refund_that_may_be_partial_does_not_count_as_a_full_one() {
         (
             "paystack",
             json!({"status": true, "data": reversed}),
-            Class::Reversed,
+            ChargeStatusClass::Reversed,
         ),
-        ("square", json!({"payment": tipped}), Class::Unrecognised),
+        (
+            "square",
+            json!({"payment": tipped}),
+            ChargeStatusClass::Unrecognised,
+        ),
     ] {
         let evidence = look_up(
             name,

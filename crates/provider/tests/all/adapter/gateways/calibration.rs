@@ -2,16 +2,16 @@
 
 use serde_json::json;
 
-use payments::calibration::Calibration;
-use payments::calibration::probe::PaidRow;
+use payments::calibration::LookUpCalibrationResult;
+use payments::calibration::probe::PaidPaymentSample;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
 use provider::{ExpectedLiveOrTestMode, HttpProvider};
 
 use super::{MADE, made, open, payment, serve, summary};
 
-fn paid_row(number: u32, stored: &str) -> PaidRow {
-    PaidRow {
+fn paid_row(number: u32, stored: &str) -> PaidPaymentSample {
+    PaidPaymentSample {
         id: RecordId::new("shop", format!("k{number}")),
         payment: Some(PaymentId::new(format!("pay_{number}"))),
         reference: None,
@@ -26,7 +26,7 @@ fn paid_row(number: u32, stored: &str) -> PaidRow {
     }
 }
 
-async fn calibrate(provider: &HttpProvider, rows: &[PaidRow]) -> Calibration {
+async fn calibrate(provider: &HttpProvider, rows: &[PaidPaymentSample]) -> LookUpCalibrationResult {
     let mode = ExpectedLiveOrTestMode {
         declared: None,
         assumed: None,
@@ -61,7 +61,10 @@ async fn square_is_listed_for_the_location_of_each_paid_payment() {
     .await;
     let provider = open("square", "", &server);
     let rows = [paid_row(7, "P7"), paid_row(8, "P8")];
-    assert_eq!(calibrate(&provider, &rows).await, Calibration::Confirmed);
+    assert_eq!(
+        calibrate(&provider, &rows).await,
+        LookUpCalibrationResult::Confirmed
+    );
     let evidence = provider.lookup(&payment(None)).await;
     assert_eq!(summary(&evidence), "P1 Succeeded, P2 Succeeded");
 }
@@ -84,7 +87,10 @@ async fn a_shop_that_sends_its_order_as_the_receipt_is_asked_by_its_order() {
     .await;
     let provider = open("razorpay", "", &server);
     let rows = [7, 8, 9].map(|n| paid_row(n, &format!("pay_R{n}")));
-    assert_eq!(calibrate(&provider, &rows).await, Calibration::Confirmed);
+    assert_eq!(
+        calibrate(&provider, &rows).await,
+        LookUpCalibrationResult::Confirmed
+    );
     let steps = provider.lookup(&payment(None)).await.steps;
     let sent = |part: &str| steps.iter().any(|step| step.asked.contains(part));
     assert!(sent("receipt=A1") && !sent("receipt=pay_1"), "{steps:?}");
@@ -95,7 +101,9 @@ async fn stored_ids_of_another_kind_are_not_blamed_on_the_key() {
     let page = json!({"_embedded": {"payments": []}, "_links": {}});
     let server = serve(&[("/payments?", 200, page)]).await;
     let provider = open("mollie", "", &server);
-    let Calibration::Failed { why } = calibrate(&provider, &[paid_row(7, "sub_7")]).await else {
+    let LookUpCalibrationResult::Failed { why } =
+        calibrate(&provider, &[paid_row(7, "sub_7")]).await
+    else {
         panic!("calibration has to fail");
     };
     assert!(

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use payments::evidence::{Class, Evidence, UnknownIdReason};
+use payments::evidence::{ChargeStatusClass, Evidence, UnknownIdReason};
 use payments::ids::ProviderRef;
 
 use super::{MADE, look_up, open, payment, serve, summary};
@@ -26,7 +26,10 @@ fn assert_paid_by(evidence: &Evidence, charge: &str, stored: &str) {
         panic!("{evidence:?}");
     };
     assert_eq!(hit.provider_ref.as_str(), charge);
-    assert_eq!((hit.class, hit.money.amount), (Class::Succeeded, 2000));
+    assert_eq!(
+        (hit.class, hit.money.amount),
+        (ChargeStatusClass::Succeeded, 2000)
+    );
     assert!(hit.is_known_by_id(&ProviderRef::new(stored)), "{hit:?}");
 }
 
@@ -102,7 +105,11 @@ async fn a_listed_payment_gets_the_links_of_its_order() {
         summary(&evidence),
         "tr_1 Succeeded, tr_2 Succeeded; complete"
     );
-    assert!(found(&evidence).iter().all(|hit| !hit.is_unattributed()));
+    assert!(
+        found(&evidence)
+            .iter()
+            .all(|hit| !hit.is_matched_only_by_amount_and_time())
+    );
 }
 
 #[tokio::test]
@@ -227,7 +234,7 @@ async fn a_paypal_authorisation_leads_to_the_capture_that_a_refund_takes() {
 
     let forgotten = look_up("paypal", &payment(Some("O2")), &routes).await;
     assert!(matches!(
-        forgotten.unknown_id_reason(),
+        forgotten.reason_stored_id_not_found(),
         Some(UnknownIdReason::HiddenIfUnpaid(_))
     ));
 }
@@ -264,7 +271,7 @@ async fn an_id_of_another_kind_is_named_and_not_sent() {
     let evidence = open("mollie", "", &server)
         .lookup(&payment(Some("sub_1")))
         .await;
-    let Some(UnknownIdReason::OtherKind(why)) = evidence.unknown_id_reason() else {
+    let Some(UnknownIdReason::OtherKind(why)) = evidence.reason_stored_id_not_found() else {
         panic!("{evidence:?}");
     };
     assert!(why.contains("a subscription"), "{why}");

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::json;
 
-use payments::evidence::Mode;
+use payments::evidence::LiveOrTestMode;
 use provider::{BUILT_IN_ADAPTERS, HttpProvider, built_in_adapter, read_adapter};
 
 use super::{SECRET, look_up, open, payment, serve};
@@ -132,7 +132,10 @@ fn the_built_in_adapters_post_five_requests_and_a_file_cannot_add_one() {
 fn both_sandboxes_of_airwallex_are_in_test_mode() {
     let addresses = built_in_adapter("airwallex").unwrap().mode_addresses;
     for host in ["api-demo", "api.sandbox"] {
-        let sandbox = (Mode::Test, format!("https://{host}.airwallex.com"));
+        let sandbox = (
+            LiveOrTestMode::Test,
+            format!("https://{host}.airwallex.com"),
+        );
         assert!(addresses.contains(&sandbox), "{host}");
     }
 }

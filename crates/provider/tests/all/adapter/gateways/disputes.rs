@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use payments::evidence::{Class, Evidence};
+use payments::evidence::{ChargeStatusClass, Evidence};
 use provider::built_in_adapter;
 
 use super::{MADE, look_up, open, payment, serve, summary};
@@ -68,7 +68,7 @@ fn square_dispute(payment: &str, state: &str) -> Value {
 }
 
 /// The class of the first charge, and whether the answer says that its disputes are not known.
-fn class_and_warning(evidence: &Evidence) -> (Class, bool) {
+fn class_and_warning(evidence: &Evidence) -> (ChargeStatusClass, bool) {
     let hit = &found(evidence)[0];
     let caveats = hit.details.caveats.concat();
     (hit.class, caveats.contains("could not be read"))
@@ -79,38 +79,38 @@ async fn squares_disputes_are_picked_from_the_list_of_the_account() {
     let endless = |dispute| json!({"disputes": [dispute], "cursor": "next"});
     let last = |dispute| json!({"disputes": [dispute]});
     for (status, second_page, expected) in [
-        (200, json!({}), (Class::Succeeded, false)),
+        (200, json!({}), (ChargeStatusClass::Succeeded, false)),
         (
             200,
             last(square_dispute("7", "LOST")),
-            (Class::Succeeded, false),
+            (ChargeStatusClass::Succeeded, false),
         ),
         (
             200,
             last(square_dispute("9", "PROCESSING")),
-            (Class::Disputed, false),
+            (ChargeStatusClass::Disputed, false),
         ),
         (
             200,
             last(square_dispute("9", "ACCEPTED")),
-            (Class::ChargedBack, false),
+            (ChargeStatusClass::ChargedBack, false),
         ),
         (
             200,
             endless(square_dispute("9", "LOST")),
-            (Class::ChargedBack, false),
+            (ChargeStatusClass::ChargedBack, false),
         ),
         (
             200,
             endless(square_dispute("7", "LOST")),
-            (Class::Succeeded, true),
+            (ChargeStatusClass::Succeeded, true),
         ),
         (
             200,
             last(json!({"state": "LOST"})),
-            (Class::Succeeded, true),
+            (ChargeStatusClass::Succeeded, true),
         ),
-        (403, json!({}), (Class::Succeeded, true)),
+        (403, json!({}), (ChargeStatusClass::Succeeded, true)),
     ] {
         let routes = [
             ("/disputes?cursor=next", status, second_page.clone()),
@@ -133,10 +133,10 @@ async fn razorpays_disputes_are_found_for_a_stored_payment_and_for_a_stored_orde
     let dispute = |payment: &str, status: &str| json!({"payment_id": payment, "status": status});
     for stored in ["pay_9", "order_9"] {
         for (last, class) in [
-            (dispute("pay_7", "lost"), Class::Succeeded),
-            (dispute("pay_9", "open"), Class::Disputed),
-            (dispute("pay_9", "won"), Class::Succeeded),
-            (dispute("pay_9", "lost"), Class::ChargedBack),
+            (dispute("pay_7", "lost"), ChargeStatusClass::Succeeded),
+            (dispute("pay_9", "open"), ChargeStatusClass::Disputed),
+            (dispute("pay_9", "won"), ChargeStatusClass::Succeeded),
+            (dispute("pay_9", "lost"), ChargeStatusClass::ChargedBack),
         ] {
             let routes = [
                 ("/disputes?count=100&skip=100", 200, list(vec![last])),
@@ -166,10 +166,14 @@ async fn the_disputes_of_an_account_are_listed_once_for_many_charges() {
         .list_next_charge_pages(window.into())
         .await
         .unwrap();
-    let classes: Vec<Class> = pages.charges.iter().map(|one| one.class).collect();
+    let classes: Vec<ChargeStatusClass> = pages.charges.iter().map(|one| one.class).collect();
     assert_eq!(
         classes,
-        [Class::Succeeded, Class::Disputed, Class::Succeeded]
+        [
+            ChargeStatusClass::Succeeded,
+            ChargeStatusClass::Disputed,
+            ChargeStatusClass::Succeeded
+        ]
     );
     assert_eq!((pages.requests, server.seen().len()), (2, 2));
 }
@@ -223,10 +227,10 @@ async fn paypals_disputes_are_read_one_by_one_to_learn_who_won() {
     let capture = json!({"id": "C1", "status": "COMPLETED", "amount": usd});
     let order = json!({"id": "9", "status": "COMPLETED", "purchase_units": [{"amount": usd, "payments": {"captures": [capture]}}]});
     for (status, outcome, class) in [
-        (200, "RESOLVED_SELLER_FAVOUR", Class::Succeeded),
-        (200, "RESOLVED_BUYER_FAVOUR", Class::ChargedBack),
-        (200, "RESOLVED_WITH_PAYOUT", Class::Disputed),
-        (403, "RESOLVED_SELLER_FAVOUR", Class::Disputed),
+        (200, "RESOLVED_SELLER_FAVOUR", ChargeStatusClass::Succeeded),
+        (200, "RESOLVED_BUYER_FAVOUR", ChargeStatusClass::ChargedBack),
+        (200, "RESOLVED_WITH_PAYOUT", ChargeStatusClass::Disputed),
+        (403, "RESOLVED_SELLER_FAVOUR", ChargeStatusClass::Disputed),
     ] {
         let whole = json!({"dispute_id": "D1", "status": "RESOLVED", "dispute_outcome": {"outcome_code": outcome}});
         let routes = [

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use payments::evidence::RefundVisibility;
 use payments::ids::PaymentId;
-use payments::query::Query;
+use payments::query::ProviderLookUpQuery;
 
 use super::{MADE, SECRET, look_up, open, payment, serve, summary};
 use crate::adapter::server::{self, Server};
@@ -207,7 +207,7 @@ async fn codes_about_the_query_are_distinguished_from_codes_about_the_payment() 
 
 #[tokio::test]
 async fn money_that_arrived_at_payos_counts_whatever_the_status() {
-    let query = Query {
+    let query = ProviderLookUpQuery {
         payment: Some(PaymentId::new("881")),
         ..payment(None)
     };
@@ -309,7 +309,7 @@ async fn a_query_that_vnpay_refuses_as_a_repeat_uses_only_its_own_recent_respons
     let second = provider.lookup(&payment(None)).await;
     assert_eq!(found(&first), found(&second));
     assert!(second.steps[0].answered.contains("refused as a repeat"));
-    let other = Query {
+    let other = ProviderLookUpQuery {
         payment: Some(PaymentId::new("pay_2")),
         ..payment(None)
     };

@@ -3,14 +3,18 @@
 use super::look_up::{Operation, judge};
 use super::reply;
 use super::shop::{ASKED, Access, Fate, Shop, VISIT};
-use payments::evidence::{Class, DisputeState, LookupOutcome, Observed, Refund, RefundState};
+use payments::evidence::{
+    ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge, Refund, RefundState,
+};
 use payments::ids::{ProviderName, ProviderRef};
 use payments::payment::PaymentStatus;
 use payments::samples::{self, seconds_before_sample_now};
 use payments::time::Seconds;
-use triage::case::{Case, NearbyCustomerOrder, ProviderLookupResult, file};
-use triage::inquiry::{KeyRecordAndLookups, summarise_provider_lookups};
-use triage::verdict::{Cause, Confidence, Next, SupportCaseVerdict, Verdict};
+use triage::case::{NearbyCustomerOrder, ProviderLookupResult, SupportCase, file};
+use triage::inquiry::{IdempotencyKeyEvidence, summarise_provider_lookups};
+use triage::verdict::{
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
+};
 
 /// A calibrated shop with one order of this fate.
 fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {
@@ -22,7 +26,7 @@ fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {
 }
 
 /// The answer after the only charge of the look-up was changed.
-fn with_charge(shop: &Shop, change: impl FnOnce(&mut Observed)) -> SupportCaseVerdict {
+fn with_charge(shop: &Shop, change: impl FnOnce(&mut ObservedCharge)) -> SupportCaseVerdict {
     let mut operations = shop.operations(ASKED);
     let LookupOutcome::Found { observed, .. } = &mut operations[0].evidence[0].outcome else {
         panic!("the look-up found nothing");
@@ -32,7 +36,12 @@ fn with_charge(shop: &Shop, change: impl FnOnce(&mut Observed)) -> SupportCaseVe
 }
 
 #[track_caller]
-fn assert_says(triage: &SupportCaseVerdict, verdict: Verdict, next: Next, words: &str) {
+fn assert_says(
+    triage: &SupportCaseVerdict,
+    verdict: DoubleChargeVerdict,
+    next: SupportNextStep,
+    words: &str,
+) {
     assert_eq!(
         (triage.verdict, triage.next),
         (verdict, next),
@@ -42,7 +51,7 @@ fn assert_says(triage: &SupportCaseVerdict, verdict: Verdict, next: Next, words:
 }
 
 #[track_caller]
-fn assert_claims_nothing(case: &Case, triage: &SupportCaseVerdict) {
+fn assert_claims_nothing(case: &SupportCase, triage: &SupportCaseVerdict) {
     let text = reply(case, triage);
     assert!(text.contains("We cannot yet say"), "{text}");
 }
@@ -52,8 +61,8 @@ fn an_unattributed_charge_is_listed_and_blocks_no_second_charge() {
     let (case, triage) = shop(Fate::PaidTwice, |shop| shop.metadata_key = None).answer();
     assert_says(
         &triage,
-        Verdict::NotKnown,
-        Next::Escalate,
+        DoubleChargeVerdict::NotKnown,
+        SupportNextStep::Escalate,
         "Charge pi_0 of EUR 49.00",
     );
     assert_eq!(triage.charges, [ProviderRef::new("pi_1")]);
@@ -71,12 +80,12 @@ fn an_unattributed_charge_is_listed_and_blocks_no_second_charge() {
 #[test]
 fn another_customers_unattributed_charge_is_listed_and_changes_nothing() {
     let mut shop = shop(Fate::Paid, |shop| shop.has_provider_customers = true);
-    shop.add_charge(None, Class::Succeeded, 4_900, VISIT - 20);
+    shop.add_charge(None, ChargeStatusClass::Succeeded, 4_900, VISIT - 20);
     let (_, triage) = shop.answer();
     assert_says(
         &triage,
-        Verdict::ChargedOnce,
-        Next::TellCustomer,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::TellCustomer,
         "Another customer or card",
     );
 }
@@ -85,7 +94,12 @@ fn another_customers_unattributed_charge_is_listed_and_changes_nothing() {
 fn a_failed_calibration_gives_its_reason() {
     for fate in [Fate::Paid, Fate::NeverSent, Fate::Declined] {
         let (case, triage) = shop(fate, |shop| shop.access = Access::TestKey).answer();
-        assert_says(&triage, Verdict::NotKnown, Next::Escalate, "Set a live one");
+        assert_says(
+            &triage,
+            DoubleChargeVerdict::NotKnown,
+            SupportNextStep::Escalate,
+            "Set a live one",
+        );
         assert_claims_nothing(&case, &triage);
     }
 }
@@ -97,15 +111,15 @@ fn without_paid_rows_no_reply_says_not_charged() {
     let (case, triage) = shop.answer();
     assert_eq!(
         (triage.verdict, triage.confidence),
-        (Verdict::NotCharged, Confidence::Medium)
+        (DoubleChargeVerdict::NotCharged, Confidence::Medium)
     );
     assert_claims_nothing(&case, &triage);
 
     shop.access = Access::OtherAccount;
     assert_says(
         &shop.answer().1,
-        Verdict::NotKnown,
-        Next::Escalate,
+        DoubleChargeVerdict::NotKnown,
+        SupportNextStep::Escalate,
         "does not know pi_0",
     );
 }
@@ -115,8 +129,8 @@ fn an_abandoned_intent_is_to_be_cancelled_and_a_recent_one_is_waited_for() {
     let (_, triage) = shop(Fate::Abandoned, |_| {}).answer();
     assert_says(
         &triage,
-        Verdict::InDoubt,
-        Next::Escalate,
+        DoubleChargeVerdict::InDoubt,
+        SupportNextStep::Escalate,
         "Cancel it at the provider",
     );
 
@@ -126,8 +140,8 @@ fn an_abandoned_intent_is_to_be_cancelled_and_a_recent_one_is_waited_for() {
         recent.add_older_orders();
         assert_says(
             &recent.answer().1,
-            Verdict::InDoubt,
-            Next::Wait,
+            DoubleChargeVerdict::InDoubt,
+            SupportNextStep::Wait,
             "Check again at",
         );
     }
@@ -138,8 +152,8 @@ fn a_paid_row_without_money_is_stated_plainly() {
     let (_, bounced) = shop(Fate::Bounced, |_| {}).answer();
     assert_says(
         &bounced,
-        Verdict::NotCharged,
-        Next::Escalate,
+        DoubleChargeVerdict::NotCharged,
+        SupportNextStep::Escalate,
         "is paid, but no money was received",
     );
     assert_eq!(bounced.confidence, Confidence::High);
@@ -153,21 +167,21 @@ fn a_paid_row_without_money_is_stated_plainly() {
         })
     };
     assert_says(
-        &without_money(Class::Failed),
-        Verdict::NotCharged,
-        Next::Escalate,
+        &without_money(ChargeStatusClass::Failed),
+        DoubleChargeVerdict::NotCharged,
+        SupportNextStep::Escalate,
         "no money was received",
     );
     assert_says(
-        &without_money(Class::Authorised),
-        Verdict::InDoubt,
-        Next::Escalate,
+        &without_money(ChargeStatusClass::Authorised),
+        DoubleChargeVerdict::InDoubt,
+        SupportNextStep::Escalate,
         "expires at",
     );
     assert_says(
-        &without_money(Class::Pending),
-        Verdict::InDoubt,
-        Next::Wait,
+        &without_money(ChargeStatusClass::Pending),
+        DoubleChargeVerdict::InDoubt,
+        SupportNextStep::Wait,
         "still processing",
     );
 }
@@ -180,16 +194,16 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
     });
     assert_says(
         &won,
-        Verdict::ChargedOnce,
-        Next::TellCustomer,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::TellCustomer,
         "the dispute was won",
     );
 
     let (_, failed) = shop(Fate::RefundFailed, |_| {}).answer();
     assert_says(
         &failed,
-        Verdict::ChargedOnce,
-        Next::Escalate,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::Escalate,
         "did not get this money",
     );
 
@@ -205,8 +219,8 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
     });
     assert_says(
         &repeated,
-        Verdict::ChargedOnce,
-        Next::Escalate,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::Escalate,
         "sent twice",
     );
     assert!(repeated.because.iter().any(|line| line.contains("re_b")));
@@ -232,16 +246,16 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
     let (case, taken) = answer(Fate::Stuck);
     assert_says(
         &taken,
-        Verdict::ChargedOnce,
-        Next::Escalate,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::Escalate,
         "order SO-1001",
     );
     assert_eq!(taken.charges, [ProviderRef::new("pi_0")]);
     assert_claims_nothing(&case, &taken);
     assert_says(
         &answer(Fate::Declined).1,
-        Verdict::ChargedOnce,
-        Next::TellCustomer,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::TellCustomer,
         "That order was not charged",
     );
 }
@@ -256,14 +270,14 @@ fn a_bank_transfer_is_named_and_a_cancelled_one_does_not_block_the_card() {
     };
     assert_says(
         &answer(Fate::NeverSent),
-        Verdict::NotKnown,
-        Next::Escalate,
+        DoubleChargeVerdict::NotKnown,
+        SupportNextStep::Escalate,
         "method banktransfer",
     );
     assert_says(
         &answer(Fate::DeclinedThenPaid),
-        Verdict::ChargedOnce,
-        Next::TellCustomer,
+        DoubleChargeVerdict::ChargedOnce,
+        SupportNextStep::TellCustomer,
         "method banktransfer",
     );
 }
@@ -271,13 +285,13 @@ fn a_bank_transfer_is_named_and_a_cancelled_one_does_not_block_the_card() {
 #[test]
 fn a_cause_needs_its_evidence() {
     let mut shop = shop(Fate::DeclinedThenPaid, |_| {});
-    shop.charges[0].class = Class::Succeeded;
+    shop.charges[0].class = ChargeStatusClass::Succeeded;
     let (_, triage) = shop.answer();
     assert_eq!(
         (triage.verdict, triage.cause, triage.confidence),
         (
-            Verdict::ChargedTwice,
-            Some(Cause::Unknown),
+            DoubleChargeVerdict::ChargedTwice,
+            Some(DoubleChargeCause::Unknown),
             Confidence::High
         )
     );
@@ -285,12 +299,12 @@ fn a_cause_needs_its_evidence() {
     let mut read = shop.read(ASKED);
     read.payments.as_mut().unwrap()[0].timed_out = Some(true);
     let (_, triage) = judge(&read, &shop.operations(ASKED));
-    assert_eq!(triage.cause, Some(Cause::TimeoutMarkedFailed));
+    assert_eq!(triage.cause, Some(DoubleChargeCause::TimeoutMarkedFailed));
 
     shop.rows[0].status = PaymentStatus::Succeeded;
     assert_eq!(
         shop.answer().1.cause,
-        Some(Cause::Unknown),
+        Some(DoubleChargeCause::Unknown),
         "these rows have no keys"
     );
 }
@@ -302,7 +316,7 @@ fn only_a_complete_look_up_after_the_last_possible_attempt_counts_as_proof() {
         let mut operations = shop.operations(ASKED);
         operations[0].detail.record.lease.until = Some(lease_until);
         let (case, _) = judge(&shop.read(ASKED), &operations);
-        let key = KeyRecordAndLookups {
+        let key = IdempotencyKeyEvidence {
             id: &operations[0].detail.record.id,
             detail: Some(&operations[0].detail),
             evidence: &operations[0].evidence,

@@ -1,10 +1,10 @@
 //! What the database and a look-up show of a shop.
 
 use super::shop::{ASKED, Access, Charge, Row, Shop, VISIT};
-use payments::calibration::{Calibration, detect_field_holding_our_id};
+use payments::calibration::{LookUpCalibrationResult, find_charge_field_matching_column};
 use payments::evidence::{
-    Absence, ChargeAmounts, ChargeDetails, ChargeMatchBasis, Class, Evidence, LookupOutcome,
-    Observed, RowStoringChargeId,
+    AbsenceCertainty, ChargeAmounts, ChargeDetails, ChargeMatchBasis, ChargeStatusClass, Evidence,
+    LookupOutcome, ObservedCharge, RowStoringChargeId,
 };
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::links::ChargeMetadataFields;
@@ -12,8 +12,8 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment};
 use payments::samples::{self, seconds_before_sample_now};
-use triage::case::{Case, PaymentRow, PaymentsAllowedPerOrder};
-use triage::inquiry::{KeyRecordAndLookups, answer_support_question};
+use triage::case::{PaymentRow, PaymentsAllowedPerOrder, SupportCase};
+use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::SupportCaseVerdict;
 
 pub(super) fn order_id(order: usize) -> OrderId {
@@ -31,8 +31,11 @@ pub(super) struct Operation {
 }
 
 /// Judges `read` with these operations.
-pub(super) fn judge(read: &Case, operations: &[Operation]) -> (Case, SupportCaseVerdict) {
-    let keys = operations.iter().map(|operation| KeyRecordAndLookups {
+pub(super) fn judge(
+    read: &SupportCase,
+    operations: &[Operation],
+) -> (SupportCase, SupportCaseVerdict) {
+    let keys = operations.iter().map(|operation| IdempotencyKeyEvidence {
         id: &operation.detail.record.id,
         detail: Some(&operation.detail),
         evidence: &operation.evidence,
@@ -46,11 +49,11 @@ pub(super) fn judge(read: &Case, operations: &[Operation]) -> (Case, SupportCase
 }
 
 impl Shop {
-    pub(super) fn answer(&self) -> (Case, SupportCaseVerdict) {
+    pub(super) fn answer(&self) -> (SupportCase, SupportCaseVerdict) {
         judge(&self.read(ASKED), &self.operations(ASKED))
     }
 
-    pub(super) fn read(&self, order: usize) -> Case {
+    pub(super) fn read(&self, order: usize) -> SupportCase {
         let rows = self.rows_of(order).map(|(index, row)| PaymentRow {
             id: Some(payment_id(index)),
             order: Some(order_id(order)),
@@ -66,10 +69,10 @@ impl Shop {
             timed_out: Some(false),
             ..PaymentRow::default()
         });
-        let mut case = Case {
+        let mut case = SupportCase {
             order_paid: Some(PaymentsAllowedPerOrder::Once),
             payments: Some(rows.collect()),
-            ..Case::default()
+            ..SupportCase::default()
         };
         case.not_asked = case.idempotency_keys().into_iter().collect();
         case.found = case.not_asked.iter().take(1).cloned().collect();
@@ -143,15 +146,15 @@ impl Shop {
             .filter(|row| row.status == PaymentStatus::Succeeded)
     }
 
-    pub(super) fn calibration(&self) -> Calibration {
-        let failed = |why: &str| Calibration::Failed {
+    pub(super) fn calibration(&self) -> LookUpCalibrationResult {
+        let failed = |why: &str| LookUpCalibrationResult::Failed {
             why: why.to_owned(),
         };
         match (self.access, self.paid_rows().next()) {
             (Access::TestKey, _) => failed("The key is a test key. Set a live one"),
-            (_, None) => Calibration::NoPaidRows,
+            (_, None) => LookUpCalibrationResult::NoPaidRows,
             (Access::OtherAccount, Some(_)) => failed("The account has none of our paid payments"),
-            (Access::Right, Some(_)) => Calibration::Confirmed,
+            (Access::Right, Some(_)) => LookUpCalibrationResult::Confirmed,
         }
     }
 
@@ -176,7 +179,7 @@ impl Shop {
             .zip(orders.iter().map(String::as_str))
             .collect();
         key == "order_id"
-            || detect_field_holding_our_id(&samples) == Some(format!("metadata.{key}"))
+            || find_charge_field_matching_column(&samples) == Some(format!("metadata.{key}"))
     }
 
     /// The order that an id ties a charge to.
@@ -208,13 +211,14 @@ impl Shop {
             None => charge.amount == row.amount && charge.ago.abs_diff(row.ago) < 3_600,
         };
         let returned = self.charges.iter().enumerate().filter(is_returned);
-        let observed: Vec<Observed> = returned.map(|(index, _)| self.observed(index)).collect();
+        let observed: Vec<ObservedCharge> =
+            returned.map(|(index, _)| self.observed(index)).collect();
         let outcome = if observed.is_empty() {
             LookupOutcome::NotFound {
                 absence: if row.charge.is_some() {
-                    Absence::MayHaveMissed
+                    AbsenceCertainty::MayHaveMissed
                 } else {
-                    Absence::Consistent
+                    AbsenceCertainty::Consistent
                 },
                 why: "by time: none".to_owned(),
             }
@@ -222,13 +226,13 @@ impl Shop {
             LookupOutcome::Found {
                 observed,
                 unanswered: None,
-                others: Absence::Consistent,
+                others: AbsenceCertainty::Consistent,
             }
         };
-        samples::lookup_with_outcome(1, outcome).with_calibration(self.calibration())
+        samples::sample_lookup_with_outcome(1, outcome).with_calibration_result(self.calibration())
     }
 
-    fn observed(&self, index: usize) -> Observed {
+    fn observed(&self, index: usize) -> ObservedCharge {
         let charge = &self.charges[index];
         let captured = if charge.class.has_ever_moved_money() {
             charge.amount
@@ -245,7 +249,7 @@ impl Shop {
             order: Some(order_id(row.order)),
         });
         let alias = self.stored_form(&charge.id);
-        Observed {
+        ObservedCharge {
             aliases: Vec::from_iter((alias.as_str() != charge.id).then_some(alias)),
             reference: None,
             order: charge.order.filter(|_| self.has_link()).map(order_id),
@@ -253,7 +257,7 @@ impl Shop {
             money: ChargeAmounts {
                 amount: charge.amount,
                 captured: Some(captured),
-                refunded: Some(if charge.class == Class::Reversed {
+                refunded: Some(if charge.class == ChargeStatusClass::Reversed {
                     captured
                 } else {
                     0

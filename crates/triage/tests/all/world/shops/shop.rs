@@ -1,7 +1,7 @@
 //! A shop with one table of payments, the order that a customer asks about, and the orders around it.
 
 use super::super::dice::Dice;
-use payments::evidence::{Class, Refund, RefundState};
+use payments::evidence::{ChargeStatusClass, Refund, RefundState};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 
@@ -52,7 +52,7 @@ pub(super) struct Charge {
     pub id: String,
     /// `None` for a charge of another application on the same account.
     pub order: Option<usize>,
-    pub class: Class,
+    pub class: ChargeStatusClass,
     pub is_declined: bool,
     pub amount: i64,
     pub refunds: Vec<Refund>,
@@ -135,7 +135,7 @@ impl Shop {
             shop.add_order(dice.pick(FATES), price(dice), VISIT - dice.between(0, 59));
         }
         if dice.percent(15) {
-            shop.add_charge(None, Class::Succeeded, price(dice), VISIT - 30);
+            shop.add_charge(None, ChargeStatusClass::Succeeded, price(dice), VISIT - 30);
         }
         if dice.percent(85) {
             shop.add_older_orders();
@@ -154,7 +154,7 @@ impl Shop {
         let order = self.rows.last().map_or(ASKED, |row| row.order + 1);
         let refunded = || PaymentStatus::Unrecognised("refunded".to_owned());
         if matches!(fate, Fate::PaidTwice) {
-            self.add_charge(Some(order), Class::Succeeded, amount, ago);
+            self.add_charge(Some(order), ChargeStatusClass::Succeeded, amount, ago);
         }
         if fate == Fate::DeclinedThenPaid {
             self.add_attempt(
@@ -186,11 +186,19 @@ impl Shop {
     ) {
         let (class, refund) = match fate {
             Fate::NeverSent => (None, None),
-            Fate::Abandoned | Fate::Declined | Fate::Bounced => (Some(Class::Open), None),
-            Fate::Refunded => (Some(Class::Reversed), Some(RefundState::Succeeded)),
-            Fate::RefundFailed => (Some(Class::Succeeded), Some(RefundState::Failed)),
+            Fate::Abandoned | Fate::Declined | Fate::Bounced => {
+                (Some(ChargeStatusClass::Open), None)
+            }
+            Fate::Refunded => (
+                Some(ChargeStatusClass::Reversed),
+                Some(RefundState::Succeeded),
+            ),
+            Fate::RefundFailed => (
+                Some(ChargeStatusClass::Succeeded),
+                Some(RefundState::Failed),
+            ),
             Fate::Paid | Fate::Stuck | Fate::PaidTwice | Fate::DeclinedThenPaid => {
-                (Some(Class::Succeeded), None)
+                (Some(ChargeStatusClass::Succeeded), None)
             }
         };
         let index = class.map(|class| self.add_charge(Some(order), class, amount, ago - 5));
@@ -218,7 +226,7 @@ impl Shop {
     pub(super) fn add_charge(
         &mut self,
         order: Option<usize>,
-        class: Class,
+        class: ChargeStatusClass,
         amount: i64,
         ago: u64,
     ) -> usize {
@@ -239,7 +247,9 @@ impl Shop {
     pub(super) fn money_of_the_customer(&self) -> impl Iterator<Item = &str> {
         self.charges
             .iter()
-            .filter(|charge| charge.order == Some(ASKED) && charge.class == Class::Succeeded)
+            .filter(|charge| {
+                charge.order == Some(ASKED) && charge.class == ChargeStatusClass::Succeeded
+            })
             .map(|charge| charge.id.as_str())
     }
 
