@@ -8,6 +8,8 @@ mod tables;
 use std::ops::Range;
 
 use serde_json::Value;
+use tokio::runtime::Handle;
+use tokio::task::{JoinHandle, spawn_blocking};
 
 use super::command::Place;
 use super::store::{Ground, Tables};
@@ -17,6 +19,9 @@ use shop::{Order, Shop, Story, Weather};
 /// NOT KNOWN is never false, so a share of the answers has to be the right one.
 const LEAST_RIGHT_PERCENT: usize = 95;
 
+/// A shop mostly waits for the provider's rate limit, so a long run is shared between threads.
+const SHOPS_PER_THREAD: usize = 25;
+
 #[derive(Debug, Default)]
 struct Score {
     right: usize,
@@ -25,16 +30,38 @@ struct Score {
 }
 
 pub async fn judge_shops(seeds: Range<u64>) {
+    let seeds: Vec<u64> = seeds.collect();
+    let threads: Vec<_> = seeds.chunks(SHOPS_PER_THREAD).map(start_judging).collect();
     let mut score = Score::default();
-    for seed in seeds {
-        judge_shop(&Shop::draw(seed), &mut score).await;
+    for thread in threads {
+        let part = thread.await.unwrap();
+        score.right += part.right;
+        score.unhelpful.extend(part.unhelpful);
+        score.false_answers.extend(part.false_answers);
     }
+    println!(
+        "{} answers are right, {} unhelpful and {} false",
+        score.right,
+        score.unhelpful.len(),
+        score.false_answers.len()
+    );
     assert_eq!(score.false_answers, Vec::<String>::new());
     let asked = score.right + score.unhelpful.len();
     assert!(
         score.right * 100 >= asked * LEAST_RIGHT_PERCENT,
         "{score:#?}"
     );
+}
+
+fn start_judging(seeds: &[u64]) -> JoinHandle<Score> {
+    let seeds = seeds.to_vec();
+    spawn_blocking(move || {
+        let mut score = Score::default();
+        for seed in seeds {
+            Handle::current().block_on(judge_shop(&Shop::draw(seed), &mut score));
+        }
+        score
+    })
 }
 
 async fn judge_shop(shop: &Shop, score: &mut Score) {
