@@ -17,6 +17,7 @@ use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
 use config::settings;
+use console::Msg;
 use console::ui::Appearance;
 use console::world::lesson::PracticeDrillCatalogue;
 use console::world::team::TeamSettings;
@@ -185,7 +186,13 @@ impl Demo {
             Some(_) => self.greeting(),
             None => DRILLS_HINT_MESSAGE.to_owned(),
         };
-        let left = open::run_consoles(vec![self.console], Some(greeting), recording).await;
+        let unfolded = futures_util::stream::once(async {
+            // An incident that the learner has cut short has no further events either.
+            let _ = self.world.wait_until_incident_set_up().await;
+            Msg::IncidentUnfolded
+        });
+        let left =
+            open::run_consoles(vec![self.console], Some(greeting), unfolded, recording).await;
         let debrief = left
             .as_ref()
             .ok()

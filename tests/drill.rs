@@ -15,7 +15,7 @@ use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use crate::support::console::Console;
 use crate::support::recorded::RecordedConsole;
 use crate::support::rendered::{draw, words};
-use crate::support::scenario::{calm, facts, hostile, incident, look, setup, stuck_records};
+use crate::support::scenario::{calm, facts, hostile, incident, look, noon, setup, stuck_records};
 
 const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
@@ -167,6 +167,22 @@ fn a_drill_from_the_first_calm_second_to_the_debrief() {
     assert_eq!((console.acts, console.lookups), (1, 1));
     console.poll_now();
     insta::assert_snapshot!("debrief", page(&console));
+}
+
+#[test]
+fn the_coach_does_not_end_a_drill_before_a_poll_shows_the_whole_incident() {
+    let mut console = started(lesson(DrillGoal::Understand));
+    console.poll(calm());
+    says(&console, "The incident is still unfolding.");
+    console.send(Msg::IncidentUnfolded);
+    console.poll(calm());
+    says(&console, "The incident is still unfolding.");
+    let stuck_after = console.model.world.setup.context.policy.stuck_after;
+    console.poll(Snapshot {
+        db_now: stuck_after.after(noon()),
+        ..calm()
+    });
+    says(&console, "No alarm now. Watch tab 1, or end with q.");
 }
 
 #[test]

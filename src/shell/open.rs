@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use futures_util::{StreamExt as _, stream};
+use futures_util::{Stream, StreamExt as _, stream};
 use tokio::sync::mpsc;
 
 use super::act::EffectRunner;
@@ -31,10 +31,11 @@ pub struct ConsoleSetupAndConnections {
 /// Runs the consoles until the operator quits, and returns their final models. It fails only if the
 /// terminal cannot be used; an unreachable database is shown on the screen.
 ///
-/// The first console shows `greeting` on its first frame, and is recorded to `file`.
+/// The first console shows `greeting` on its first frame, also receives `demo_events`, and is recorded to `file`.
 pub async fn run_consoles(
     consoles: Vec<ConsoleSetupAndConnections>,
     mut greeting: Option<String>,
+    demo_events: impl Stream<Item = Msg> + Send,
     mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
     let screen = Screen::take_over_terminal()?;
@@ -92,6 +93,7 @@ pub async fn run_consoles(
                 .boxed(),
         );
     }
+    received.push(demo_events.map(|msg| (0, msg)).boxed());
     ConsoleEventLoop {
         fleet,
         screen,

@@ -24,6 +24,18 @@ pub struct Drill {
     /// The database's time when the first stuck payment had been looked up.
     first_look_up: Option<Instant>,
     verdict: SupportVerdictViewState,
+    progress: IncidentProgress,
+}
+
+/// How far the demo has played the drill's incident. The console is already open while the incident unfolds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum IncidentProgress {
+    #[default]
+    Unfolding,
+    /// The incident's last event has happened. A poll from this time of the database onwards will show it.
+    AwaitingPoll(Instant),
+    /// The screen shows the whole incident.
+    FullyShown,
 }
 
 /// Whether the learner has opened the page that says if a customer was charged twice.
@@ -35,7 +47,22 @@ enum SupportVerdictViewState {
 }
 
 impl Drill {
+    pub fn on_incident_unfolded(&mut self, world: &ConsoleData, now: Now) {
+        // A record whose lease has just expired is listed as stuck only later.
+        let delay = world.setup.context.policy.stuck_after;
+        self.progress =
+            IncidentProgress::AwaitingPoll(delay.after(world.database_time_for_ages(now)));
+    }
+
     pub fn on_poll(&mut self, world: &ConsoleData, now: Now) {
+        if let IncidentProgress::AwaitingPoll(since) = self.progress
+            && world.snapshot().is_some_and(|all| all.db_now >= since)
+        {
+            // What the learner has done so far concerned only the first symptoms.
+            self.progress = IncidentProgress::FullyShown;
+            self.first_look_up = self.first_look_up.and(Some(since));
+            self.verdict = SupportVerdictViewState::NotSeen;
+        }
         self.visible = self
             .visible
             .or_else(|| has_visible_alarm(world).then_some(now.0));

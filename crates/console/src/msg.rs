@@ -53,6 +53,8 @@ pub enum Msg {
     Notice(String),
     /// A refund sheet or an incident report has been written, or has failed. The text says which.
     Exported(String),
+    /// The demo has played the last event of its incident.
+    IncidentUnfolded,
     /// The process was asked to end (SIGTERM, SIGHUP).
     Terminate,
 }

@@ -129,6 +129,7 @@ impl MaskedConsole {
                     .into_owned(),
             ),
             Msg::Exported(text) => Msg::Exported(self.masks.mask_text(text).into_owned()),
+            Msg::IncidentUnfolded => Msg::IncidentUnfolded,
             Msg::Terminate => Msg::Terminate,
         })
     }

@@ -134,6 +134,11 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             model.screens.answer.on_similar_cases(cause, since, found);
         }
         Msg::Notice(text) => return UiRequests::info_notice(text, now),
+        Msg::IncidentUnfolded => {
+            if let Some(drill) = &mut model.drill {
+                drill.on_incident_unfolded(&model.world, now);
+            }
+        }
         Msg::Exported(text) => {
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
             return UiRequests {

@@ -1,6 +1,6 @@
 //! The coach: the next step with its key. On the Overview it repeats the step that stands there.
 
-use super::{Drill, SupportVerdictViewState, has_visible_alarm};
+use super::{Drill, IncidentProgress, SupportVerdictViewState, has_visible_alarm};
 use crate::place::{ConsolePage, ScreenId};
 use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
 use crate::world::ConsoleData;
@@ -14,6 +14,8 @@ use payments::time::{Now, Seconds, time_until};
 const MAX_SUGGESTED_LOOKUP_WAIT: Seconds = Seconds(30);
 
 const GO_TO_OVERVIEW_HINT: &str = "Press 1 for the Overview and its next step.";
+const WAIT_FOR_INCIDENT_HINT: &str =
+    "Wait, and watch the Overview. The incident is still unfolding.";
 const GO_BACK_HINT: &str = "There is nothing more to do here. Press Esc to go back.";
 
 /// The page that the drill's learner is on, and the payment under the cursor.
@@ -47,6 +49,9 @@ pub fn coach_hint(
         ConsolePage::Screen(_) if has_actionable_payment(drill, world) => next_step_hint(
             suggest_next_action(world, &world.group_payments_by_state())?,
         ),
+        ConsolePage::Screen(_) if drill.progress != IncidentProgress::FullyShown => {
+            WAIT_FOR_INCIDENT_HINT.to_owned()
+        }
         ConsolePage::Screen(_) if job == DrillGoal::Finish => {
             hint_after_resuming(drill, world).to_owned()
         }
@@ -152,10 +157,20 @@ fn hint_for_open_payment(world: &ConsoleData, id: &RecordId, now: Now) -> String
                 id,
             );
         }
+        Some(RecoveryStep::Refuse(_)) if has_lease_that_ends_soon(world, id, now) => {
+            "A worker still holds the lease on this payment. Wait until it expires."
+        }
         Some(RecoveryStep::Refuse(_)) => ESCALATE_HINT,
         Some(RecoveryStep::NothingToDo) => GO_BACK_HINT,
     };
     advice.to_owned()
+}
+
+fn has_lease_that_ends_soon(world: &ConsoleData, id: &RecordId, now: Now) -> bool {
+    let at = world.database_time_for_ages(now);
+    world.newest_known_record(id).is_some_and(|record| {
+        record.lease.is_live(at) && !record.lease.is_live(MAX_SUGGESTED_LOOKUP_WAIT.after(at))
+    })
 }
 
 const ESCALATE_HINT: &str = "It cannot be resumed now (see NEXT). Press a, then h, to escalate.";
