@@ -207,7 +207,9 @@ impl BackgroundLookUpTask {
             .into_iter()
             .map(crate::look_up::RecordWithLookUp::merge_look_up_into_record)
         {
-            if let Some(result) = PaymentLookupSummary::from_newest_lookup(&facts, &self.context) {
+            if let Some(result) =
+                PaymentLookupSummary::from_newest_lookup(&facts, &self.context, facts.at)
+            {
                 results.insert(
                     result.id.clone(),
                     (result, age(facts.detail.record.created_at, now)),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use guard::action::recovery_step_short_name;
 use guard::payment_state::PaymentState;
-use guard::plan::current_recovery_decision;
+use guard::plan::decide_recovery_for_lease_holder;
 use guard::record_facts::RecordWithHistory;
 use payments::ids::{RecordId, Version};
 use payments::live::ReconciliationFinding;
@@ -15,6 +15,8 @@ use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::recovery::RecoveryStep;
 use payments::time::Instant;
+
+const WAIT_STEP_NAME: &str = "wait";
 
 /// A summary of the provider look-up of one payment. It applies to the version of the record that was looked up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,12 +33,25 @@ pub struct PaymentLookupSummary {
 
 impl PaymentLookupSummary {
     /// Summarises a payment from its newest provider look-up. Returns `None` if it has not been looked up.
+    ///
+    /// The step is that of the time when the payment was read, because a plan repeats an old look-up by itself. Only a
+    /// lease that has expired between then and `now` changes it.
     pub fn from_newest_lookup(
         facts: &RecordWithHistory,
         context: &OperatorContext,
+        now: Instant,
     ) -> Option<Self> {
-        let step = current_recovery_decision(facts, context).step;
         let record = &facts.detail.record;
+        let expired_at = record.lease.until.filter(|until| *until <= now);
+        let at = expired_at.map_or(facts.at, |until| until.max(facts.at));
+        let holder = context.operator_as_lease_holder();
+        let step = decide_recovery_for_lease_holder(facts, context, &holder, at).step;
+        let is_leased_to_another = record.lease.is_live(at) && record.lease.holder != Some(holder);
+        let next = if is_leased_to_another {
+            WAIT_STEP_NAME
+        } else {
+            recovery_step_short_name(&step)
+        };
         let is_final = matches!(
             step,
             RecoveryStep::Adopt { .. }
@@ -48,14 +63,14 @@ impl PaymentLookupSummary {
             version: record.version.clone(),
             at: facts.newest_provider_look_up()?.started_at,
             state: PaymentState::from_newest_look_up(facts)?,
-            next: recovery_step_short_name(&step).to_owned(),
+            next: next.to_owned(),
             is_finishable: is_final && facts.open_resume_request().is_none(),
         })
     }
 
     /// Returns true if the next recovery step is to wait and then look the payment up at the provider again.
     pub fn is_next_step_wait(&self) -> bool {
-        self.next == "wait"
+        self.next == WAIT_STEP_NAME
     }
 
     /// Summarises a record from the only finding that live reconciliation has about it. This is used until the record
@@ -135,5 +150,35 @@ impl PaymentStateBreakdown {
         if result.is_finishable {
             *self.finishable.entry(result.next.clone()).or_default() += 1;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use guard::samples::sample_record_with_look_ups;
+    use payments::evidence::ChargeStatusClass;
+    use payments::samples::{
+        charge_of_sample_payment, sample_lookup_with_charges, sample_operator_context,
+        stuck_record_detail,
+    };
+    use payments::time::Seconds;
+
+    use super::*;
+
+    #[test]
+    fn a_charged_payment_waits_for_its_lease_and_can_then_be_resumed() {
+        let charge = charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded);
+        let look_up = sample_lookup_with_charges(1, vec![charge]);
+        let mut facts = sample_record_with_look_ups(stuck_record_detail(), vec![look_up]);
+        facts.detail.record.lease.until = Some(Seconds(5).after(facts.at));
+        let step_after = |seconds| {
+            let now = Seconds(seconds).after(facts.at);
+            PaymentLookupSummary::from_newest_lookup(&facts, &sample_operator_context(), now)
+                .map(|summary| (summary.next, summary.is_finishable))
+        };
+
+        assert_eq!(step_after(4), Some(("wait".to_owned(), false)));
+        assert_eq!(step_after(5), Some(("adopt".to_owned(), true)));
+        assert_eq!(step_after(3_600), Some(("adopt".to_owned(), true)));
     }
 }

@@ -68,7 +68,8 @@ fn has_actionable_payment(drill: &Drill, world: &ConsoleData) -> bool {
         !world.is_escalated_or_awaiting_action(&record.id)
             && (world.payment_state_at_provider(record).is_none()
                 || world.is_bulk_resumable(record)
-                || world.needs_manual_attention(record))
+                || world.needs_manual_attention(record)
+                || has_lease_that_ends_soon(world, record))
     };
     let has_alarm = world
         .snapshot_with_alarms()
@@ -157,7 +158,11 @@ fn hint_for_open_payment(world: &ConsoleData, id: &RecordId, now: Now) -> String
                 id,
             );
         }
-        Some(RecoveryStep::Refuse(_)) if has_lease_that_ends_soon(world, id, now) => {
+        Some(RecoveryStep::Refuse(_))
+            if world
+                .newest_known_record(id)
+                .is_some_and(|record| has_lease_that_ends_soon(world, record)) =>
+        {
             "A worker still holds the lease on this payment. Wait until it expires."
         }
         Some(RecoveryStep::Refuse(_)) => ESCALATE_HINT,
@@ -166,10 +171,10 @@ fn hint_for_open_payment(world: &ConsoleData, id: &RecordId, now: Now) -> String
     advice.to_owned()
 }
 
-fn has_lease_that_ends_soon(world: &ConsoleData, id: &RecordId, now: Now) -> bool {
-    let at = world.database_time_for_ages(now);
-    world.newest_known_record(id).is_some_and(|record| {
-        record.lease.is_live(at) && !record.lease.is_live(MAX_SUGGESTED_LOOKUP_WAIT.after(at))
+fn has_lease_that_ends_soon(world: &ConsoleData, record: &Record) -> bool {
+    world.snapshot().is_some_and(|snapshot| {
+        let soon = MAX_SUGGESTED_LOOKUP_WAIT.after(snapshot.db_now);
+        record.lease.is_live(snapshot.db_now) && !record.lease.is_live(soon)
     })
 }
 

@@ -58,8 +58,10 @@ impl ConsoleData {
             .records
             .get(&record.id)
             .filter(|facts| facts.detail.record.version == record.version);
-        let own = read
-            .and_then(|facts| PaymentLookupSummary::from_newest_lookup(facts, &self.setup.context));
+        let own = read.and_then(|facts| {
+            let now = self.snapshot().map_or(facts.at, |snapshot| snapshot.db_now);
+            PaymentLookupSummary::from_newest_lookup(facts, &self.setup.context, now)
+        });
         let newest = background.into_iter().chain(own).max_by_key(|one| one.at);
         newest.or_else(|| {
             let finding = self
