@@ -16,6 +16,9 @@ use crate::support::pty::{Ended, Pty};
 use crate::support::scene::{Scene, Stuck, by_hand};
 use crate::support::seat::{Seat, step};
 
+/// The page can show an approval before this notice arrives, and the notice would then replace that of a look-up.
+const APPROVAL_NOTICE: &str = r"ap_\d+ for \S+: approved by lee at";
+
 const OPERATOR: &[&str] = &["unstuck_operator"];
 const APPROVER: &[&str] = &["unstuck_approver"];
 const BOTH: &[&str] = &["unstuck_operator", "unstuck_approver"];
@@ -287,7 +290,7 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         lee.press(Key::Char('A'));
         confirm(&mut lee, YES);
         step(&mut lee, "ok DONE +Approved");
-        kim.wait_for("approved by lee at");
+        kim.wait_for(APPROVAL_NOTICE);
         look_up(&mut kim);
         kim.wait_for("NEXT");
         resume(&mut kim, r"ok ap_\d+ approved by lee");
