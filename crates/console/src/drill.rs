@@ -34,8 +34,8 @@ enum IncidentProgress {
     Unfolding,
     /// The incident's last event has happened. A poll from this time of the database onwards will show it.
     AwaitingPoll(Instant),
-    /// The screen shows the whole incident.
-    FullyShown,
+    /// The screen has shown the whole incident since this time of the database.
+    FullyShown(Instant),
 }
 
 /// Whether the learner has opened the page that says if a customer was charged twice.
@@ -59,7 +59,7 @@ impl Drill {
             && world.snapshot().is_some_and(|all| all.db_now >= since)
         {
             // What the learner has done so far concerned only the first symptoms.
-            self.progress = IncidentProgress::FullyShown;
+            self.progress = IncidentProgress::FullyShown(since);
             self.first_look_up = self.first_look_up.and(Some(since));
             self.verdict = SupportVerdictViewState::NotSeen;
         }
@@ -85,6 +85,11 @@ impl Drill {
     /// look-up was made yet.
     fn began_before_learners_first_lookup(&self, record: &Record) -> bool {
         self.first_look_up.is_none_or(|at| record.created_at <= at)
+    }
+
+    /// Whether the incident is fully shown now, and was still unfolding at this time.
+    fn has_unfolded_since(&self, at: Instant) -> bool {
+        matches!(self.progress, IncidentProgress::FullyShown(since) if at < since)
     }
 
     /// Returns the minutes and seconds since the incident became visible, such as `03:07`.

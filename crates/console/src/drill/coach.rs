@@ -49,7 +49,7 @@ pub fn coach_hint(
         ConsolePage::Screen(_) if has_actionable_payment(drill, world) => next_step_hint(
             suggest_next_action(world, &world.group_payments_by_state())?,
         ),
-        ConsolePage::Screen(_) if drill.progress != IncidentProgress::FullyShown => {
+        ConsolePage::Screen(_) if !matches!(drill.progress, IncidentProgress::FullyShown(_)) => {
             WAIT_FOR_INCIDENT_HINT.to_owned()
         }
         ConsolePage::Screen(_) if job == DrillGoal::Finish => {
@@ -64,9 +64,15 @@ pub fn coach_hint(
 /// Whether a payment of the drill can be looked up, resumed or decided on. Payments that get stuck after the first
 /// look-up do not count, because in some incidents new ones never stop arriving.
 fn has_actionable_payment(drill: &Drill, world: &ConsoleData) -> bool {
+    // The provider may have finished a pending payment while the incident unfolded.
+    let needs_look_up = |record: &Record| {
+        world
+            .payment_state_and_recovery_step(record)
+            .is_none_or(|known| known.is_next_step_wait() && drill.has_unfolded_since(known.at))
+    };
     let is_due = |record: &&Record| {
         !world.is_escalated_or_awaiting_action(&record.id)
-            && (world.payment_state_at_provider(record).is_none()
+            && (needs_look_up(record)
                 || world.is_bulk_resumable(record)
                 || world.needs_manual_attention(record)
                 || has_lease_that_ends_soon(world, record))
