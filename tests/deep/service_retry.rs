@@ -225,7 +225,8 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
         "a yes charges nothing"
     );
 
-    first.wait_for("approved by second at");
+    // The page can show the approval before this notice, which would then replace that of the look-up.
+    first.wait_for(r"ap_\d+ for \S+: approved by second at");
     look_up(&mut first);
     first.wait_for("NEXT");
     first.press(Key::Char('a'));
