@@ -93,3 +93,23 @@ async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     assert_eq!(read[1].charges().len(), 2, "{:?}", read[1]);
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
 }
+
+#[tokio::test]
+async fn a_busy_shop_is_not_listed_for_a_few_payments() {
+    let (mut shop, account) = after_a_crash().await;
+    let sales = "
+        INSERT INTO shop.orders SELECT 100 + n, 'CODE-' || n FROM generate_series(1000, 2999) n;
+        INSERT INTO shop.payments
+        SELECT n, 100 + n, 'token-' || n, 4900, 'paid', 'pi_' || n, NULL, now() - interval '15 minutes'
+        FROM generate_series(1000, 2999) n";
+    shop.ground.run(sales).await;
+    for number in 1_000..3_000 {
+        shop.pay(&number.to_string(), 15, &fields_for(number));
+    }
+
+    let planned = look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
+    for (number, evidence) in STUCK.zip(&planned) {
+        assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
+        assert!(!evidence.is_from_saved_evidence(), "{evidence:?}");
+    }
+}

@@ -23,7 +23,10 @@ const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
 /// The longest period of unlisted charges that a bulk look-up will list. For a longer period, asking the provider about
 /// each payment is faster.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
-const MAX_LISTING_GAP_FOR_HIGH_VOLUME_SHOP: Seconds = Seconds(1_800);
+
+/// How many of the shop's paid payments a list may have to page through for each payment that it answers. This is about
+/// half a page, and looking a payment up in a batch takes at least half a request.
+const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 50;
 
 /// The age up to which a saved charge is used without reading it again, at a provider that cannot list refunds and
 /// disputes.
@@ -60,16 +63,11 @@ impl BatchLookUp<'_> {
     }
 
     /// Lists the provider's charges in those periods of the orders' lifetimes that have not been listed yet. Returns
-    /// false if that would take too long.
+    /// false if looking the payments up one by one is faster.
     async fn list_charges_in_uncovered_periods(
         &mut self,
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> bool {
-        let longest = if self.state.is_high_volume_shop() {
-            MAX_LISTING_GAP_FOR_HIGH_VOLUME_SHOP
-        } else {
-            MAX_UNLISTED_DURATION
-        };
         let gaps_of = |subject: &PaymentBeingLookedUp<'_>| {
             let request =
                 self.inputs_for_no_charge_proof(subject, None, ChargeListingOrigin::Saved);
@@ -79,14 +77,30 @@ impl BatchLookUp<'_> {
         // A few old payments must not keep the others from sharing a list.
         let each = subjects.iter().map(gaps_of);
         let short: Vec<Vec<TimeWindow>> = each
-            .filter(|gaps| total_duration(gaps) <= longest)
+            .filter(|gaps| total_duration(gaps) <= MAX_UNLISTED_DURATION)
             .collect();
-        let is_worth_it = short.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
+        let payments = short.len();
         let gaps = merge_touching_windows(short.into_iter().flatten());
-        if !is_worth_it || total_duration(&gaps) > longest {
-            return false;
+        let is_worth_it = payments >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
+            && total_duration(&gaps) <= MAX_UNLISTED_DURATION
+            && self
+                .has_fewer_paid_payments(&gaps, payments * MAX_LISTED_CHARGES_PER_PAYMENT)
+                .await;
+        if is_worth_it {
+            self.list_charges_in_periods(None, gaps, &[]).await;
         }
-        self.list_charges_in_periods(None, gaps, &[]).await;
+        is_worth_it
+    }
+
+    /// Returns true if the database is known to have fewer than `limit` paid payments in these periods.
+    async fn has_fewer_paid_payments(&self, periods: &[TimeWindow], limit: usize) -> bool {
+        let mut left = limit;
+        for period in periods {
+            match self.store.newest_paid_payments(*period, left).await {
+                Ok(paid) if paid.len() < left => left -= paid.len(),
+                Ok(_) | Err(_) => return false,
+            }
+        }
         true
     }
 
