@@ -151,6 +151,13 @@ impl PaymentStateBreakdown {
             *self.finishable.entry(result.next.clone()).or_default() += 1;
         }
     }
+
+    /// Whether any of the payments is charged, or has no answer from the provider that rules a charge out.
+    pub fn may_include_charged_payments(&self) -> bool {
+        let may_be_charged =
+            |state: &PaymentState| state.is_charged() || *state == PaymentState::NotKnown;
+        self.unasked.count > 0 || self.shares.keys().any(may_be_charged)
+    }
 }
 
 #[cfg(test)]

@@ -76,7 +76,8 @@ impl OverviewSummaryBuilder {
     }
 
     /// Adds a line that says which period was reconciled with the provider, if every enabled rule of live
-    /// reconciliation holds.
+    /// reconciliation holds. An open payment can be newer or older than that period, so the line leaves it out unless
+    /// it is known not to be charged.
     pub(super) fn add_reconciliation_all_clear(
         &mut self,
         world: &ConsoleData,
@@ -107,12 +108,14 @@ impl OverviewSummaryBuilder {
             &extent.map(|one| format!("last {one}")).unwrap_or_default(),
         );
         let acknowledged: usize = snapshot.live.iter().map(|one| one.acknowledged).sum();
-        let line = if split.shares.keys().any(|state| state.is_charged()) {
-            "   apart from the open payments above, the charges match".to_owned()
-        } else if acknowledged > 0 {
-            format!("   the charges match our payments, except for {acknowledged} acknowledged")
+        let result = if split.may_include_charged_payments() {
+            "apart from the open payments above, the charges match"
         } else {
-            "   the charges match our payments".to_owned()
+            "the charges match our payments"
+        };
+        let line = match acknowledged {
+            0 => format!("   {result}"),
+            _ => format!("   {result}, except {acknowledged} acknowledged"),
         };
         self.add_row_with_link_target(Line::plain(line), None);
     }
