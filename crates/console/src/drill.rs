@@ -88,7 +88,7 @@ impl Drill {
     }
 
     /// Whether the incident is fully shown now, and was still unfolding at this time.
-    fn has_unfolded_since(&self, at: Instant) -> bool {
+    fn became_fully_shown_after(&self, at: Instant) -> bool {
         matches!(self.progress, IncidentProgress::FullyShown(since) if at < since)
     }
 

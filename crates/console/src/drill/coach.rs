@@ -68,7 +68,9 @@ fn has_actionable_payment(drill: &Drill, world: &ConsoleData) -> bool {
     let needs_look_up = |record: &Record| {
         world
             .payment_state_and_recovery_step(record)
-            .is_none_or(|known| known.is_next_step_wait() && drill.has_unfolded_since(known.at))
+            .is_none_or(|known| {
+                known.is_next_step_wait() && drill.became_fully_shown_after(known.at)
+            })
     };
     let is_due = |record: &&Record| {
         !world.is_escalated_or_awaiting_action(&record.id)
