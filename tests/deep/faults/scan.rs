@@ -26,6 +26,7 @@ const WAY: &[&str] = &[
     "crates/store/src/attribution.rs",
     "crates/store/src/contradictions.rs",
     "crates/store/src/record_facts.rs",
+    "crates/store/src/live.rs",
     "crates/store/src/search.rs",
     "crates/store/src/names.rs",
     "crates/store/src/case.rs",
