@@ -83,6 +83,17 @@ siblings AS MATERIALIZED (
 ),
 {order_standing}
 ,
+booked_rows AS MATERIALIZED (
+  SELECT p.id, p.order_id, p.status, p.amount, p.created_at, p.changed_at,
+  {buyer}
+  AS buyer
+  FROM payments p
+  WHERE p.id_raw = {(SELECT i.own_payment FROM its i) as payments.id} OR p.order_id_raw = {(SELECT i.order_id FROM its i) as payments.order_id}
+  ORDER BY p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i), p.created_at, p.id_raw
+  LIMIT 21
+),
+{books}
+,
 carriers AS MATERIALIZED (
   SELECT p.id, p.created_at FROM payments p
   WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
@@ -106,6 +117,8 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'order', CASE WHEN ordered.standing IS NOT NULL THEN jsonb_build_object('standing', ordered.standing, 'status', ordered.status,
       'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment) END,
     'is_record_done', l.is_record_done,
+    'books', (
+      SELECT jsonb_object_agg(b.id, jsonb_build_object('created_at', b.created_at, 'books', k.facts)) FROM booked_rows b JOIN books k ON k.id = b.id),
     'is_charge_only_decided', l.provider_ref IS NULL AND i.provider_ref IS NOT NULL,
 -- if current
     'approval_limit', jsonb_build_object('minor', (SELECT v.amount FROM unstuck.approval_limit v WHERE v.currency = upper(l.currency))),

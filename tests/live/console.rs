@@ -2,10 +2,11 @@
 
 use console::WriteMode;
 use monitor::snapshot::Snapshot;
+use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{
-    FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
     PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
 use payments::money::Money;

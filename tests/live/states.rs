@@ -7,10 +7,11 @@ use guard::payment_state::PaymentState;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
 use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
 use payments::answer::DatabaseQueryOutcome;
+use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{OrderId, ProviderName, ProviderRef};
 use payments::live::{
-    FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
     PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
 use payments::money::{ExactOrCappedCount, MoneyAtRisk};

@@ -19,6 +19,7 @@ pub mod live;
 pub mod look_up;
 mod missed_event;
 pub mod observer;
+mod paid_siblings;
 pub mod poller;
 pub mod refunds;
 pub mod rehearse;

@@ -13,6 +13,7 @@ use crate::account::ProviderAccountContext;
 use crate::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::clock;
 use crate::missed_event::add_missed_webhook_event;
+use crate::paid_siblings::add_charges_of_paid_siblings;
 use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
@@ -190,6 +191,18 @@ async fn look_up_at_provider(
     )
     .await;
     let provider = account.provider();
+    for (request, evidence) in requests.iter().zip(&mut results) {
+        if let Some(facts) = &request.facts {
+            let query = &request.query;
+            Box::pin(add_charges_of_paid_siblings(
+                provider,
+                query,
+                &facts.detail,
+                evidence,
+            ))
+            .await;
+        }
+    }
     let mut searches = Vec::new();
     for (facts, evidence) in pair_results_with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&facts.detail);

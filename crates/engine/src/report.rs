@@ -13,16 +13,14 @@ use monitor::report::{
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
-use payments::evidence::ChargeStatusClass;
+use payments::balance::{Balance, FindingKind, State};
 use payments::ids::RecordId;
-use payments::live::{FindingKind, LiveReconciliationStatus};
+use payments::live::LiveReconciliationStatus;
 use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
-use triage::verdict::DoubleChargeVerdict;
 
 use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
-use crate::inquiry::{self, SupportCaseData};
 use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
 use crate::session::OperatorSession;
 
@@ -343,19 +341,16 @@ async fn add_looked_up_payments(
         let records: Vec<&Record> = current.iter().map(|facts| &facts.detail.record).collect();
         let names = session.store.customer_details_of_records(&records).await?;
         for (facts, names) in current.into_iter().zip(names) {
-            if has_several_charges(&facts) {
-                Box::pin(add_due_refunds_to_report(
-                    session,
-                    &facts.detail.record.id,
-                    report,
-                ))
-                .await?;
+            let balance = facts.balance();
+            let record = facts.detail.record;
+            if let Some(balance) = &balance {
+                add_refunds_owed(&record.id, balance, report);
             }
-            let outcome = AffectedPaymentOutcome::from_record_and_lookup(&facts, &session.context);
             report.payments.push(AffectedPayment {
-                record: facts.detail.record,
+                outcome: AffectedPaymentOutcome::from_balance(&record, balance.as_ref()),
+                state: balance.map_or(State::NotKnown, |balance| balance.state),
+                record,
                 names,
-                outcome,
                 is_set_aside: false,
             });
         }
@@ -363,64 +358,28 @@ async fn add_looked_up_payments(
     Ok(())
 }
 
-fn has_several_charges(facts: &RecordWithHistory) -> bool {
-    let charges = facts
-        .newest_provider_look_up()
-        .map(|evidence| evidence.charges_for_recovery_decision());
-    let charged = charges
-        .into_iter()
-        .flatten()
-        .filter(|charge| charge.class == ChargeStatusClass::Succeeded);
-    charged.count() > 1
-}
-
-/// Decides, as for a support case, whether the order of an idempotency record was charged twice, and adds the refunds
-/// that are due to the report.
-async fn add_due_refunds_to_report(
-    session: &OperatorSession,
-    id: &RecordId,
-    report: &mut IncidentReport,
-) -> Result<(), StoreError> {
-    let Some(mut inquiry) =
-        SupportCaseData::read_for_idempotency_records(&session.store, std::slice::from_ref(id))
-            .await?
-    else {
-        return Ok(());
+/// Adds the refunds that a payment's purchase owes, unless another of its payments has added them.
+fn add_refunds_owed(id: &RecordId, balance: &Balance, report: &mut IncidentReport) {
+    let Some(keep) = balance.charge_to_keep() else {
+        return;
     };
-    let inquiries = std::slice::from_mut(&mut inquiry);
-    inquiry::look_up_support_case_payments(
-        &session.store,
-        &session.providers,
-        &session.context.operator,
-        inquiries,
-        &mut Vec::new(),
-    )
-    .await;
-    let (_, triage) = inquiry.triage_verdict(&session.context);
-    for owed in triage.charges_to_refund() {
-        if report
-            .refunds
-            .iter()
-            .all(|known| known.charge != owed.charge)
-        {
+    for (charge, money) in balance.refunds_owed() {
+        let charge = charge.id_for_refund();
+        if report.refunds.iter().all(|known| known.charge != *charge) {
             report.refunds.push(RefundOwed {
                 id: id.clone(),
-                charge: owed.charge.clone(),
-                money: owed.money.clone(),
-                why: owed.why.clone(),
+                charge: charge.clone(),
+                money,
+                why: format!("{} already pays the order", keep.charge.id_for_refund()),
             });
         }
     }
-    let is_harmless = matches!(
-        triage.verdict,
-        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders
-    );
-    if !is_harmless && triage.charges_to_refund().next().is_none() {
+    if let Some(obstacle) = balance.refund_obstacle.filter(|_| !balance.state.is_over()) {
         report.problems.push(format!(
-            "The order of {id} has several charges. Check it with unstuck triage."
+            "The order of {id} was charged twice, and a person has to decide what to refund: {}.",
+            obstacle.description()
         ));
     }
-    Ok(())
 }
 
 /// Adds to the report the deploys and other service changes since an hour before the incident. They come from the

@@ -3,14 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::record_facts::RecordWithHistory;
-use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, LookupOutcome, ObservedCharge,
+use payments::balance::{
+    Balance, Charged, DoubtKind, Entry, FindingKind, OpenEnd, Owner, Role, State,
 };
-use payments::live::FindingKind;
-use payments::payment::PaymentStatus;
-use payments::record::RecordDetail;
-use payments::recovery::is_fully_refunded;
-use payments::terms::OrderPaymentModel;
+use payments::evidence::ChargeStatusClass;
 
 /// What has happened to the money of an open payment. The most urgent state comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -26,7 +22,9 @@ pub enum PaymentState {
     /// The amount is authorised and not captured.
     Held,
     Declined,
-    /// The customer began to pay and has not finished.
+    /// The customer began to pay, and may still be in the checkout.
+    InCheckout,
+    /// The customer began to pay and has left.
     Abandoned,
     /// The provider has no charge for the payment, according to a look-up that could not have missed one.
     NoCharge,
@@ -42,6 +40,7 @@ impl PaymentState {
             Self::NotKnown => "not known",
             Self::Held => "held",
             Self::Declined => "declined",
+            Self::InCheckout => "not paid so far",
             Self::Abandoned => "abandoned",
             Self::NoCharge => "no charge found",
             Self::Refunded => "charged, then refunded",
@@ -64,104 +63,62 @@ impl PaymentState {
         .find_map(|(known, state)| (known == kind).then_some(state))
     }
 
-    /// Classifies a payment by its newest provider look-up. Returns `None` if the payment was never looked up.
+    /// Words the balance of a payment by its newest look-up. Returns `None` if the payment was never looked up.
     pub fn from_newest_look_up(facts: &RecordWithHistory) -> Option<Self> {
-        let evidence = facts.newest_provider_look_up()?;
-        let is_complete = match &evidence.outcome {
-            _ if evidence.disputed.is_some() => return Some(Self::NotKnown),
-            LookupOutcome::NotFound {
-                absence: AbsenceCertainty::Consistent,
-                ..
-            } => return Some(Self::NoCharge),
-            LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => {
-                return Some(Self::NotKnown);
-            }
-            LookupOutcome::Found { unanswered, .. } => unanswered.is_none(),
-        };
-        let detail = &facts.detail;
-        let charges = evidence.charges_for_recovery_decision();
-        let own = || {
-            charges
-                .iter()
-                .copied()
-                .filter(|charge| is_charge_of_this_payment(charge, detail))
-        };
-        let has_own = |class| own().any(|charge| charge.class == class);
-        if let Some(paid) = own().find(|charge| charge.class == ChargeStatusClass::Succeeded) {
-            let is_double =
-                |other: &ObservedCharge| is_duplicate_charge_for_order(other, paid, detail);
-            return Some(if charges.iter().copied().any(is_double) {
-                Self::ChargedTwice
-            } else {
-                Self::Charged
-            });
-        }
-        let is_unpaid = |charge: &ObservedCharge| {
-            matches!(
-                charge.class,
-                ChargeStatusClass::Failed | ChargeStatusClass::Open
-            )
-        };
-        let is_unpaid_or_held = |charge: &ObservedCharge| {
-            is_unpaid(charge) || charge.class == ChargeStatusClass::Authorised
-        };
-        let is_refunded = own()
-            .all(|charge| charge.class == ChargeStatusClass::Failed || is_fully_refunded(charge));
-        Some(if !is_complete {
-            Self::NotKnown
-        } else if has_own(ChargeStatusClass::Reversed) && is_refunded {
-            Self::Refunded
-        } else if has_own(ChargeStatusClass::Authorised)
-            && charges.iter().copied().all(is_unpaid_or_held)
-        {
-            Self::Held
-        } else if !charges.iter().copied().all(is_unpaid) {
-            Self::NotKnown
-        } else if own().any(is_declined_attempt) && !own().any(is_checkout_without_attempt) {
-            Self::Declined
-        } else if has_own(ChargeStatusClass::Open) {
-            Self::Abandoned
-        } else {
-            Self::NotKnown
-        })
+        facts.balance().as_ref().map(Self::from_balance)
     }
-}
 
-fn is_charge_of_this_payment(charge: &ObservedCharge, detail: &RecordDetail) -> bool {
-    let owner = charge.determine_charge_owner(detail);
-    owner == ChargeOwner::ThisPayment
-        || (owner == ChargeOwner::ThisOrder && charge.is_linked_only_by_order_id(detail))
-}
-
-/// Whether the charge was declined. A declined attempt may stay open at the provider, because the customer can try
-/// another card.
-fn is_declined_attempt(charge: &ObservedCharge) -> bool {
-    charge.class == ChargeStatusClass::Failed || charge.details.declined_because.is_some()
-}
-
-fn is_checkout_without_attempt(charge: &ObservedCharge) -> bool {
-    charge.class == ChargeStatusClass::Open && !is_declined_attempt(charge)
-}
-
-/// Whether `other` is a second unrefunded charge for the order that the charge `paid` has paid. A charge of a different
-/// amount, such as a deposit or a card verification, counts only if a paid payment row of the order stores its id.
-fn is_duplicate_charge_for_order(
-    other: &ObservedCharge,
-    paid: &ObservedCharge,
-    detail: &RecordDetail,
-) -> bool {
-    let is_recorded = detail.siblings.iter().any(|sibling| {
-        sibling.status == PaymentStatus::Succeeded
-            && sibling
-                .provider_ref
-                .as_ref()
-                .is_some_and(|id| other.is_known_by_id(id))
-    });
-    detail.terms.orders != OrderPaymentModel::PaidSeveralTimes
-        && other.class == ChargeStatusClass::Succeeded
-        && !other.is_known_by_id(&paid.provider_ref)
-        && !other.is_matched_only_by_amount_and_time()
-        && (is_recorded || other.money() == paid.money())
+    /// Words a balance whose first row is the open payment.
+    pub fn from_balance(balance: &Balance) -> Self {
+        let operation = |row: usize| balance.rows.get(row).map(|row| &row.operation);
+        let is_own = |entry: &&Entry| {
+            !matches!(entry.owner, Owner::Contested { .. })
+                && entry.row.is_none_or(|row| operation(row) == operation(0))
+        };
+        let own = || balance.counted().filter(is_own);
+        let pays = |entry: &Entry| {
+            entry.role == Role::Pays && entry.charge.status() == ChargeStatusClass::Succeeded
+        };
+        let has_end = |is_it: fn(&OpenEnd) -> bool| balance.open_ends.iter().any(is_it);
+        let has_doubt = (balance.doubts.iter()).any(|doubt| doubt.kind < DoubtKind::HiddenRefund);
+        match balance.state {
+            _ if balance.has_doubt(DoubtKind::Contradiction) => Self::NotKnown,
+            _ if balance.has(FindingKind::ChargedTwice) => Self::ChargedTwice,
+            _ if matches!(balance.charged, Charged::Unclear(_)) => Self::NotKnown,
+            _ if own().any(pays) => Self::Charged,
+            _ if has_doubt => Self::NotKnown,
+            State::RefundedStillOpen => Self::Refunded,
+            _ if has_end(|end| matches!(end, OpenEnd::Processing(_))) => Self::NotKnown,
+            _ if own().any(|one| one.charge.status() == ChargeStatusClass::Authorised) => {
+                Self::Held
+            }
+            _ if own().any(|one| !one.charge.is_unpaid()) => Self::NotKnown,
+            _ if own().any(|one| !one.charge.is_declined()) => {
+                if has_end(|end| matches!(end, OpenEnd::Checkout(_))) {
+                    Self::InCheckout
+                } else {
+                    Self::Abandoned
+                }
+            }
+            _ if own().next().is_some() => Self::Declined,
+            State::Stuck | State::NotFinal | State::Clear(_) if balance.entries.is_empty() => {
+                Self::NoCharge
+            }
+            State::NotKnown
+            | State::Disputed
+            | State::NotCollected
+            | State::OtherAmount
+            | State::ChargedTwice
+            | State::RefundNotSent
+            | State::NotRecorded
+            | State::NoOrder
+            | State::RefundNotBooked
+            | State::HoldLeftBehind
+            | State::NotFinal
+            | State::Stuck
+            | State::Clear(_) => Self::NotKnown,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -170,6 +127,8 @@ mod tests {
         charge_of_sample_payment, paid_sibling_payment, sample_lookup_with_charges,
         stuck_record_detail,
     };
+
+    use payments::evidence::ObservedCharge;
 
     use super::*;
     use crate::samples::sample_record_with_look_ups;
@@ -202,7 +161,7 @@ mod tests {
         );
         assert_eq!(
             payment_state_for_charges(vec![charge("ch_1")], Some("ch_2")),
-            PaymentState::Charged
+            PaymentState::NotKnown
         );
         assert_eq!(
             payment_state_for_charges(vec![charge("ch_1"), charge("ch_2")], Some("ch_2")),
@@ -236,7 +195,7 @@ mod tests {
         charge.money.refunded = Some(1);
         assert_eq!(
             payment_state_for_charges(vec![charge.clone()], None),
-            PaymentState::NotKnown
+            PaymentState::Charged
         );
         charge.money.refunded = None;
         charge

@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::approval::request::{ApprovalRequest, ResumeRequest};
 use payments::answer::DatabaseQueryOutcome;
+use payments::balance::Balance;
 use payments::evidence::Evidence;
-use payments::evidence::reported::ReportedChargeChange;
+use payments::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
 use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
@@ -44,6 +45,17 @@ impl RecordWithHistory {
         self.evidence
             .iter()
             .max_by_key(|evidence| (evidence.started_at, evidence.id))
+    }
+
+    /// Judges the record's purchase by the newest look-up, and by the events and reports since.
+    pub fn balance(&self) -> Option<Balance> {
+        let newest = std::slice::from_ref(self.newest_provider_look_up()?);
+        let current = apply_webhook_and_settlement_changes(newest, &self.reported_charge_changes());
+        Some(Balance::of_operation(
+            &self.detail,
+            current.first()?,
+            self.at,
+        ))
     }
 
     /// Returns the newest open retry request or resume decision of the idempotency record.

@@ -37,6 +37,22 @@ pub(super) const RECOVERY_POINT_NAMES: &[(&str, &str)] = &[
 /// `lease`.
 pub const ASSUMED_LEASE_SECONDS: u64 = 900;
 
+/// The usual statuses of a refund that has not been made and will not be.
+const FAILED_REFUND_WORDS: &[&str] = &[
+    "failed",
+    "failure",
+    "error",
+    "canceled",
+    "cancelled",
+    "rejected",
+    "declined",
+    "denied",
+    "void",
+    "voided",
+    "expired",
+    "draft",
+];
+
 const NULL_TIMESTAMP_SQL: &str = "NULL::timestamptz";
 
 /// Returns the name of a relation's common table expression (CTE). No table has such a name, because the CTE would hide
@@ -207,8 +223,8 @@ impl<'s> MappedRelation<'s> {
                 columns.push(("is_charge", "true".to_owned()));
             }
             Relation::Orders => columns.extend(self.order_columns_for_safety_checks()),
+            Relation::Refunds => columns.push(("is_booked", self.refund_is_booked_sql())),
             Relation::Attempts
-            | Relation::Refunds
             | Relation::ApiRequests
             | Relation::ProviderCalls
             | Relation::WebhookEvents
@@ -216,6 +232,33 @@ impl<'s> MappedRelation<'s> {
             | Relation::ServiceEvents => {}
         }
         columns
+    }
+
+    /// Returns the condition that a refund has succeeded or is pending. Without lists of states, every refund counts
+    /// whose status is not a usual word for a failure.
+    fn refund_is_booked_sql(&self) -> String {
+        if self.table.has_column_role("succeeded") {
+            return format!(
+                "({}) IS TRUE",
+                self.any_state_condition(&["succeeded", "pending"])
+            );
+        }
+        if self.table.has_column_role("failed") {
+            return format!(
+                "({}) IS NOT TRUE",
+                self.row_in_state_condition_sql("failed")
+            );
+        }
+        let words: Vec<String> = FAILED_REFUND_WORDS
+            .iter()
+            .copied()
+            .map(quote_literal)
+            .collect();
+        let status = column_source_as_text_sql(self.column_role_source("status"));
+        format!(
+            "(lower(coalesce({status}, '')) NOT IN ({}))",
+            words.join(", ")
+        )
     }
 
     fn payment_columns_sql(&self) -> Vec<(&'static str, String)> {

@@ -5,20 +5,12 @@ mod incident;
 use std::collections::BTreeMap;
 
 use guard::log::LogEntry;
-use guard::plan::current_recovery_decision;
-use guard::record_facts::RecordWithHistory;
-use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, LookupOutcome, ObservedCharge,
-    OrderChargeSearchCoverage,
-};
+use payments::balance::{Balance, State};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
-use payments::payment::PaymentStatus;
-use payments::policy::OperatorContext;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::RecoveryStep;
 use payments::time::Instant;
 
 use crate::snapshot::ChangeEvent;
@@ -52,7 +44,7 @@ impl AffectedPaymentOutcome {
             Self::Open(PaymentState::ChargedTwice) => "open_charged_again",
             Self::Open(PaymentState::Refunded) => "open_refunded",
             Self::Open(PaymentState::Declined) => "open_declined",
-            Self::Open(PaymentState::Abandoned) => "open_abandoned",
+            Self::Open(PaymentState::InCheckout | PaymentState::Abandoned) => "open_abandoned",
             Self::Open(PaymentState::NoCharge) => "open_no_charge",
             Self::Open(PaymentState::Held) => "open_held",
             Self::Open(PaymentState::NotKnown) => "open_not_known",
@@ -71,72 +63,49 @@ impl AffectedPaymentOutcome {
         }
     }
 
-    pub fn is_confirmed_by_provider(self) -> bool {
-        matches!(self, Self::Paid | Self::NotPaid)
-    }
-
     /// Returns true if the payment is unfinished and took no money, which also happens on days without an incident.
     pub fn is_open_and_uncharged(self) -> bool {
         matches!(
             self,
-            Self::Open(PaymentState::Declined | PaymentState::Abandoned | PaymentState::NoCharge)
+            Self::Open(
+                PaymentState::Declined
+                    | PaymentState::InCheckout
+                    | PaymentState::Abandoned
+                    | PaymentState::NoCharge
+            )
         )
     }
 
-    /// Determines the payment's outcome by comparing its idempotency record with the newest provider look-up.
-    pub fn from_record_and_lookup(facts: &RecordWithHistory, context: &OperatorContext) -> Self {
-        let detail = &facts.detail;
-        if detail.record.status != RecordStatus::Done {
-            return Self::Open(
-                PaymentState::from_newest_look_up(facts).unwrap_or(PaymentState::NotKnown),
-            );
+    /// Words the balance of a payment, which is `None` if the payment could not be looked up.
+    pub fn from_balance(record: &Record, balance: Option<&Balance>) -> Self {
+        if record.status != RecordStatus::Done {
+            return Self::Open(balance.map_or(PaymentState::NotKnown, PaymentState::from_balance));
         }
-        let Some(evidence) = facts.newest_provider_look_up() else {
+        let Some(balance) = balance else {
             return Self::Unconfirmed;
         };
-        if current_recovery_decision(facts, context).step != RecoveryStep::NothingToDo {
-            return Self::Disagrees;
-        }
-        let charges = evidence.charges_for_recovery_decision();
-        let is_own = |charge: &ObservedCharge| {
-            charge.determine_charge_owner(detail) == ChargeOwner::ThisPayment
-        };
-        let is_charged = charges
-            .iter()
-            .any(|charge| charge.class == ChargeStatusClass::Succeeded && is_own(charge));
-        let holds_nothing = |charge: &&ObservedCharge| {
-            matches!(
-                charge.class,
-                ChargeStatusClass::Failed | ChargeStatusClass::Reversed
-            ) || (!is_own(charge) && !charge.details.stored_by.is_empty())
-        };
-        let is_complete = matches!(
-            evidence.outcome,
-            LookupOutcome::NotFound {
-                absence: AbsenceCertainty::Consistent,
-                ..
-            } | LookupOutcome::Found {
-                unanswered: None,
-                others: AbsenceCertainty::Consistent,
-                ..
+        let own = || balance.counted().filter(|entry| entry.row == Some(0));
+        match balance.state {
+            State::NotKnown => Self::Unconfirmed,
+            State::Clear(_) | State::NotFinal | State::Stuck => {
+                if own().any(|entry| entry.charge.may_still_take_money()) {
+                    Self::Unconfirmed
+                } else if own().any(|entry| entry.charge.holds_money()) {
+                    Self::Paid
+                } else {
+                    Self::NotPaid
+                }
             }
-        );
-        let is_recorded_as_paid = match &detail.record.payment_status {
-            Some(status) => *status == PaymentStatus::Succeeded,
-            None => detail
-                .response_code
-                .is_none_or(|code| (200..300).contains(&code)),
-        };
-        // A second charge would be owed to the customer, so an unfinished search confirms nothing.
-        let is_cut_short = matches!(
-            evidence.order_charge_search_coverage(),
-            Some(OrderChargeSearchCoverage::Incomplete { .. })
-        );
-        match (is_recorded_as_paid, is_charged) {
-            (true, true) if !is_cut_short => Self::Paid,
-            (false, true) => Self::Disagrees,
-            (false, false) if is_complete && charges.iter().all(holds_nothing) => Self::NotPaid,
-            (true, true) | (_, false) => Self::Unconfirmed,
+            State::Disputed
+            | State::NotCollected
+            | State::OtherAmount
+            | State::ChargedTwice
+            | State::RefundNotSent
+            | State::NotRecorded
+            | State::NoOrder
+            | State::RefundedStillOpen
+            | State::RefundNotBooked
+            | State::HoldLeftBehind => Self::Disagrees,
         }
     }
 }
@@ -146,16 +115,21 @@ pub struct AffectedPayment {
     pub record: Record,
     pub names: PaymentDisplayInfo,
     pub outcome: AffectedPaymentOutcome,
+    /// The state of the payment's purchase.
+    pub state: State,
     /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
     pub is_set_aside: bool,
 }
 
 impl AffectedPayment {
-    /// Returns true if the incident cannot count as resolved because of this payment. An abandoned checkout needs no
-    /// action, so it does not count.
+    /// Whether the incident cannot end because of this payment. An unfinished payment raises an alarm in `check`
+    /// until live reconciliation sets it aside, so it counts here for as long.
     pub fn keeps_incident_open(&self) -> bool {
-        !(self.outcome.is_confirmed_by_provider()
-            || (self.is_set_aside && self.outcome.is_open_and_uncharged()))
+        if self.record.status == RecordStatus::Done {
+            !self.state.is_over()
+        } else {
+            !(self.is_set_aside && self.outcome.is_open_and_uncharged())
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use super::money::Money;
 use super::time::{self, Instant};
 
 mod adding;
+mod amounts;
 mod attribution;
 mod details;
 mod other_records;

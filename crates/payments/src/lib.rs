@@ -5,6 +5,7 @@
 
 pub mod answer;
 pub mod application;
+pub mod balance;
 pub mod calibration;
 pub mod environment;
 pub mod evidence;

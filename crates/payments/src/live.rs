@@ -35,7 +35,7 @@ pub use charge_evidence::{
 };
 pub use coverage::merge_touching_windows;
 pub use filter::ChargeFilter;
-pub use finding::{FindingAcknowledgementKey, FindingKind, ReconciliationFinding};
+pub use finding::{FindingAcknowledgementKey, ReconciliationFinding};
 pub use key::{ReconciliationStateKeyFormat, join_length_prefixed};
 pub use listed_periods::ChargeListingOrigin;
 pub use open_payments::{HarmlessOpenPaymentCriteria, OpenPaymentCountsWithoutRisk};
@@ -43,8 +43,8 @@ pub use round::{
     ChargeListingPurpose, ChargePeriodToList, ListedCharge, ReconciliationRound, ReconciliationStep,
 };
 pub use rows::{
-    ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, PaymentRowState,
-    RowMatchStrength, UncapturedOrderState, is_offline_payment_method,
+    ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength,
+    is_offline_payment_method,
 };
 pub use state::{
     LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,

@@ -15,8 +15,8 @@ use super::time::{Instant, Seconds};
 
 pub use order_effect::ResumeEffectOnOrder;
 pub use rows::{
-    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
-    RowDataForResumeChecks,
+    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentBooks,
+    PaymentWithSameIdempotencyKey, RowDataForResumeChecks,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

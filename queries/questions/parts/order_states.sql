@@ -83,8 +83,7 @@ order_states AS MATERIALIZED (
       WHEN (
         SELECT count(*) > 0 AND (m.meaning = 'cancelled' OR (sum(abs(r.amount)) >= u.amount) IS NOT FALSE)
         FROM near_refunds r
-        WHERE r.payment_id_raw = {u.id as refunds.payment_id}
-          AND lower(coalesce(r.status, '')) NOT IN ('failed', 'canceled', 'cancelled', 'rejected', 'error')
+        WHERE r.payment_id_raw = {u.id as refunds.payment_id} AND r.is_booked
       ) THEN 'refunded'
 -- end
 -- if not refunds, not payments.refunded

@@ -132,6 +132,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "current_setting",
     "date_trunc",
     "decode",
+    "dense_rank",
     "else",
     "encode",
     "exists",

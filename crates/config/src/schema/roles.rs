@@ -293,6 +293,18 @@ const REFUND_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("amount", "The refunded amount."),
     ("status", "The status of the refund."),
     ("provider_ref", "The provider's id of the refund."),
+    (
+        "pending",
+        "The refunds that are booked and not final yet. It counts only together with `succeeded`.",
+    ),
+    (
+        "succeeded",
+        "The refunds that were made. With it, only these and the pending ones count as booked.",
+    ),
+    (
+        "failed",
+        "The refunds that failed or were cancelled. Without any list, the usual words for that apply.",
+    ),
 ];
 
 const OUTBOX_COLUMN_ROLES: ColumnRoleDescriptions = &[

@@ -4,77 +4,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::balance::FindingKind;
 use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
 use crate::money::Money;
 use crate::rule::RuleViolation;
 use crate::settlement::SettlementBreak;
 use crate::time::Instant;
-
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::Display,
-)]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "snake_case")]
-pub enum FindingKind {
-    /// The customer was charged, but no payment row records it.
-    NotRecorded,
-    /// Another charge already pays the order.
-    ChargedTwice,
-    /// The row is paid, and its charge failed, was cancelled or was never paid.
-    NotCharged,
-    OtherAmount,
-    /// The payment row is marked as paid, but its charge was refunded in whole or in part.
-    Refunded,
-    Disputed,
-    ChargedBack,
-    /// The row is refunded, and the provider still has all or part of the money.
-    NotRefunded,
-    /// The order was paid once, but by a different charge than the one whose id its payment row stores.
-    OtherCharge,
-    /// A paid payment row stores a charge id that the provider does not know.
-    UnknownId,
-    /// A placed order has an uncaptured hold that expires within a day.
-    HoldExpiring,
-    /// The authorisation hold of a placed order has ended without a capture.
-    HoldLapsed,
-}
-
-impl FindingKind {
-    /// Returns the label that is shown after the number of reconciliation findings of this kind, such as
-    /// `charged twice`.
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::NotRecorded => "charged and not recorded",
-            Self::ChargedTwice => "charged twice",
-            Self::NotCharged => "marked paid and not charged",
-            Self::OtherAmount => "with another amount",
-            Self::Refunded => "refunded",
-            Self::Disputed => "disputed",
-            Self::ChargedBack => "charged back",
-            Self::NotRefunded => "marked refunded and not refunded",
-            Self::OtherCharge => "paid by another charge",
-            Self::UnknownId => "with an unknown id",
-            Self::HoldExpiring => "with a hold that expires soon",
-            Self::HoldLapsed => "with a lapsed hold",
-        }
-    }
-
-    /// Returns the id of the rule that reports this kind of finding.
-    pub fn rule_id(self) -> &'static str {
-        match self {
-            Self::NotRecorded => "P1",
-            Self::ChargedTwice => "P2",
-            Self::NotCharged | Self::OtherAmount | Self::HoldLapsed => "P3",
-            Self::Refunded
-            | Self::Disputed
-            | Self::ChargedBack
-            | Self::NotRefunded
-            | Self::OtherCharge => "P4",
-            Self::UnknownId => "P5",
-            Self::HoldExpiring => "P6",
-        }
-    }
-}
 
 /// Identifies a finding in an acknowledgement. The key changes with the kind and the amount, so
 /// that a finding that gets worse is raised again.

@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::capabilities::ListingCapabilities;
-use super::finding::{FindingKind, ReconciliationFinding};
-use super::rows::{
-    ChargeRowMatch, DatabaseRowMatches, PaymentRow, PaymentRowState, RowMatchStrength,
-};
+use super::finding::ReconciliationFinding;
+use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use super::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge,
 };
+use crate::balance::{FindingKind, PaymentRowState};
 use crate::evidence::ChargeStatusClass;
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::money::Money;

@@ -11,10 +11,7 @@ use super::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use super::coverage::{self, CoveredTimeIntervals};
 use super::judge::{ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments};
 use super::list_check::{ListCompletenessCheck, ListedChargeIds, charge_id_and_aliases};
-use super::rows::{
-    DatabaseRowMatches, PaymentMethodGroup, PaymentRow, PaymentRowState, RowMatchStrength,
-    UncapturedOrderState,
-};
+use super::rows::{DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength};
 use super::state::{
     BUSY_SHOP_REQUEST_THRESHOLD, CachedChargeIdLookup, ChargeFilterValidity,
     FullReconciliationScan, LiveReconciliationPhase, LiveReconciliationSettings,
@@ -23,6 +20,7 @@ use super::state::{
 use super::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge,
 };
+use crate::balance::{PaymentRowState, UncapturedOrderState};
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderAccount, ProviderRef};

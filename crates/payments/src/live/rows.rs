@@ -4,21 +4,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::balance::{PaymentRowState, UncapturedOrderState};
 use crate::evidence::{ObservedCharge, OrderTimeSpan};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
 use crate::links::ChargeFieldLinks;
 use crate::money::Money;
 use crate::time::Instant;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
-pub enum PaymentRowState {
-    Paid,
-    Refunded,
-    Unfinished,
-    /// The payment has failed, was cancelled, or has a status that the table mapping does not list.
-    Unpaid,
-}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PaymentRow {
@@ -37,10 +28,7 @@ pub struct PaymentRow {
 impl PaymentRow {
     /// Whether the payment row is marked as paid or refunded, so that money was taken at some time.
     pub fn was_paid(&self) -> bool {
-        matches!(
-            self.state,
-            PaymentRowState::Paid | PaymentRowState::Refunded
-        )
+        self.state.was_paid()
     }
 }
 
@@ -68,19 +56,6 @@ pub struct ChargeRowMatch {
     /// charge was refunded.
     pub recorded_refunds: i64,
     pub placement: UncapturedOrderState,
-}
-
-/// Whether the application has placed an order although its payment is unfinished. Shops that capture the payment when
-/// they ship do this.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
-pub enum UncapturedOrderState {
-    /// The payment is already finished, or there is no sign that its order was placed before the capture.
-    None,
-    OrderPlaced,
-    /// The payment row's own status says that the payment is authorised, and its order is no longer just a shopping
-    /// cart.
-    HoldRecorded,
 }
 
 /// The payment rows in one database that match a batch of charges.

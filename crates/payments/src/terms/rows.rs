@@ -1,7 +1,10 @@
 //! The facts of an operation's rows that decide whether a resume would serve its customer.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
+use crate::balance::Books;
 use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Version};
 use crate::payment::PaymentStatus;
 use crate::time::Instant;
@@ -28,6 +31,9 @@ pub struct RowDataForResumeChecks {
     pub fruitless_decision: Option<ResumeId>,
     /// The other payment rows with the same idempotency key. Some services insert one for each retry.
     pub key_payments: Vec<PaymentWithSameIdempotencyKey>,
+    /// What the balance needs to know about the operation's payment and the other payments of its order.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub books: BTreeMap<PaymentId, PaymentBooks>,
 }
 
 impl RowDataForResumeChecks {
@@ -101,4 +107,11 @@ pub struct PaymentWithSameIdempotencyKey {
     pub status: PaymentStatus,
     pub provider_ref: Option<ProviderRef>,
     pub provider_key: Option<ProviderKey>,
+}
+
+/// When a payment row was created, and what other tables say about it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PaymentBooks {
+    pub created_at: Option<Instant>,
+    pub books: Books,
 }

@@ -1,6 +1,7 @@
 //! What `payments` promises, seen from outside.
 
 #[cfg(test)]
+mod balance;
 mod evidence_owner;
 #[cfg(test)]
 mod ids;

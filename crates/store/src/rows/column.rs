@@ -7,12 +7,13 @@ use serde_json::Value;
 use super::ResultRowReader;
 use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
+use payments::balance::{PaymentRowState, UncapturedOrderState};
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
     ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
 };
-use payments::live::{PaymentRowState, RowMatchStrength, UncapturedOrderState};
+use payments::live::RowMatchStrength;
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};

@@ -262,7 +262,7 @@ fn describe_payment_state(
         PaymentState::NotKnown => format!("{provider} has no final answer about {money}."),
         PaymentState::Held => format!("{provider} has reserved {money}, but has not captured it."),
         PaymentState::Declined => format!("{provider} has declined {money}."),
-        PaymentState::Abandoned => {
+        PaymentState::InCheckout | PaymentState::Abandoned => {
             format!("The customer began to pay {money} at {provider}, and has not finished.")
         }
         PaymentState::NoCharge => format!("{provider} shows no charge for {money}."),

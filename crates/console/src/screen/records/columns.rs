@@ -71,7 +71,7 @@ pub fn record_list_columns(
         let Span { role, text } = next_recovery_step_cell(world, r, now);
         let can_be_paid = matches!(
             world.payment_state_at_provider(r),
-            Some(PaymentState::Declined | PaymentState::Abandoned)
+            Some(PaymentState::Declined | PaymentState::InCheckout | PaymentState::Abandoned)
         );
         let text = match text.as_str() {
             "escalate" if world.is_escalated(&r.id) => "escalated",

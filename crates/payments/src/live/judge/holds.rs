@@ -2,9 +2,9 @@
 //! Such a hold is healthy until its last day, and leaves the order without money once it lapses.
 
 use super::{ChargeWithMatchingRows, MismatchDetails};
+use crate::balance::{FindingKind, UncapturedOrderState};
 use crate::evidence::ChargeStatusClass;
-use crate::live::finding::FindingKind;
-use crate::live::rows::{ChargeRowMatch, RowMatchStrength, UncapturedOrderState};
+use crate::live::rows::{ChargeRowMatch, RowMatchStrength};
 use crate::time::{Instant, Seconds, format_timestamp};
 
 /// How long before an authorisation hold expires that a warning is raised.

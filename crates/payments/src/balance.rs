@@ -1,0 +1,202 @@
+//! The balance of a purchase: the one place where its money is judged.
+//!
+//! [`Purchase::judge`] settles whose each charge is, and then compares what is due, booked and kept. Findings,
+//! tickets, the Overview, plans and reports build a [`Purchase`] from what they have read, and only word the result.
+//! Nothing changes a [`Balance`] afterwards, so doubts about the evidence are part of the input.
+
+mod count;
+mod discrepancy;
+mod holds;
+mod limits;
+mod open_ends;
+mod operation;
+mod owner;
+mod pairing;
+mod purchase;
+mod refunds;
+mod rows;
+mod state;
+
+pub use count::{Charged, RefundObstacle};
+pub use discrepancy::{Discrepancy, FindingKind};
+pub use limits::{CHECKOUT_ABANDONED_AFTER, ORDER_UPDATE_GRACE, REFUND_SENDING_GRACE};
+pub use open_ends::OpenEnd;
+pub use owner::{Owner, Tie};
+pub use purchase::{
+    Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
+    Purchase, RecordState, RefundBooking, Row, RowReading, ShortPayment, Terms,
+    UncapturedOrderState, UnpaidAttemptState,
+};
+pub use state::State;
+
+use crate::evidence::ObservedCharge;
+use crate::money::{Money, Totals};
+use crate::time::Instant;
+
+/// A charge, and its place in the purchase.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Entry {
+    pub charge: ObservedCharge,
+    pub owner: Owner,
+    /// The index of the row that the charge was made for: its owner, or else the only row that it can belong to.
+    pub row: Option<usize>,
+    /// The index of the paid or refunded row that accounts for the charge.
+    pub booked_by: Option<usize>,
+    pub role: Role,
+}
+
+/// What a charge is to its purchase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// The charge holds no money, or is not this purchase's.
+    None,
+    /// The charge pays the purchase, alone or as one of its parts.
+    Pays,
+    /// The purchase is paid without this charge.
+    Extra,
+    /// A small charge that tested the card.
+    Verification,
+}
+
+/// The result of judging a purchase. Indexes refer to `rows` and `entries`, which keep the order of the input.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Balance {
+    pub state: State,
+    pub charged: Charged,
+    pub rows: Vec<Row>,
+    pub entries: Vec<Entry>,
+    /// The paying rows' amounts less booked refunds, and nothing for a cancelled order.
+    pub due: Totals,
+    /// The paid rows less booked refunds. A refund that the shop cannot book counts as booked.
+    pub booked: Totals,
+    /// What the provider captured, less refunds and lost disputes.
+    pub kept: Totals,
+    /// Where the rows and the charges differ, the most urgent first.
+    pub discrepancies: Vec<Discrepancy>,
+    /// What may still change without anybody's help.
+    pub open_ends: Vec<OpenEnd>,
+    /// The doubts that were passed in, and those that the rows and charges raise.
+    pub doubts: Vec<Doubt>,
+    /// The reason why a person has to decide which charge to refund.
+    pub refund_obstacle: Option<RefundObstacle>,
+}
+
+impl Purchase {
+    /// Judges the purchase at the time `now`. Without a time, no grace period applies and no checkout is abandoned.
+    pub fn judge(self, now: Option<Instant>) -> Balance {
+        let mut entries = pairing::pair_charges_with_rows(&self);
+        let count = count::count_charges(&self, &entries);
+        for (index, role) in &count.roles {
+            if let Some(entry) = entries.get_mut(*index) {
+                entry.role = *role;
+            }
+        }
+        let ledger = Ledger {
+            purchase: &self,
+            entries: &entries,
+            now,
+        };
+        let doubts = ledger.doubts();
+        let discrepancies = ledger.discrepancies(&count, &doubts);
+        let open_ends = ledger.open_ends();
+        let refund_obstacle = count.refund_obstacle(&ledger, &doubts);
+        let state = ledger.state(&discrepancies, &open_ends, &doubts);
+        let (due, booked, kept) = (ledger.due(), ledger.booked(), ledger.kept());
+        Balance {
+            state,
+            charged: count.charged,
+            rows: self.rows,
+            entries,
+            due,
+            booked,
+            kept,
+            discrepancies,
+            open_ends,
+            doubts,
+            refund_obstacle,
+        }
+    }
+}
+
+impl Entry {
+    /// Whether the charge counts towards the purchase.
+    pub fn is_counted(&self) -> bool {
+        match self.owner {
+            Owner::Row { .. } | Owner::Order | Owner::Contested { .. } => true,
+            Owner::Another { .. } | Owner::Unattributed => false,
+        }
+    }
+}
+
+impl Balance {
+    /// Returns the charges that count towards the purchase.
+    pub fn counted(&self) -> impl Iterator<Item = &Entry> {
+        self.entries.iter().filter(|entry| entry.is_counted())
+    }
+
+    pub fn with_role(&self, role: Role) -> impl Iterator<Item = &Entry> {
+        self.entries.iter().filter(move |entry| entry.role == role)
+    }
+
+    /// Returns the charge that pays a purchase which was charged twice.
+    pub fn charge_to_keep(&self) -> Option<&Entry> {
+        let row = self.with_role(Role::Extra).next()?.row;
+        let operation = |row: Option<usize>| self.rows.get(row?)?.operation.as_ref();
+        let paying = self.with_role(Role::Pays);
+        paying.min_by_key(|entry| operation(entry.row) != operation(row))
+    }
+
+    /// Returns the charges to refund, each with the amount. There are none if a person has to decide.
+    pub fn refunds_owed(&self) -> impl Iterator<Item = (&ObservedCharge, Money)> {
+        let extra = self.with_role(Role::Extra);
+        extra
+            .filter(|_| self.refund_obstacle.is_none())
+            .filter_map(|entry| Some((&entry.charge, entry.charge.kept()?)))
+    }
+
+    /// Returns the money that the extra charges still hold.
+    pub fn overcharged(&self) -> Totals {
+        let extra = self.with_role(Role::Extra);
+        extra.filter_map(|entry| entry.charge.kept()).collect()
+    }
+
+    pub fn has(&self, kind: FindingKind) -> bool {
+        self.discrepancies.iter().any(|one| one.kind == kind)
+    }
+
+    pub fn has_doubt(&self, kind: DoubtKind) -> bool {
+        self.doubts.iter().any(|one| one.kind == kind)
+    }
+}
+
+/// A purchase whose charges have their places. Each part of the judgement is one of its methods.
+struct Ledger<'a> {
+    purchase: &'a Purchase,
+    entries: &'a [Entry],
+    now: Option<Instant>,
+}
+
+impl<'a> Ledger<'a> {
+    /// Returns the charges that count towards the purchase, with their indexes.
+    fn counted(&self) -> impl Iterator<Item = (usize, &'a Entry)> + use<'a> {
+        let entries = self.entries.iter().enumerate();
+        entries.filter(|(_, entry)| entry.is_counted())
+    }
+
+    fn row(&self, index: Option<usize>) -> Option<&'a Row> {
+        self.purchase.rows.get(index?)
+    }
+
+    fn has_paid_row(&self) -> bool {
+        self.purchase.rows.iter().any(Row::was_paid)
+    }
+
+    fn has_paying_charge(&self) -> bool {
+        self.counted().any(|(_, entry)| entry.role == Role::Pays)
+    }
+
+    fn kept(&self) -> Totals {
+        let holding = self.counted().filter(|(_, one)| one.charge.holds_money());
+        holding.filter_map(|(_, one)| one.charge.kept()).collect()
+    }
+}

@@ -1,0 +1,288 @@
+//! The input of the balance: a purchase's rows, its charges, and how far they can be trusted.
+
+use serde::{Deserialize, Serialize};
+
+use crate::evidence::{AbsenceProof, ObservedCharge};
+use crate::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
+use crate::money::Money;
+use crate::terms::ProviderIdempotencyKeyOwner;
+use crate::time::Instant;
+
+/// An order, or a payment that has none.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Purchase {
+    pub order: Option<OrderId>,
+    pub order_state: OrderState,
+    pub rows: Vec<Row>,
+    /// The charges that may be the purchase's. The ids on them are our own, and not the values that were sent.
+    pub charges: Vec<ObservedCharge>,
+    /// The operations that sent the provider keys on those charges.
+    pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
+    pub terms: Terms,
+    pub coverage: Coverage,
+}
+
+/// What our database says about the order of a paid row.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString)]
+pub enum OrderState {
+    /// The order is paid, or nothing shows that it is not.
+    #[default]
+    #[strum(disabled)]
+    Served,
+    #[strum(serialize = "unpaid")]
+    Waiting,
+    #[strum(serialize = "cancelled")]
+    Cancelled,
+    #[strum(serialize = "missing")]
+    Missing,
+}
+
+/// A payment row, or an idempotency record that has none.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Row {
+    pub payment: Option<PaymentId>,
+    /// The rows of one operation are attempts with one idempotency key.
+    pub operation: Option<RecordId>,
+    pub provider_key: Option<ProviderKey>,
+    /// The provider's id that the row stores.
+    pub provider_ref: Option<ProviderRef>,
+    /// A payment of any order that stores the same id.
+    pub ref_owner: Option<PaymentId>,
+    pub state: PaymentRowState,
+    pub record: RecordState,
+    pub money: Option<Money>,
+    pub created_at: Option<Instant>,
+    pub changed_at: Option<Instant>,
+    pub books: Books,
+    pub placement: UncapturedOrderState,
+    pub reading: RowReading,
+    /// What a calibrated look-up has shown about an attempt that took no money.
+    pub attempt: Option<UnpaidAttemptState>,
+}
+
+impl Row {
+    /// Returns a row about which only the state is known.
+    pub fn new(state: PaymentRowState) -> Self {
+        Self {
+            payment: None,
+            operation: None,
+            provider_key: None,
+            provider_ref: None,
+            ref_owner: None,
+            state,
+            record: RecordState::Closed,
+            money: None,
+            created_at: None,
+            changed_at: None,
+            books: Books::default(),
+            placement: UncapturedOrderState::None,
+            reading: RowReading::Read,
+            attempt: None,
+        }
+    }
+
+    pub fn was_paid(&self) -> bool {
+        self.state.was_paid()
+    }
+
+    /// Whether the row may still become paid.
+    pub fn is_open(&self) -> bool {
+        matches!(
+            self.state,
+            PaymentRowState::Unfinished | PaymentRowState::Unrecognised
+        )
+    }
+
+    /// Names the row in a sentence.
+    pub fn name(&self) -> String {
+        match (&self.payment, &self.operation) {
+            (Some(payment), _) => format!("payment {payment}"),
+            (None, Some(operation)) => format!("record {operation}"),
+            (None, None) => "the payment".to_owned(),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[strum(serialize_all = "snake_case")]
+pub enum PaymentRowState {
+    Paid,
+    Refunded,
+    Unfinished,
+    Failed,
+    /// The mapping does not list the row's status.
+    Unrecognised,
+}
+
+impl PaymentRowState {
+    /// Whether the row says that money was taken at some time.
+    pub fn was_paid(self) -> bool {
+        matches!(self, Self::Paid | Self::Refunded)
+    }
+}
+
+/// The state of a row's idempotency record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RecordState {
+    /// The record is done, or there is none.
+    Closed,
+    /// The record is in progress, so it blocks its client.
+    Open,
+    /// The record is in progress, and a worker holds its lease.
+    Leased,
+}
+
+/// Whether the provider was asked for a row's charge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RowReading {
+    /// If the row has a charge, it is among the purchase's charges.
+    Read,
+    /// The row may have a charge that was not read.
+    Unread,
+    /// The row was paid at another provider, or without one.
+    Elsewhere,
+    /// The row stores the charge of another order of the same customer.
+    Shared,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UnpaidAttemptState {
+    /// The attempt was cancelled, expired or declined, or it never reached the provider.
+    Over,
+    /// The attempt can still be paid, because the provider is waiting for the customer.
+    Payable,
+}
+
+/// Whether the application has placed an order although its payment is unfinished. Shops that capture the payment when
+/// they ship do this.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[strum(serialize_all = "snake_case")]
+pub enum UncapturedOrderState {
+    /// The payment is already finished, or there is no sign that its order was placed before the capture.
+    None,
+    OrderPlaced,
+    /// The payment row's own status says that the payment is authorised, and its order is no longer just a shopping
+    /// cart.
+    HoldRecorded,
+}
+
+/// What other tables say about a payment row. `queries/questions/parts/books.sql` reads it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Books {
+    pub refund_booking: RefundBooking,
+    /// The sum of the row's succeeded and pending refunds, in minor units.
+    pub refunded: i64,
+    /// The part of that sum whose rows store a provider's id.
+    pub refunded_with_id: i64,
+    /// The time of the newest of those refunds.
+    pub refunded_at: Option<Instant>,
+    /// Numbers the customers that share the row's order id. It is `None` if an order's own row proves that the id
+    /// names one order.
+    pub buyer: Option<u32>,
+}
+
+/// The refunds that a shop's tables can show.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RefundBooking {
+    /// The table `refunds` is mapped.
+    #[default]
+    Any,
+    /// Payments have the state `refunded`.
+    Whole,
+    None,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Terms {
+    pub payments_per_order: PaymentsPerOrder,
+    pub short_payment: ShortPayment,
+    /// Whether our payment rows were read. Without them, nothing counts as not recorded.
+    pub has_payment_rows: bool,
+}
+
+impl Terms {
+    /// Returns the terms of a mapped database.
+    pub fn mapped(payments_per_order: PaymentsPerOrder) -> Self {
+        Self {
+            payments_per_order,
+            short_payment: ShortPayment::Reported,
+            has_payment_rows: true,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PaymentsPerOrder {
+    Once,
+    /// Each operation is a purchase of its own.
+    Several,
+    /// A bundle does not say, so the time between the charges decides.
+    Undeclared,
+    /// A bundle does not say, and its idempotency keys name instalments or billing periods.
+    PerhapsInstalments,
+}
+
+/// Says whether a paid row may have captured less than its amount.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ShortPayment {
+    Reported,
+    /// The rest may have been paid in another way.
+    Accepted,
+}
+
+/// How far the purchase's charges are known to be all that there are.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Coverage {
+    /// What an all-clear would rest on. Without it there is none.
+    pub basis: Option<Basis>,
+    pub doubts: Vec<Doubt>,
+}
+
+/// The reason to believe that a purchase has no further charge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    Proof(AbsenceProof),
+    /// Live reconciliation lists all charges, and reports the period that it has covered.
+    Comparison,
+    /// The provider can neither search nor list, so only the attempts that our rows know were looked up.
+    KnownAttempts,
+    /// A look-up was complete, but carries no proof of a search by order.
+    LookUp,
+    /// A bundle without a calibration says that these are the charges.
+    Bundle,
+}
+
+/// A reason to distrust the evidence.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Doubt {
+    pub kind: DoubtKind,
+    /// One or more sentences. They are empty if the reader explains the doubt in another place.
+    pub why: String,
+}
+
+impl Doubt {
+    pub fn new(kind: DoubtKind, why: impl Into<String>) -> Self {
+        Self {
+            kind,
+            why: why.into(),
+        }
+    }
+}
+
+/// What a doubt undermines, the most serious first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DoubtKind {
+    /// The charges may be those of another database, so not even what was found counts.
+    Foreign,
+    /// The sources contradict each other, or some rows could not be read.
+    Contradiction,
+    /// There may be another charge, and neither waiting nor a look-up would show it.
+    Blind,
+    /// There may be another charge, which a further look-up would show.
+    Unsearched,
+    /// A charge may have been refunded without the evidence showing it.
+    HiddenRefund,
+}

@@ -1,0 +1,229 @@
+//! Compares the provider's refunds with those that the shop has booked.
+//!
+//! An ordinary refund is no discrepancy. It becomes one where the shop could have booked it and did not, or booked
+//! it and never sent it.
+
+use std::collections::{BTreeMap, HashSet};
+
+use super::count::Count;
+use super::{
+    Discrepancy, Entry, FindingKind, Ledger, OrderState, PaymentRowState, REFUND_SENDING_GRACE,
+    RefundBooking, Role, Row,
+};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::money::{Money, Totals};
+use crate::time::Instant;
+
+impl Row {
+    /// Returns the refunds that our database shows for the row, in minor units. Some applications use one status for
+    /// whole and partial refunds, and record the amount beside it.
+    fn booked_refunds(&self, whole: i64) -> i64 {
+        match self.books.refunded {
+            0 if self.state == PaymentRowState::Refunded => whole,
+            booked => booked.min(whole),
+        }
+    }
+
+    pub(super) fn amount_after_refunds(&self) -> Option<Money> {
+        let money = self.money.as_ref()?;
+        let rest = money.minor.saturating_sub(self.booked_refunds(money.minor));
+        Some(Money::new(rest, money.currency.code()))
+    }
+
+    /// Whether the shop's tables can show what became of this charge of the row.
+    fn can_book_refund_of(&self, charge: &ObservedCharge) -> bool {
+        match self.books.refund_booking {
+            RefundBooking::Any => true,
+            RefundBooking::Whole => !charge.holds_money(),
+            RefundBooking::None => false,
+        }
+    }
+}
+
+/// A refund that the shop has booked, and that the provider lacks.
+pub(super) struct UnsentRefund<'a> {
+    pub entry: (usize, &'a Entry),
+    row: &'a Row,
+    missing: Money,
+    /// The end of the time that the application has to send it, if that is still ahead.
+    pub due_at: Option<Instant>,
+}
+
+impl<'a> Ledger<'a> {
+    pub(super) fn refund_discrepancies(&self, count: &Count) -> Vec<Discrepancy> {
+        let parts: HashSet<usize> = count.parts.iter().flatten().copied().collect();
+        let unsent = self.unsent_refunds().filter(|one| one.due_at.is_none());
+        let single = self.counted().filter(|(index, _)| !parts.contains(index));
+        (unsent.map(|one| one.discrepancy()))
+            .chain(single.filter_map(|one| self.unbooked_refund(one, count)))
+            .chain(self.refunded_open_rows())
+            .collect()
+    }
+
+    pub(super) fn has_unsent_refund(&self) -> bool {
+        self.unsent_refunds().next().is_some()
+    }
+
+    pub(super) fn unsent_refunds(&self) -> impl Iterator<Item = UnsentRefund<'a>> {
+        // A shop may book the refund of an extra charge on the only row that it has.
+        let unbooked = self.counted().filter(|(_, one)| one.booked_by.is_none());
+        let elsewhere = unbooked.fold(0_i64, |sum, (_, one)| {
+            sum.saturating_add(one.charge.refunded_or_refunding_minor())
+        });
+        self.counted().filter_map(move |entry| {
+            let charge = &entry.1.charge;
+            let row = self.row(entry.1.booked_by)?;
+            let captured = charge.captured();
+            let captured = captured.or_else(|| row.money.clone())?;
+            let whole = row.money.as_ref().unwrap_or(&captured).minor;
+            let booked = row.booked_refunds(whole.min(captured.minor));
+            let missing = booked
+                .saturating_sub(charge.refunded_or_refunding_minor())
+                .saturating_sub(elsewhere.min(row.books.refunded_with_id));
+            // Some providers show no refunds, and some only whole ones.
+            let would_show = row.state == PaymentRowState::Refunded
+                || (charge.details.refund_visibility.is_shown()
+                    && (charge.money.refunded.is_some() || booked >= captured.minor));
+            let is_comparable = entry.1.role != Role::None
+                && charge.status() != ChargeStatusClass::Disputed
+                && !charge.is_being_refunded_in_full();
+            let ends = (row.books.refunded_at).map(|at| REFUND_SENDING_GRACE.after(at));
+            (missing > 0 && would_show && is_comparable).then(|| UnsentRefund {
+                entry,
+                row,
+                missing: Money::new(missing, captured.currency.code()),
+                due_at: ends.filter(|ends| self.now.is_some_and(|now| now < *ends)),
+            })
+        })
+    }
+
+    fn unbooked_refund(&self, one: (usize, &Entry), count: &Count) -> Option<Discrepancy> {
+        let (entry, charge) = (one.1, &one.1.charge);
+        let row = self.row(entry.booked_by)?;
+        let captured = charge.captured_or_requested()?;
+        let refunded = charge.refunded_or_refunding_minor();
+        let is_final = matches!(
+            charge.status(),
+            ChargeStatusClass::Succeeded | ChargeStatusClass::Reversed
+        );
+        let is_booked = row.state == PaymentRowState::Refunded
+            || row.books.refunded >= refunded
+            || (charge.holds_money() && row.money == charge.kept());
+        // A reversal that is not known to be a refund may be a released hold or a bounced debit.
+        let is_unexplained = !charge.holds_money()
+            && (!charge.is_fully_refunded() || charge.money.captured == Some(0));
+        // Whoever refunds the extra charge as well leaves the order without its money.
+        let is_wrong_charge = if count.charged.is_twice() {
+            entry.role == Role::Pays
+        } else {
+            let mut others = self.counted();
+            !charge.holds_money()
+                && others.any(|(_, one)| one.role == Role::Pays && one.booked_by.is_none())
+        };
+        let is_reported = row.can_book_refund_of(charge) || is_unexplained || is_wrong_charge;
+        (is_final && !is_booked && is_reported).then(|| {
+            let refunded = Money::new(refunded, captured.currency.code());
+            let detail = format!("{}, but {refunded} of {captured} was refunded", row.says());
+            Discrepancy::about(one, FindingKind::Refunded, Some(refunded), detail)
+        })
+    }
+
+    /// Finds the open rows whose charges were all refunded in full or declined.
+    fn refunded_open_rows(&self) -> Vec<Discrepancy> {
+        let mut by_row: BTreeMap<usize, Vec<(usize, &Entry)>> = BTreeMap::new();
+        for one in self.counted() {
+            let is_open = |row: &Row| row.state == PaymentRowState::Unfinished;
+            if let Some(row) = one
+                .1
+                .row
+                .filter(|_| self.row(one.1.row).is_some_and(is_open))
+            {
+                by_row.entry(row).or_default().push(one);
+            }
+        }
+        // Such a charge may still pay the row.
+        let has_unbooked_money = (self.counted())
+            .any(|(_, one)| one.role == Role::Pays && one.booked_by.is_none() && one.row.is_none());
+        let judge = |own: Vec<(usize, &Entry)>| {
+            let has_ended = |(_, one): &(usize, &Entry)| {
+                one.charge.is_fully_refunded() || one.charge.class == ChargeStatusClass::Failed
+            };
+            let refunded = *own.iter().find(|(_, one)| one.charge.is_fully_refunded())?;
+            let row = self.row(refunded.1.row)?;
+            let detail = format!("{}, but its charge was refunded in full", row.says());
+            let money = refunded.1.charge.captured_or_requested();
+            (own.iter().all(has_ended) && !has_unbooked_money && !self.has_lapsed_hold(refunded.1))
+                .then(|| {
+                    Discrepancy::about(refunded, FindingKind::RefundedStillOpen, money, detail)
+                })
+        };
+        by_row.into_values().filter_map(judge).collect()
+    }
+
+    /// Returns a row's amount less its booked refunds, and less those that the shop cannot book.
+    fn net_amounts(&self) -> Vec<Option<Money>> {
+        let mut amounts: Vec<Option<Money>> = (self.purchase.rows.iter())
+            .map(Row::amount_after_refunds)
+            .collect();
+        for (_, entry) in self.counted() {
+            let row = self.row(entry.booked_by);
+            let is_unbookable = row.is_some_and(|row| {
+                row.state == PaymentRowState::Paid
+                    && !row.can_book_refund_of(&entry.charge)
+                    && row.money == entry.charge.captured()
+            });
+            let amount = entry.booked_by.and_then(|index| amounts.get_mut(index));
+            if let Some(Some(amount)) = amount.filter(|_| is_unbookable) {
+                let refunded = entry.charge.refunded_or_refunding_minor();
+                amount.minor = amount.minor.saturating_sub(refunded);
+            }
+        }
+        amounts
+    }
+
+    pub(super) fn booked(&self) -> Totals {
+        let rows = self.purchase.rows.iter().zip(self.net_amounts());
+        rows.filter_map(|(row, amount)| amount.filter(|_| row.was_paid()))
+            .collect()
+    }
+
+    pub(super) fn due(&self) -> Totals {
+        if self.purchase.order_state == OrderState::Cancelled {
+            return Totals::default();
+        }
+        let paying = self.counted().filter(|(_, one)| one.role == Role::Pays);
+        let mut rows: HashSet<usize> = paying.filter_map(|(_, one)| one.row).collect();
+        if rows.is_empty() {
+            let all = self.purchase.rows.iter().enumerate();
+            let newest = all.max_by_key(|(_, row)| (row.was_paid(), row.created_at));
+            rows.extend(newest.map(|(index, _)| index));
+        }
+        let amounts = self.net_amounts().into_iter().enumerate();
+        amounts
+            .filter_map(|(index, amount)| amount.filter(|_| rows.contains(&index)))
+            .collect()
+    }
+}
+
+impl UnsentRefund<'_> {
+    fn discrepancy(&self) -> Discrepancy {
+        let charge = &self.entry.1.charge;
+        let missing = &self.missing;
+        let refunded = Money::new(
+            charge.refunded_or_refunding_minor(),
+            missing.currency.code(),
+        );
+        let name = self.row.name();
+        let detail = match (self.row.state, charge.captured()) {
+            (PaymentRowState::Refunded, Some(captured)) if refunded.minor > 0 => {
+                format!("{name} is refunded, but only {refunded} of {captured} was refunded")
+            }
+            (PaymentRowState::Refunded, _) => {
+                format!("{name} is refunded, but the provider shows no refund")
+            }
+            _ => format!("a refund of {missing} is booked for {name}, but the provider lacks it"),
+        };
+        let money = Some(missing.clone());
+        Discrepancy::about(self.entry, FindingKind::NotRefunded, money, detail)
+    }
+}

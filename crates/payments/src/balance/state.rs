@@ -1,0 +1,170 @@
+//! The one state of a purchase, and its exit.
+
+use super::{
+    Basis, Discrepancy, Doubt, DoubtKind, Entry, Ledger, OpenEnd, Owner, RecordState, RowReading,
+};
+use crate::money::Money;
+
+/// The state of a purchase. The first that applies wins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum State {
+    /// The sources contradict each other, or what would decide could not be read.
+    NotKnown,
+    Disputed,
+    /// A row is paid or authorised, and its charge has no money.
+    NotCollected,
+    OtherAmount,
+    ChargedTwice,
+    RefundNotSent,
+    /// Money is kept and not booked. The row may be open or marked as failed.
+    NotRecorded,
+    /// Money is booked and kept, and the order waits, is cancelled or is missing.
+    NoOrder,
+    RefundedStillOpen,
+    RefundNotBooked,
+    HoldLeftBehind,
+    NotFinal,
+    /// A record blocks its client, although the money agrees with the rows.
+    Stuck,
+    /// Booked equals kept, and kept money has a paid order.
+    Clear(Basis),
+}
+
+impl State {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::NotKnown => "not known",
+            Self::Disputed => "disputed",
+            Self::NotCollected => "not collected",
+            Self::OtherAmount => "other amount",
+            Self::ChargedTwice => "charged twice",
+            Self::RefundNotSent => "refund not sent",
+            Self::NotRecorded => "charged but not recorded",
+            Self::NoOrder => "paid, but no order",
+            Self::RefundedStillOpen => "refunded, still open",
+            Self::RefundNotBooked => "refund not booked",
+            Self::HoldLeftBehind => "hold left behind",
+            Self::NotFinal => "not final",
+            Self::Stuck => "stuck",
+            Self::Clear(_) => "clear",
+        }
+    }
+
+    /// Says what ends the state, in the imperative.
+    pub fn exit(self) -> Option<&'static str> {
+        Some(match self {
+            Self::NotKnown => "check it with unstuck triage",
+            Self::Disputed | Self::NotCollected | Self::OtherAmount => "escalate it",
+            Self::ChargedTwice => "refund the extra charge",
+            Self::RefundNotSent => {
+                "escalate it, because the refund may have been paid in another way"
+            }
+            Self::NotRecorded => "mark it as paid with unstuck resume",
+            Self::NoOrder => "pay the order if it waits, and otherwise escalate it",
+            Self::RefundedStillOpen => "mark it as reversed with unstuck resume",
+            Self::RefundNotBooked => "book the refund in your application",
+            Self::HoldLeftBehind => "capture or release the hold in your application",
+            Self::NotFinal => "wait",
+            Self::Stuck => "resume it",
+            Self::Clear(_) => return None,
+        })
+    }
+
+    /// Whether a purchase in this state lets its incident end.
+    pub fn is_over(self) -> bool {
+        matches!(self, Self::Clear(_) | Self::NotFinal)
+    }
+
+    /// Ranks the states, the most urgent first.
+    pub(super) fn urgency(self) -> u8 {
+        match self {
+            Self::NotKnown => 0,
+            Self::Disputed => 1,
+            Self::NotCollected => 2,
+            Self::OtherAmount => 3,
+            Self::ChargedTwice => 4,
+            Self::RefundNotSent => 5,
+            Self::NotRecorded => 6,
+            Self::NoOrder => 7,
+            Self::RefundedStillOpen => 8,
+            Self::RefundNotBooked => 9,
+            Self::HoldLeftBehind => 10,
+            Self::NotFinal => 11,
+            Self::Stuck => 12,
+            Self::Clear(_) => 13,
+        }
+    }
+}
+
+impl Ledger<'_> {
+    pub(super) fn state(
+        &self,
+        discrepancies: &[Discrepancy],
+        open_ends: &[OpenEnd],
+        doubts: &[Doubt],
+    ) -> State {
+        let worst_doubt = doubts.iter().map(|doubt| doubt.kind).min();
+        if worst_doubt.is_some_and(|kind| kind <= DoubtKind::Contradiction) {
+            return State::NotKnown;
+        }
+        if let Some(first) = discrepancies.first() {
+            return first.kind.state();
+        }
+        let is_moving = |end: &OpenEnd| {
+            !matches!(
+                end,
+                OpenEnd::AbandonedCheckout(_) | OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)
+            )
+        };
+        let rows = || self.purchase.rows.iter();
+        let may_lack_charge = worst_doubt.is_some_and(|kind| kind <= DoubtKind::Unsearched);
+        match self.purchase.coverage.basis {
+            _ if rows().any(|row| row.reading == RowReading::Shared) => State::NotCollected,
+            _ if open_ends.iter().any(is_moving) => State::NotFinal,
+            None => State::NotKnown,
+            Some(_) if may_lack_charge => State::NotKnown,
+            Some(_) if rows().any(|row| row.record != RecordState::Closed) => State::Stuck,
+            Some(basis) => State::Clear(basis),
+        }
+    }
+
+    /// Returns the doubts that were passed in, and one if a charge that no id ties to anybody may be this purchase's.
+    pub(super) fn doubts(&self) -> Vec<Doubt> {
+        let possible = (self.entries.iter())
+            .filter(|entry| entry.owner == Owner::Unattributed && self.may_be_ours(entry))
+            .count();
+        let subject = match possible {
+            1 => "One charge at the provider".to_owned(),
+            count => format!("{count} charges at the provider"),
+        };
+        let unattributed = (possible > 0).then(|| {
+            let why = format!(
+                "{subject} may be for this purchase, but no id confirms that. Check in the \
+                 provider's dashboard. If your application sends its order number, name that \
+                 field in `links` under [providers]."
+            );
+            Doubt::new(DoubtKind::Blind, why)
+        });
+        let given = self.purchase.coverage.doubts.iter().cloned();
+        given.chain(unattributed).collect()
+    }
+
+    /// Whether nothing rules out that an unattributed charge paid for this purchase.
+    fn may_be_ours(&self, entry: &Entry) -> bool {
+        let charge = &entry.charge;
+        let own = || self.counted().map(|(_, own)| &own.charge);
+        let rows = self
+            .purchase
+            .rows
+            .iter()
+            .filter_map(|row| row.money.clone());
+        let prices: Vec<Money> = rows
+            .chain(own().filter_map(|own| own.requested()))
+            .collect();
+        let has_price =
+            (charge.requested()).is_none_or(|one| prices.is_empty() || prices.contains(&one));
+        let has_payer =
+            own().next().is_none() || own().any(|own| own.may_have_same_payer_as(charge));
+        !charge.is_unpaid() && has_price && has_payer
+    }
+}
