@@ -71,8 +71,8 @@ ALTER TABLE unstuck.approval_use ENABLE ALWAYS TRIGGER only_grows;
 
 -- Checks. Each returns its first objection as (outcome, why), or two NULLs if there is none.
 
--- Checks the locked record: it is unchanged since the plan, still processing, and not leased by
--- anybody but this operator.
+-- Checks the locked record: it is unchanged since the plan, not leased by anybody but this operator,
+-- and still processing, unless the plan corrects a final payment.
 CREATE OR REPLACE FUNCTION unstuck.check_record(o jsonb, t unstuck.target, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -86,7 +86,7 @@ BEGIN
   ELSIF t.attempt IS DISTINCT FROM coalesce(unstuck.number(o ->> 'attempt'), -1) THEN
     outcome := 'conflict';
     why := pg_catalog.format('Somebody took the lease after the plan was made (the attempt is now %s). Reload the record and make a new plan.', t.attempt);
-  ELSIF t.status <> 'processing' THEN
+  ELSIF t.status <> 'processing' AND NOT (t.status = 'done' AND unstuck.corrects_final(o)) THEN
     outcome := 'refused';
     why := 'The record is already done, so there is nothing to resume.';
   ELSIF t.locked_until > pg_catalog.clock_timestamp() AND NOT unstuck.own_hold(o, t) THEN
@@ -120,7 +120,7 @@ END
 $body$;
 
 -- Checks the payment that a plan names: it belongs to this key and order, and has the plan's amount.
--- It is open, or already has the plan's result while its record does not.
+-- It is open, or already has the plan's result while its record does not, or the plan corrects it.
 CREATE OR REPLACE FUNCTION unstuck.check_payment(o jsonb, t unstuck.target, p_wanted text, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -136,7 +136,7 @@ BEGIN
     why := pg_catalog.format('The plan is for order %s, but the record belongs to order %s. Make a new plan.', o -> 'expect' ->> 'order_id', t.order_id);
   ELSIF t.amount IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
     why := 'Our database stores no amount, and the charge was not made with this record''s provider key. Escalate it.';
-  ELSIF t.payment_status NOT IN ('created', 'pending', 'unknown') AND (t.record_state = 'open' AND t.payment_status = CASE
+  ELSIF t.payment_status NOT IN ('created', 'pending', 'unknown') AND NOT unstuck.corrects_final(o) AND (t.record_state = 'open' AND t.payment_status = CASE
       WHEN p_wanted IN ('succeeded', 'adopt') THEN 'succeeded' WHEN p_wanted NOT IN ('charged', 'hand_back') THEN 'failed' END) IS NOT TRUE THEN
     why := pg_catalog.format('Payment %s is already %s, which is a final state. Open triage.', t.payment_id, t.payment_status);
   ELSIF (p_wanted <> 'failed' OR o -> 'expect' ->> 'amount' IS NOT NULL) AND (unstuck.number(o -> 'expect' ->> 'amount') IS DISTINCT FROM t.amount
@@ -212,8 +212,8 @@ AS $body$
   SELECT t.first_use + interval '1 second' * p_retention
 $body$;
 
--- Checks a charge that was refunded in full after another payment paid the order. `ref` is the
--- charge's id.
+-- Checks a charge that was refunded in full. Unless the plan is a correction, another payment must
+-- have paid the order. `ref` is the charge's id.
 CREATE OR REPLACE FUNCTION unstuck.check_reversed(
   t unstuck.target, p_observed jsonb, o jsonb, OUT ref text, OUT outcome text, OUT why text
 )
@@ -259,7 +259,7 @@ BEGIN
   ELSIF pg_catalog.upper(mine ->> 'currency') IS DISTINCT FROM pg_catalog.upper(t.currency)
       OR coalesce((mine ->> 'refunded')::bigint, (mine ->> 'amount')::bigint) < coalesce((mine ->> 'captured')::bigint, (mine ->> 'amount')::bigint) THEN
     why := pg_catalog.format('Charge %s was not refunded in full. Escalate it.', ref);
-  ELSIF other IS NULL THEN
+  ELSIF other IS NULL AND unstuck.correction(o) IS NULL THEN
     why := pg_catalog.format('No other payment paid order %s, so this payment cannot be marked as reversed. Escalate it.', t.order_id);
   ELSE
     outcome := NULL;
@@ -381,9 +381,9 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $b
 $body$;
 
 -- Checks the approval. One is always required for an action that may lead to a charge or that fails
--- a payment without a failure from the provider. It is also required if a look-up is disputed, if
--- settlement reports replaced the look-up, or if the charge names only the order, and in production
--- for large amounts.
+-- a payment without a failure from the provider, and for a correction. It is also required if a
+-- look-up is disputed, if settlement reports replaced the look-up, or if the charge names only the
+-- order, and in production for large amounts.
 -- `approval` is the request to use up. `glass` means break-glass: nobody decided, and the incident
 -- could not wait.
 CREATE OR REPLACE FUNCTION unstuck.check_approval(
@@ -405,7 +405,7 @@ BEGIN
   SELECT v.kind INTO place FROM unstuck.environment v;
   SELECT v.amount INTO most FROM unstuck.approval_limit v WHERE v.currency = pg_catalog.upper(t.currency);
   IF p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
-     AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
+     AND unstuck.correction(o) IS NULL AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
      AND (p_action = 'fail' OR EXISTS (
        SELECT 1 FROM unstuck.evidence v, pg_catalog.jsonb_array_elements(v.observed) AS h(one)
        WHERE v.id = unstuck.number(o ->> 'evidence_id') AND h.one ->> 'class' = 'succeeded'
@@ -444,7 +444,8 @@ BEGIN
       why := pg_catalog.format('%s''s approval was valid until %s and has expired. Request approval again.', d.operator, unstuck.shown_time(unstuck.approval_valid_until(r, d)));
       RETURN;
     END IF;
-  ELSIF p_action <> 'adopt' OR coalesce(pg_catalog.btrim(o ->> 'incident'), '') = '' OR unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
+  ELSIF p_action <> 'adopt' OR unstuck.correction(o) IS NOT NULL OR coalesce(pg_catalog.btrim(o ->> 'incident'), '') = ''
+      OR unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
     why := pg_catalog.format('Request %s has not been decided yet. Wait for an approver.', r.id);
     RETURN;
   ELSIF moment > r.expires_at THEN
@@ -498,6 +499,9 @@ BEGIN
   IF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_payment(o, t, wanted) c;
   END IF;
+  IF outcome IS NULL THEN
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_correction(o, t, p_action) c;
+  END IF;
   IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at THEN
     outcome := 'refused';
     why := pg_catalog.format('A worker may still be running until %s, and could overwrite this change. Wait until then, and look the payment up again.',
@@ -518,9 +522,9 @@ BEGIN
     why := pg_catalog.format('The look-up was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
   END IF;
   IF outcome IS NULL AND wanted IN ('succeeded', 'failed') THEN
-    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t, e.observed, wanted, o) c;
+    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t, unstuck.counted_charges(o, e.observed), wanted, o) c;
   ELSIF outcome IS NULL AND wanted = 'reversed' THEN
-    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_reversed(t, e.observed, o) c;
+    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_reversed(t, unstuck.counted_charges(o, e.observed), o) c;
   ELSIF outcome IS NULL THEN
     SELECT v.* INTO l FROM unstuck.limits v;
     closed := unstuck.key_end(t, greatest(l.max_key_retention_s, unstuck.number(o ->> 'key_retention_s')))
@@ -555,13 +559,14 @@ BEGIN
   words := CASE wanted
     WHEN 'succeeded' THEN 'adopted charge ' || ref || ' on look-up ' || e.id::text
     WHEN 'failed' THEN o ->> 'failure_reason'
-    WHEN 'reversed' THEN 'reversed: charge ' || ref || ' was given back, payment ' || unstuck.service_paid_by(t) || ' paid the order'
+    WHEN 'reversed' THEN 'reversed: charge ' || ref || ' was given back' || coalesce(', payment ' || unstuck.service_paid_by(t) || ' paid the order', '')
     ELSE 'not charged: look-ups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge, and the key is over'
   END;
   -- The service may know the charge by another of its ids, which is the one that its webhooks look
   -- for.
   SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment, writing) f;
   outcome := 'done';
+  why := nullif(pg_catalog.concat_ws('; ', 'correction: ' || pg_catalog.replace(unstuck.correction(o), '_', ' '), why), '');
   IF glass THEN
     why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: no approver had decided request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
   END IF;
@@ -678,6 +683,9 @@ BEGIN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_payment(o, t, word) c;
   END IF;
   IF outcome IS NULL THEN
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_correction(o, t, word) c;
+  END IF;
+  IF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_look_up(o) c;
   END IF;
   IF outcome IS NULL THEN
@@ -755,7 +763,7 @@ BEGIN
   END IF;
   IF outcome IS NULL AND verdict = 'approved' THEN
     t := unstuck.target_of(r.scope, r.key, r.payment_id);
-    IF t.scope IS NULL OR t.status <> 'processing' OR t.version <> r.version OR t.attempt <> r.attempt THEN
+    IF t.scope IS NULL OR (t.status <> 'processing' AND NOT unstuck.corrects_final(r.plan)) OR t.version <> r.version OR t.attempt <> r.attempt THEN
       outcome := 'conflict';
       why := 'The record or its payment changed after the plan was made. The requester must make a new plan.';
     ELSIF t.locked_until > moment AND t.locked_by IS DISTINCT FROM 'operator:' || r.operator THEN
@@ -846,8 +854,8 @@ AS $body$
   SELECT r.outcome, r.why, r.log_id, r.version, r.read_back FROM unstuck.act(o, 'fail') r
 $body$;
 
--- Marks a payment as reversed: another payment paid the order, and this one's charge was refunded.
--- The payment becomes failed and keeps its provider id.
+-- Marks a payment as reversed, because its charge was refunded. The payment becomes failed and keeps
+-- its provider id.
 CREATE OR REPLACE FUNCTION unstuck.do_reverse(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp

@@ -1,6 +1,6 @@
 -- Every resume is stored as one decision. If the mapping has [finish], the installed function
 -- carries it out at once. Otherwise it waits for the service: for a recoverer (docs/recoverer.md),
--- or for anything else that makes the rows agree with it.
+-- or for anything else that makes the rows agree with it. A recoverer is never given a correction.
 
 CREATE TABLE IF NOT EXISTS unstuck.decision (
   id             bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -32,14 +32,18 @@ CREATE TABLE IF NOT EXISTS unstuck.decision (
   worker_role    text,
   detail         text,
   attempt        bigint      NOT NULL DEFAULT -1,      -- -1 if the schema does not count attempts
-  carried_out_by text        NOT NULL DEFAULT 'service' CHECK (carried_out_by IN ('service', 'function'))
+  carried_out_by text        NOT NULL DEFAULT 'service' CHECK (carried_out_by IN ('service', 'function')),
+  correction     text        CHECK (correction IN ('failed_row', 'waiting_order', 'refunded_row', 'refunded_double'))
 );
 COMMENT ON TABLE unstuck.decision IS 'Operators'' decisions about payments. Rows are never deleted. Only their state changes, and the audit log records every change.';
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_payment ON unstuck.decision (payment_id) WHERE state IN ('open', 'taken');
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_operation ON unstuck.decision (scope, key) WHERE state IN ('open', 'taken');
 CREATE INDEX IF NOT EXISTS ix_decision_operation ON unstuck.decision (scope, key, id);
 CREATE INDEX IF NOT EXISTS ix_decision_at ON unstuck.decision (at) WHERE carried_out_by = 'service';
-CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_ref ON unstuck.decision (provider, provider_ref) WHERE action = 'adopt' AND state IN ('open', 'taken', 'finished');
+-- A correction may name the charge of an earlier decision about the same operation. `finish` refuses that of another operation.
+CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_ref ON unstuck.decision (provider, provider_ref)
+  WHERE action = 'adopt' AND state IN ('open', 'taken', 'finished') AND correction IS NULL;
+CREATE INDEX IF NOT EXISTS ix_decision_ref ON unstuck.decision (provider_ref) WHERE action = 'adopt';
 -- Where an order may be paid several times, `give_back` leaves the order out.
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_order ON unstuck.decision (order_id) WHERE action = 'hand_back' AND state IN ('open', 'taken');
 

@@ -63,13 +63,14 @@ DECLARE
   given bigint;
 BEGIN
   INSERT INTO unstuck.decision (at, action, scope, key, payment_id, order_id, provider, provider_ref, amount, currency, version, words, approval, plan_hash,
-      evidence_id, proof_id, operator, session_role, reason, ticket, not_after, intent_id, state, state_at, attempt, carried_out_by)
+      evidence_id, proof_id, operator, session_role, reason, ticket, not_after, intent_id, state, state_at, attempt, carried_out_by, correction)
     VALUES (p_at, p_action, t.scope, t.key, t.payment_id, CASE WHEN t.paid_once OR p_action <> 'hand_back' THEN t.order_id END, t.provider, p_ref,
       t.amount, t.currency, t.version, p_words, p_approval, o ->> 'plan_hash',
       unstuck.number(o ->> 'evidence_id'), unstuck.number(o ->> 'proof_id'), o ->> 'operator', session_user, coalesce(o ->> 'reason', ''),
-      nullif(o ->> 'ticket', ''), p_until, unstuck.number(o ->> 'intent'), CASE p_by WHEN 'service' THEN 'open' ELSE 'finished' END, p_at, t.attempt, p_by)
+      nullif(o ->> 'ticket', ''), p_until, unstuck.number(o ->> 'intent'), CASE p_by WHEN 'service' THEN 'open' ELSE 'finished' END, p_at, t.attempt, p_by,
+      unstuck.correction(o))
     RETURNING id INTO given;
-  IF p_by = 'service' THEN
+  IF p_by = 'service' AND unstuck.correction(o) IS NULL THEN
     PERFORM pg_catalog.pg_notify('unstuck_resume', given::text);
   END IF;
   RETURN given;
@@ -97,6 +98,13 @@ BEGIN
     END
   ) THEN
     RAISE EXCEPTION 'another charge of order % is waiting to be recorded', t.order_id USING ERRCODE = 'unique_violation', TABLE = 'decision';
+  END IF;
+  IF p_action = 'adopt' AND EXISTS (
+    SELECT 1 FROM unstuck.decision d
+    WHERE d.action = 'adopt' AND d.provider_ref = p_ref AND d.provider = t.provider AND d.state IN ('open', 'taken', 'finished')
+      AND (d.scope, d.key) <> (t.scope, t.key) AND (d.payment_id = t.payment_id) IS NOT TRUE
+  ) THEN
+    RAISE EXCEPTION 'charge % was recorded for another operation', p_ref USING ERRCODE = 'unique_violation', TABLE = 'decision';
   END IF;
   IF NOT unstuck.service_writes(t, step) THEN
     why := pg_catalog.format('decision %s is stored and is waiting for your service, until %s',

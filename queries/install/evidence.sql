@@ -401,6 +401,11 @@ AS $body$
 DECLARE
   r record;
 BEGIN
+  IF unstuck.correction(o) IS NOT NULL AND p_action NOT IN ('adopt', 'reverse', 'ask') THEN
+    outcome := 'refused';
+    why := 'Only marking a payment as paid or as reversed can be a correction. Make a new plan.';
+    RETURN;
+  END IF;
   CASE p_action
     WHEN 'note' THEN SELECT s.* INTO r FROM unstuck.step_note(o, CASE WHEN coalesce(pg_catalog.btrim(o ->> 'owner'), '') = '' THEN 'note' ELSE 'claim' END) s;
     WHEN 'hand_over' THEN SELECT s.* INTO r FROM unstuck.step_note(o, 'hand over') s;

@@ -1,5 +1,8 @@
 -- The only functions of this schema that the service's own code may call. The service can listen on
 -- `unstuck_resume`, whose payload is the decision's id.
+--
+-- None of them shows or accepts a correction. A recoverer takes `adopt` to be about an open payment,
+-- and `reverse` to mean that another payment paid the order.
 
 -- The decisions that are waiting to be claimed, oldest first.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_open()
@@ -8,7 +11,8 @@ RETURNS TABLE (id bigint, action text, scope text, key text, attempt bigint, pay
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT w.id, w.action, w.scope, w.key, greatest(w.attempt, 0), w.payment_id, w.order_id, w.provider_ref, w.amount, w.currency, w.words, w.version, w.not_after
-  FROM (SELECT d.*, d AS whole FROM unstuck.decision d WHERE d.state = 'open' AND d.not_after > pg_catalog.clock_timestamp() ORDER BY d.id OFFSET 0) w
+  FROM (SELECT d.*, d AS whole FROM unstuck.decision d
+    WHERE d.state = 'open' AND d.correction IS NULL AND d.not_after > pg_catalog.clock_timestamp() ORDER BY d.id OFFSET 0) w
   WHERE NOT unstuck.service_agrees(w.whole) AND unstuck.decision_obstacle(w.whole) IS NULL
   LIMIT 50
 $body$;
@@ -43,7 +47,7 @@ AS $body$
   SELECT e.id, e.operator, e.provider, least(e.started_at, e.at), e.outcome, e.definitive, e.observed
   FROM unstuck.decision d
   JOIN unstuck.evidence e ON e.scope = d.scope AND e.key = d.key AND e.id >= least(d.proof_id, d.evidence_id)
-  WHERE d.id = p_id
+  WHERE d.id = p_id AND d.correction IS NULL
   ORDER BY e.id DESC
   LIMIT 50
 $body$;
@@ -78,7 +82,7 @@ BEGIN
     why := 'A decision must be claimed in a READ COMMITTED transaction.';
     RETURN;
   END IF;
-  SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id;
+  SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id AND x.correction IS NULL;
   IF NOT FOUND OR coalesce(pg_catalog.btrim(p_worker), '') = '' OR pg_catalog.length(p_worker) > 500 THEN
     why := 'The decision does not exist, or the worker''s name is missing or longer than 500 characters.';
     RETURN;
@@ -148,7 +152,7 @@ BEGIN
   END IF;
   BEGIN
     PERFORM unstuck.lock_log();
-    SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id;
+    SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id AND x.correction IS NULL;
     t := unstuck.service_target(d.scope, d.key, d.payment_id);
     IF d.id IS NULL THEN
       why := 'There is no such decision.';

@@ -40,7 +40,7 @@ BEGIN
     why := pg_catalog.format('Order %s changed after the plan was made. Make a new plan.', t.order_id);
   ELSIF p_action = 'adopt' THEN
     order_write := CASE standing WHEN 'unpaid' THEN 'all' ELSE 'keep_status' END;
-  ELSIF p_action <> 'reverse' AND standing = 'unpaid' AND NOT (s ->> 'order_has_other_payment')::boolean THEN
+  ELSIF (p_action <> 'reverse' OR unstuck.correction(o) IS NOT NULL) AND standing = 'unpaid' AND NOT (s ->> 'order_has_other_payment')::boolean THEN
     order_write := 'all';
   ELSE
     outcome := 'conflict';
@@ -85,9 +85,12 @@ CREATE OR REPLACE FUNCTION unstuck.require_served(t unstuck.target, p_step text,
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  after unstuck.target := unstuck.service_target(t.scope, t.key, NULL);
-  s     jsonb := unstuck.service_standing(t);
-  gap   text;
+  after    unstuck.target := unstuck.service_target(t.scope, t.key, NULL);
+  s        jsonb := unstuck.service_standing(t);
+  -- The record of a failed payment gets a new response when the payment is marked as paid.
+  replaced boolean := p_step = 'adopt' AND t.payment_status = 'failed' AND t.record_state IS NOT NULL;
+  replayed jsonb := CASE WHEN replaced THEN unstuck.service_read_back(t.scope, t.key, p_payment) END;
+  gap      text;
 BEGIN
   IF after.has_payment THEN
     after := unstuck.service_target(t.scope, t.key, p_payment);
@@ -98,9 +101,11 @@ BEGIN
         coalesce(after.record_state, 'missing'), coalesce(after.payment_status, 'missing'))
     WHEN p_step = 'adopt' AND (s ->> 'order_must_be_paid')::boolean AND s ->> 'order_standing' NOT IN ('paid', 'later')
       THEN pg_catalog.format('order %s would not be paid. Make that section set the order''s paid status', t.order_id)
-    WHEN t.record_state = 'open' AND (s ->> 'expires_at')::timestamptz <= pg_catalog.clock_timestamp()
+    WHEN replayed ->> 'record_status' <> 'done' OR (replayed ->> 'response_code')::integer NOT BETWEEN 200 AND 299
+      THEN 'the record would still replay the failure. Make that section set its status and a successful response'
+    WHEN (t.record_state = 'open' OR replaced) AND (s ->> 'expires_at')::timestamptz <= pg_catalog.clock_timestamp()
       THEN 'the record would have expired, so a retry would run again and could charge twice. Make that section renew the column of expires_at'
-    WHEN t.record_state = 'open' AND p_step = 'adopt' AND (s ->> 'lacks_response')::boolean
+    WHEN (t.record_state = 'open' OR replaced) AND p_step = 'adopt' AND (s ->> 'lacks_response')::boolean
       THEN 'the record would have no response to replay. Make that section set its code and its body'
   END;
   IF gap IS NOT NULL THEN

@@ -33,7 +33,7 @@ line AS MATERIALIZED (
     nullif(coalesce(k.provider_key, pay.provider_key), '') AS provider_key,
     greatest(k.created_at, k.locked_at, pay.locked_at, called.last_at, taken.last_at) AS last_attempt_at,
     lease.until AS worker_lease, k.is_open IS TRUE AS has_open_record, pay.step_columns,
-    k.is_done IS TRUE AS is_record_done, CASE WHEN k.is_failed IS NOT TRUE THEN k.expires_at END AS expires_at,
+    k.key IS NOT NULL AS has_record, k.is_done IS TRUE AS is_record_done, CASE WHEN k.is_failed IS NOT TRUE THEN k.expires_at END AS expires_at,
   {record_columns}
   FROM own_key k
   FULL JOIN shown_payment pay ON true
@@ -94,6 +94,8 @@ booked_rows AS MATERIALIZED (
 ),
 {books}
 ,
+{correction_facts}
+,
 carriers AS MATERIALIZED (
   SELECT p.id, p.created_at FROM payments p
   WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
@@ -119,6 +121,13 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'is_record_done', l.is_record_done,
     'books', (
       SELECT jsonb_object_agg(b.id, jsonb_build_object('created_at', b.created_at, 'books', k.facts)) FROM booked_rows b JOIN books k ON k.id = b.id),
+    'final_payment', (
+      SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record) FROM correction_facts f),
+-- if installed, payments.corrected
+    'acknowledged', (
+      SELECT jsonb_agg(a.key) FROM unstuck.action_log a
+      WHERE a.scope = 'finding' AND a.action = 'acknowledge' AND a.entry = 'outcome' AND a.result = 'done' AND a.at > l.created_at),
+-- end
     'is_charge_only_decided', l.provider_ref IS NULL AND i.provider_ref IS NOT NULL,
 -- if current
     'approval_limit', jsonb_build_object('minor', (SELECT v.amount FROM unstuck.approval_limit v WHERE v.currency = upper(l.currency))),

@@ -7,7 +7,7 @@
 -- Allowed transitions: (new) to created; created to pending; pending to succeeded, failed or
 -- unknown; unknown to succeeded or failed. A service without the state `created` starts with
 -- pending or with the outcome. A refund may follow a success, and two statuses that map to the same
--- unfinished state may follow each other.
+-- unfinished state may follow each other. A correction takes a payment out of the state failed.
 -- roles: transitions.from_status
 -- if distributed
 WITH touched AS MATERIALIZED (
@@ -48,6 +48,13 @@ WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
       AND t.from_status IS NOT NULL
 -- end
       AND NOT t.is_renaming
+-- if current, not distributed
+      -- Schemas before version 5 have no column `correction`. The service's clock may be behind the database's.
+      AND CASE WHEN t.from_status = 'failed' THEN NOT EXISTS (
+        SELECT 1 FROM unstuck.decision d
+        WHERE d.scope = p.scope AND d.key = p.key AND d.payment_id = t.payment_id AND to_jsonb(d) ->> 'correction' = 'failed_row'
+          AND d.state <> 'withdrawn' AND t.at > d.at - interval '1 minute') ELSE true END
+-- end
     OR (before.to_status IS NOT NULL AND before.to_status IS DISTINCT FROM t.from_status)
   )
 ORDER BY t.at DESC, t.place DESC

@@ -2,6 +2,7 @@
 
 mod apply;
 mod approve;
+mod candidates;
 mod plan;
 mod plan_files;
 mod progress;

@@ -9,6 +9,7 @@ use crate::support::store::{Ground, Tables};
 
 const VERSION_1: &str = include_str!("../fixtures/install-0.1.sql");
 const VERSION_2: &str = include_str!("../fixtures/install-2.sql");
+const VERSION_4: &str = include_str!("../fixtures/install-4.sql");
 
 const APPLY: [&str; 6] = [
     "install",
@@ -109,6 +110,39 @@ async fn a_retry_that_version_2_stored_is_taken_after_the_upgrade() {
         .await
         .unwrap();
     assert_eq!(waiting, [id]);
+    assert_eq!(
+        take(&mut recoverer, id).await,
+        ("taken".to_owned(), String::new())
+    );
+}
+
+#[tokio::test]
+async fn a_decision_that_version_4_stored_is_no_correction_and_is_taken_after_the_upgrade() {
+    let mut ground = installed_by(VERSION_4).await;
+    ground.limit("settle_s", 0).await;
+    let both = ["unstuck_operator", "unstuck_approver"];
+    let mut asker = Person::new(&mut ground, "kim", &both).await;
+    let mut approver = Person::new(&mut ground, "lee", &["unstuck_approver"]).await;
+    let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
+    let (_, id) = requested_retry(&mut ground, &mut asker, &mut approver).await;
+    let refused = ground.store().connect().await.unwrap().read_only;
+    assert!(refused.is_some_and(|why| why.contains(UPGRADE)));
+    let checked = place(&ground).run(&["check", "--audit", "--json"]);
+    assert!(!checked.output.contains("does not exist"), "{checked:?}");
+    // Plans and approvals hold this hash, so they outlast the upgrade.
+    let mapping = "SELECT unstuck.service_mapping()";
+    let mapping_before = ground.text(mapping).await;
+
+    for _ in 0..2 {
+        let upgraded = place(&ground).run(&APPLY);
+        assert_eq!(upgraded.code, 0, "{upgraded:?}");
+    }
+
+    assert_eq!(ground.text(mapping).await, mapping_before);
+    let verified = place(&ground).run(&["audit", "verify"]);
+    assert_eq!(verified.code, 0, "{verified:?}");
+    let ordinary = "SELECT count(*) FROM unstuck.decision WHERE correction IS NULL";
+    assert_eq!(ground.number(ordinary).await, 1);
     assert_eq!(
         take(&mut recoverer, id).await,
         ("taken".to_owned(), String::new())

@@ -638,6 +638,7 @@ pub fn hostile() -> Snapshot {
 pub fn facts() -> DatabaseServerInfo {
     DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
+        allows_corrections: false,
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use payments::ids::{EvidenceId, PaymentId, ProviderRef, ResumeId};
 use payments::money::Money;
-use payments::recovery::RecoveryStep;
+use payments::recovery::{Correction, RecoveryStep};
 use payments::time::Seconds;
 
 /// An action that an operator can choose from the menu.
@@ -131,6 +131,8 @@ pub enum GuardedChange {
         provider_ref: ProviderRef,
         /// The amount, which is the same in our database and at the provider.
         money: Money,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        correction: Option<Correction>,
     },
     /// Mark the payment as failed, because the provider declined it.
     Fail {
@@ -139,14 +141,16 @@ pub enum GuardedChange {
         provider_ref: ProviderRef,
         reason: String,
     },
-    /// Mark the payment as failed, because its charge was refunded and another payment paid the
-    /// order.
+    /// Mark the payment as failed, because its charge was refunded. Unless this is a correction, another payment paid
+    /// the order.
     Reverse {
         evidence: EvidenceId,
         payment: Option<PaymentId>,
         /// The provider's id of the refunded charge. The id stays stored after the payment is marked as failed.
         provider_ref: ProviderRef,
         money: Money,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        correction: Option<Correction>,
     },
     /// Mark the payment as failed, because nothing was charged and the provider key has expired.
     NotCharged {
@@ -229,12 +233,14 @@ impl GuardedChange {
                 payment,
                 provider_ref,
                 money,
+                ..
             }
             | Self::Reverse {
                 evidence,
                 payment,
                 provider_ref,
                 money,
+                ..
             } => Some(PaymentWithEvidence {
                 payment: payment.as_ref(),
                 money: Some(money),
@@ -286,8 +292,30 @@ impl GuardedChange {
         }
     }
 
+    pub fn correction(&self) -> Option<Correction> {
+        if let Self::Adopt { correction, .. } | Self::Reverse { correction, .. } = self {
+            *correction
+        } else {
+            None
+        }
+    }
+
+    /// Whether the change may be made without approval when no approver responds.
+    pub fn allows_break_glass(&self) -> bool {
+        matches!(
+            self,
+            Self::Adopt {
+                correction: None,
+                ..
+            }
+        )
+    }
+
     pub fn approval_rule(&self) -> ApprovalRule {
         match self {
+            _ if self.correction().is_some() => {
+                ApprovalRule::Always("This corrects a state on which your shop may have acted")
+            }
             Self::LetRetry { .. } => ApprovalRule::Always("This may charge the customer"),
             Self::Reverse { .. } | Self::NotCharged { .. } => {
                 ApprovalRule::Always("This fails a payment that the provider did not decline")
@@ -339,14 +367,18 @@ impl GuardedChange {
                 payment,
                 provider_ref,
                 money,
+                correction,
             }
             | Self::Reverse {
                 evidence: _,
                 payment,
                 provider_ref,
                 money,
+                correction,
             } => {
-                vec![id(payment), provider_ref.to_string(), sum(money)]
+                let mut inputs = vec![id(payment), provider_ref.to_string(), sum(money)];
+                inputs.extend(correction.map(|one| format!("correction {}", one.as_str())));
+                inputs
             }
             Self::Fail {
                 evidence: _,
@@ -394,6 +426,9 @@ pub enum ConfirmationLevel {
     Phrase,
 }
 
+/// The short name of every correction in lists. In a plan it has the name of its action.
+pub const CORRECTION_STEP_NAME: &str = "correct";
+
 /// Returns the menu title and the short name of a recovery step.
 fn step_title_and_short_name(step: &RecoveryStep) -> (&'static str, &'static str) {
     match step {
@@ -401,6 +436,7 @@ fn step_title_and_short_name(step: &RecoveryStep) -> (&'static str, &'static str
         RecoveryStep::FinishAsFailed { .. } => ("mark as failed", "fail"),
         RecoveryStep::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
         RecoveryStep::FinishAsNotCharged => ("mark as not charged", "not charged"),
+        RecoveryStep::Correct { correction, .. } => (correction.title(), CORRECTION_STEP_NAME),
         RecoveryStep::LetRetry => ("let the service retry (may charge)", "retry"),
         RecoveryStep::LookUpFirst { .. } => ("look up first", "lookup"),
         RecoveryStep::Wait { .. } => ("wait", "wait"),
@@ -428,6 +464,7 @@ pub fn recovery_step_label(name: &str) -> &str {
         "reverse" | "reversed" => "mark as reversed",
         "not_charged" | "not charged" => "mark as not charged",
         "hand_back" | "retry" => "let the service retry",
+        CORRECTION_STEP_NAME => "mark as corrected",
         "lookup" => "look up",
         "hand_over" => "escalate",
         "nothing" => "nothing to do",

@@ -15,8 +15,11 @@ use payments::payment::PaymentStatus;
 use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
 use payments::time::{self, Instant, Seconds};
 
+mod correction;
 mod order;
 mod read_back;
+
+pub use correction::CorrectionNotice;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PlanLine {
@@ -27,6 +30,8 @@ pub enum PlanLine {
     },
     /// The result of a new provider look-up is stored in the database.
     EvidenceKept { newest: Option<EvidenceId> },
+    /// The plan is a correction.
+    Correction(CorrectionNotice),
     /// The idempotency record's lease is taken over, which increments its fencing token.
     LeaseTaken { from: Attempt },
     /// The customer is not charged again, because the provider's existing charge is used.
@@ -141,6 +146,16 @@ pub enum PlanEffectVerification {
     NotKnown(String),
 }
 
+/// Returns the notice of a plan that is a correction.
+pub fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice> {
+    lines.iter().find_map(|line| {
+        let PlanLine::Correction(notice) = line else {
+            return None;
+        };
+        Some(notice)
+    })
+}
+
 impl PlanLine {
     /// Returns the text of the line, for the plan and for the result page.
     pub fn description(&self) -> String {
@@ -149,6 +164,7 @@ impl PlanLine {
                 format!("ask {provider} what happened: read only, no charge, no state change")
             }
             Self::EvidenceKept { .. } => "store the response as evidence".to_owned(),
+            Self::Correction(notice) => format!("CORRECTION: {}", notice.description()),
             Self::LeaseTaken { from } => {
                 format!(
                     "take the lease (attempt {} -> {})",

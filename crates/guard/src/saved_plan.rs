@@ -18,16 +18,17 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::StepRefusal;
-use crate::plan_line::PlanLine;
+use crate::plan_line::{PlanLine, planned_correction};
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
+use payments::recovery::Correction;
 use payments::time::{Instant, Now};
 
 pub use completion::VerifiedPlanStepOutcome;
 pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
 pub use file::PlanFileError;
 pub use progress::BulkTaskProgress;
-pub use proposal::{ProposedRecoveryStep, exclude_unbatchable_steps};
+pub use proposal::{ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps};
 pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
 pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};
 pub use summary::{PlanSummary, Subtotal};
@@ -144,6 +145,14 @@ pub struct SavedPlanStep {
     /// The hash of the guarded database functions that were installed when this step was planned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mapping: Option<String>,
+}
+
+impl SavedPlanStep {
+    /// Returns what tells this step from those that write other rows: its name, and the correction that it is.
+    pub fn kind(&self) -> (&str, Option<Correction>) {
+        let notice = planned_correction(&self.promises);
+        (&self.step, notice.map(|notice| notice.correction))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -39,6 +39,9 @@ pub struct DatabaseServerInfo {
     /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmapped_key_stores: Vec<String>,
+    /// Whether `[finish]` turns corrections on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_corrections: bool,
 }
 
 /// The warning that follows the name of a table in [`DatabaseServerInfo::unmapped_key_stores`].

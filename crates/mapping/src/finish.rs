@@ -4,6 +4,7 @@
 //! generated.
 
 mod check;
+mod corrections;
 mod effects;
 mod expression;
 mod fit;
@@ -25,6 +26,7 @@ use payments::terms::NonProductionChargeModes;
 use payments::time::Seconds;
 
 pub(super) use check::validate_resume_writes_config;
+pub(super) use corrections::correction_function_body;
 pub(super) use effects::describe_direct_write_effects;
 pub use expression::{ALLOWED_FUNCTIONS, Expression};
 pub(super) use fit::{fetch_expression_types, sql_checking_constants_fit_columns};
@@ -48,6 +50,8 @@ pub(super) const APP_INSTRUCTION_COLUMNS_ROLE: &str = "step_columns";
 pub struct ResumeWritesConfig {
     pub late_worker: LateWorkerBehaviour,
     pub staging_charges: NonProductionChargeModes,
+    /// Whether the steps of [`payments::recovery::Correction`] are turned on.
+    pub corrections: bool,
     pub steps: BTreeMap<DirectWriteAction, FinishStepWrites>,
     /// The settings for a team whose application marks payments as paid itself. They are used instead of
     /// `[finish.adopt]`.

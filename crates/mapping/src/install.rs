@@ -37,6 +37,8 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ),
 ];
 
+const CORRECTION_FUNCTION: &str = "service_correction";
+
 /// The session settings under which the installed database functions run. The console reads with the same settings,
 /// because a record's version is a hash of its rows as text, and the settings affect that text.
 const FUNCTION_SESSION_SETTINGS: &str = "SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = 'ISO, MDY' \
@@ -104,6 +106,11 @@ impl<'s> GeneratedInstallSql<'s> {
             body: finish::can_write_function_body(schema),
         });
         functions.push(GeneratedFunction {
+            name: CORRECTION_FUNCTION,
+            head: format!("(unstuck.target, text) RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"),
+            body: finish::correction_function_body(schema, &templates),
+        });
+        functions.push(GeneratedFunction {
             name: "service_lock_rows",
             head: format!("(text, text, text) RETURNS void\n{writer}"),
             body: finish::lock_rows_function_body(&for_functions, &templates),
@@ -123,8 +130,10 @@ impl<'s> GeneratedInstallSql<'s> {
             head: reader.clone(),
             body: row_security_check_function_body(schema, &functions),
         });
+        // Plans of earlier releases hold this hash, so it stays the same while corrections are off.
         let bodies: Vec<&str> = functions
             .iter()
+            .filter(|function| function.name != CORRECTION_FUNCTION || schema.allows_corrections())
             .map(|function| function.body.as_str())
             .collect();
         let mark = guard::plan::hash_plan_parts(&bodies).to_string();

@@ -16,7 +16,7 @@ use payments::application::FinishViaApplicationConfig;
 use payments::policy::RuleParameters;
 use payments::rule::RuleMetadata;
 use payments::terms::{
-    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, NonProductionChargeModes,
+    ColumnWriteOnResume, Corrections, IdempotencyRecordWriteOnResume, NonProductionChargeModes,
     OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport, TableMappingVersion,
 };
 use payments::time::Seconds;
@@ -141,6 +141,7 @@ pub struct QueryProfile {
     pub terms: WriteCapabilities,
     pub direct_writes: ServiceRowWriteSupport,
     pub application: Option<FinishViaApplicationConfig>,
+    pub corrections: Corrections,
     /// The version of the table mapping, to which every plan is bound. It is set only if the current version of schema
     /// `unstuck` is installed.
     pub version: Option<TableMappingVersion>,
@@ -200,6 +201,7 @@ impl QueryProfile {
             terms: WriteCapabilities::default(),
             direct_writes: ServiceRowWriteSupport::default(),
             application: None,
+            corrections: Corrections::Off,
             version: None,
             signals_off: BTreeMap::new(),
             replacements: Vec::new(),

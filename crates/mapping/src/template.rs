@@ -239,6 +239,10 @@ impl Schema {
                 );
             }
             "payments.once" => return Ok(()),
+            "payments.corrected" if self.allows_corrections() && !self.is_citus_coordinator() => {
+                return Ok(());
+            }
+            "payments.corrected" => return Err("corrections are off".to_owned()),
             "distributed" if self.is_citus_coordinator() => return Ok(()),
             "distributed" => return Err("this server is not Citus".to_owned()),
             "payments.last" if self.writes_payment_row_last() => return Ok(()),

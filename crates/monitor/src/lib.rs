@@ -8,6 +8,7 @@ pub mod approvals;
 pub mod backlog;
 pub mod cause;
 pub mod combined;
+mod corrections;
 pub mod report;
 pub mod situation;
 pub mod snapshot;

@@ -57,6 +57,7 @@ impl PaymentLookupSummary {
             RecoveryStep::Adopt { .. }
                 | RecoveryStep::FinishAsFailed { .. }
                 | RecoveryStep::FinishAsReversed { .. }
+                | RecoveryStep::Correct { .. }
         );
         Some(Self {
             id: record.id.clone(),

@@ -124,7 +124,11 @@ impl FinishViaAppInstruction {
     pub fn for_recovery_step(detail: &RecordDetail, step: &RecoveryStep) -> Option<Self> {
         match step {
             RecoveryStep::Adopt { charge } => Self::for_recording_charge(detail, charge),
-            RecoveryStep::FinishAsFailed { .. }
+            RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
+                Self::for_recording_charge(detail, charge)
+            }
+            RecoveryStep::Correct { .. }
+            | RecoveryStep::FinishAsFailed { .. }
             | RecoveryStep::FinishAsReversed { .. }
             | RecoveryStep::FinishAsNotCharged => Self::for_failing_payment(detail),
             RecoveryStep::LetRetry

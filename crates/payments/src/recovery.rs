@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 mod absent;
 mod charge_match;
+mod correction;
 mod database;
 mod found;
 mod not_found;
@@ -23,6 +24,7 @@ use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
 pub use charge_match::is_fully_refunded;
+pub use correction::Correction;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 pub use overdue::explain_unprovable_charge_absence;
 
@@ -63,6 +65,19 @@ pub enum RecoveryStep {
     /// Mark the payment as not charged and keep the proof: there is no charge, and the provider key
     /// has expired.
     FinishAsNotCharged,
+    /// Correct the payment or its order with this charge. No new charge is made.
+    Correct {
+        correction: Correction,
+        charge: ObservedCharge,
+    },
+}
+
+impl RecoveryStep {
+    /// Whether the step records a charge as the payment of its order.
+    pub fn marks_paid(&self) -> bool {
+        matches!(self, Self::Adopt { .. })
+            || matches!(self, Self::Correct { correction, .. } if correction.marks_paid())
+    }
 }
 
 /// A refusal, with its reason and what to do instead. Nothing was sent.
@@ -87,6 +102,8 @@ impl StepRefusal {
 pub struct Decision {
     pub row: u8,
     pub step: RecoveryStep,
+    /// The correction that the step would be if corrections were turned on. The step is then a refusal.
+    pub withheld: Option<Correction>,
 }
 
 impl Decision {
@@ -98,7 +115,11 @@ impl Decision {
             Self::RECOVERY_TABLE_ROWS.contains(&row),
             "row {row} is not in the table"
         );
-        Self { row, step }
+        Self {
+            row,
+            step,
+            withheld: None,
+        }
     }
 
     fn refuse(row: u8, why: impl Into<String>, way_out: impl Into<String>) -> Self {
@@ -267,6 +288,7 @@ impl<'a> RecoveryInputs<'a> {
                 | RecoveryStep::FinishAsFailed { .. }
                 | RecoveryStep::FinishAsReversed { .. }
                 | RecoveryStep::FinishAsNotCharged
+                | RecoveryStep::Correct { .. }
         );
         match self.detail.latest_time_worker_may_overwrite() {
             Some(gone) if ends && self.now <= gone => {

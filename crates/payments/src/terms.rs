@@ -4,6 +4,7 @@
 //! The defaults describe a service with a record, an attempt counter and a payment row that is
 //! written first.
 
+mod corrections;
 mod order_effect;
 mod rows;
 
@@ -13,6 +14,7 @@ use super::application::{ApplicationInstructionValues, FinishViaApplicationConfi
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
 
+pub use corrections::{CorrectionTerms, Corrections, FinalPaymentFacts};
 pub use order_effect::ResumeEffectOnOrder;
 pub use rows::{
     DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentBooks,
@@ -37,6 +39,8 @@ pub struct PaymentMappingDetails {
         skip_serializing_if = "NonProductionChargeModes::allows_only_test_charges"
     )]
     pub staging_charges: NonProductionChargeModes,
+    #[serde(default, skip_serializing_if = "Corrections::is_off")]
+    pub corrections: Corrections,
     /// The other payment operations whose provider idempotency key was found on a charge that seemed to belong to this
     /// operation.
     pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
@@ -237,6 +241,7 @@ impl Default for PaymentMappingDetails {
             payment_row: PaymentRowInsertTiming::default(),
             worker_life: None,
             staging_charges: NonProductionChargeModes::Test,
+            corrections: Corrections::Off,
             key_owners: Vec::new(),
             application: None,
             step_facts: ApplicationInstructionValues::default(),

@@ -279,6 +279,7 @@ fn rehearsal_verdict_for_charge(
         | RecoveryStep::FinishAsFailed { .. }
         | RecoveryStep::FinishAsReversed { .. }
         | RecoveryStep::FinishAsNotCharged
+        | RecoveryStep::Correct { .. }
         | RecoveryStep::LetRetry
         | RecoveryStep::NothingToDo => {
             RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused(format!(

@@ -196,6 +196,7 @@ pub(super) async fn inspect_database_quickly(
         read_only: Some(not_yet.to_owned()),
         closed: BTreeMap::new(),
         unmapped_key_stores: Vec::new(),
+        allows_corrections: !profile.corrections.is_off(),
     };
     Ok(DatabaseInspection {
         profile,

@@ -99,6 +99,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "migrations/3_structure",
             "target",
             "migrations/4_functions",
+            "migrations/5_corrections",
             "log",
             "evidence",
             "actions",
@@ -110,6 +111,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
         generated.create_functions_sql(),
         fixed(&[
             "writing",
+            "corrections",
             "holds",
             "decisions",
             "command",

@@ -91,6 +91,27 @@ fn read_application_instruction_values(
 }
 
 impl IdempotencyRecordRow {
+    /// Returns what `[finish.adopt]` writes. For a failed payment that is a correction, which writes its final rows again.
+    fn rows_written_when_marked_paid(&self, effects: ResumeFunctionWrites) -> RowWritesOnResume {
+        let writes = self.rows_written_by_recovery_step(effects);
+        if self.detail.record.payment_status != Some(PaymentStatus::Failed) {
+            return writes;
+        }
+        let facts = self.rows.final_payment.as_ref();
+        let has_record = facts.is_some_and(|facts| facts.has_record);
+        let is_written = |relation: Relation| relation == Relation::Payments || has_record;
+        RowWritesOnResume {
+            raises_attempt: effects.attempt_on.is_some_and(is_written),
+            payment: PaymentRowWriteOnResume::Update,
+            record: if has_record {
+                effects.record
+            } else {
+                IdempotencyRecordWriteOnResume::None
+            },
+            ..writes
+        }
+    }
+
     /// Whether this payment operation has a row in the mapped table `relation` that a recovery step would write.
     fn has_row_that_resume_would_write(&self, relation: Relation) -> bool {
         if relation == Relation::Payments {
@@ -146,14 +167,15 @@ impl IdempotencyRecordRow {
     fn into_record_detail(self, profile: &QueryProfile) -> RecordDetail {
         let terms = &profile.terms;
         let has_row = |relation: Relation| self.has_row_that_resume_would_write(relation);
-        let finisher = |effects: Option<ResumeFunctionWrites>| {
-            effects.map_or(ResumeExecutor::Service, |effects| {
-                ResumeExecutor::Function(self.rows_written_by_recovery_step(effects))
-            })
-        };
+        let adopt = terms
+            .adopt
+            .map(|effects| self.rows_written_when_marked_paid(effects));
+        let fail = terms
+            .fail
+            .map(|effects| self.rows_written_by_recovery_step(effects));
         let terms = PaymentMappingDetails {
-            adopt: finisher(terms.adopt),
-            fail: finisher(terms.fail),
+            adopt: adopt.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
+            fail: fail.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
             direct_writes: profile.direct_writes.clone(),
             hold: if terms.hold.is_some_and(has_row) {
                 OperatorHoldKind::Lease
@@ -166,6 +188,7 @@ impl IdempotencyRecordRow {
             payment_row: terms.payment_row,
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
+            corrections: profile.corrections.clone(),
             key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),
             step_facts: self.step_facts,

@@ -7,7 +7,7 @@ use monitor::store_error::StoreError;
 
 /// The version of schema `unstuck` that this program installs. Each earlier one has a migration in
 /// `queries/install/migrations`.
-pub const CURRENT_SCHEMA_VERSION: i32 = 4;
+pub const CURRENT_SCHEMA_VERSION: i32 = 5;
 
 /// The SQL that detects an installation of schema `unstuck` from the system catalogue, because a database user may have
 /// no privilege in that schema. Versions 1 and 2 of the schema stored no version number.
@@ -71,7 +71,7 @@ pub(crate) async fn read_schema_version(
         } if number > CURRENT_SCHEMA_VERSION => {
             (SchemaVersion::Newer(number), SchemaInstallLevel::Current)
         }
-        // Version 4 changed only functions, so every query can read version 3.
+        // No query needs what versions 4 and 5 have added, so every query can read version 3.
         UnstuckSchemaPresence {
             has_number: true, ..
         } if number < CURRENT_SCHEMA_VERSION => {

@@ -415,6 +415,7 @@ fn support_action_for_recovery_step(
         RecoveryStep::Adopt { .. }
         | RecoveryStep::FinishAsFailed { .. }
         | RecoveryStep::FinishAsReversed { .. }
+        | RecoveryStep::Correct { .. }
         | RecoveryStep::LetRetry
         | RecoveryStep::FinishAsNotCharged => (Some(SupportNextStep::Resume), None, None),
     }

@@ -28,6 +28,10 @@ CROSS JOIN LATERAL (
       ELSE coalesce(k.response_code, 400) NOT BETWEEN 200 AND 299
     END
     AND (d.action <> 'adopt' OR coalesce(pay.provider_ref, k.provider_ref, d.provider_ref) = d.provider_ref)
+-- if payments.corrected
+    -- The record of a payment that had failed must not replay that failure.
+    AND (d.action <> 'adopt' OR k.key IS NULL OR (k.is_done AND coalesce(k.response_code, 200) BETWEEN 200 AND 299))
+-- end
 -- if orders.paid
     AND (d.action <> 'adopt' OR NOT EXISTS (
       SELECT 1

@@ -24,6 +24,7 @@ const PRODUCTION_CONFIG: &str = "[environments.prod]\nkind = \"production\"\n";
 fn healthy_server_facts() -> DatabaseServerInfo {
     DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
+        allows_corrections: false,
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),

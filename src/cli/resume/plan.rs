@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::ResumeArgs;
+use super::candidates::CorrectionCandidates;
 use super::plan_files::PlanFiles;
 use super::report::{self, PaidStateByRecord, PlanSaveOutcome};
 use super::{progress, watch};
@@ -21,6 +22,7 @@ use guard::server::unmapped_key_table_warning;
 use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
+use payments::terms::Corrections;
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 use triage::search_term::SearchTerm;
@@ -51,7 +53,7 @@ pub async fn run(
                 .plan_single_record(RecordId::new(scope, key), args.order.as_ref())
                 .await?,
         ],
-        None => planner.plan_whole_backlog(out).await?,
+        None => planner.plan_whole_backlog(settings, variable, out).await?,
     };
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         planner.gaps.push(warning.to_string());
@@ -115,6 +117,13 @@ pub async fn run(
     }
 }
 
+async fn look_up_all(planning: &mut PlanningJob<'_>, count: usize, out: &mut Out<'_>) {
+    let mut advance = progress::start_progress_bar("Looking up", count, out);
+    while let Some(batch) = Box::pin(planning.next_batch()).await {
+        advance(batch.len(), out);
+    }
+}
+
 /// Returns the ids of the idempotency records whose charge the application has yet to record.
 fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&RecordId> {
     let awaited = proposals.iter().filter(|proposal| proposal.awaits_payment);
@@ -127,7 +136,12 @@ fn save_plan(
     variable: EnvVarReader<'_>,
 ) -> Result<PlanSaveOutcome, Failure> {
     if proposals.iter().all(|proposal| proposal.planned.is_none()) {
-        return Ok(PlanSaveOutcome::Nothing);
+        let is_withheld = |one: &ProposedRecoveryStep| one.withheld.and(one.correction).is_some();
+        return Ok(if proposals.iter().any(is_withheld) {
+            PlanSaveOutcome::Impossible(Corrections::TURNED_OFF.to_owned())
+        } else {
+            PlanSaveOutcome::Nothing
+        });
     }
     if let Some(why) = session.resume_unavailable_reason() {
         return Ok(PlanSaveOutcome::Impossible(why.clone()));
@@ -238,13 +252,23 @@ impl ResumePlanner<'_> {
 
     async fn plan_whole_backlog(
         &mut self,
+        settings: &Settings,
+        variable: EnvVarReader<'_>,
         out: &mut Out<'_>,
     ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
         let ids = self.backlog_record_ids().await?;
         let mut planning = PlanningJob::new(self.session, &ids, self.keeping);
-        let mut advance = progress::start_progress_bar("Looking up", ids.len(), out);
-        while let Some(batch) = Box::pin(planning.next_batch()).await {
-            advance(batch.len(), out);
+        look_up_all(&mut planning, ids.len(), out).await;
+        let mut finished = Vec::new();
+        if self.session.server.allows_corrections && !planning.has_ordinary_steps() {
+            let mut candidates = Box::pin(CorrectionCandidates::find(settings, variable)).await?;
+            for id in &ids {
+                candidates.ids.remove(id);
+            }
+            self.gaps.extend(candidates.gap);
+            finished.extend(candidates.ids);
+            planning = planning.followed_by(&finished);
+            look_up_all(&mut planning, finished.len(), out).await;
         }
         let (proposals, gaps) = planning.into_proposals();
         self.gaps.extend(gaps);

@@ -65,6 +65,7 @@ pub fn plan_json(
             "scope": record.id.scope,
             "key": record.id.key,
             "step": proposal.step,
+            "correction": proposal.correction,
             "planned": id.is_some() && proposal.planned.is_some(),
             "needs_approval": proposal.approval != ApprovalRequirement::No,
             "payment": record.payment,
@@ -194,6 +195,7 @@ pub fn print_plan(
             out.print_line(&format!("Plan {id} for {}:", settings.environment_name()));
             print_totals(&summary.planned, out);
             if is_large {
+                print_corrections(&summary.corrections, out);
                 if let Some(command) = &summary.command {
                     out.print_line(&format!(
                         "Your command runs for each payment, starting with: {command}"
@@ -223,6 +225,15 @@ fn print_totals(subtotals: &[Subtotal], out: &mut Out<'_>) {
     }
 }
 
+fn print_corrections(corrections: &[String], out: &mut Out<'_>) {
+    if !corrections.is_empty() {
+        out.print_line("Corrections:");
+    }
+    for correction in corrections {
+        print_indented(correction, out);
+    }
+}
+
 fn print_payments_left_out_of_plan(summary: &PlanSummary, out: &mut Out<'_>) {
     if !summary.exceptions.is_empty() {
         out.print_line("Not part of the plan:");
@@ -247,6 +258,7 @@ pub fn print_approval_review(review: &ApprovalReview, out: &mut Out<'_>) {
         out.print_line("Waiting for approval:");
         print_totals(&review.subtotals(), out);
     }
+    print_corrections(&review.corrections(), out);
     if let Some(command) = review.first_planned_command() {
         out.print_line(&format!(
             "A command runs for each payment, starting with: {command}"

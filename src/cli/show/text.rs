@@ -338,6 +338,13 @@ pub fn describe_next_step(step: &RecoveryStep) -> String {
         RecoveryStep::FinishAsReversed { charge } => {
             format!("{title}: {} was refunded.", charge.provider_ref)
         }
+        RecoveryStep::Correct { charge, .. } => {
+            format!(
+                "{title}: {} {}. Needs approval.",
+                charge.provider_ref,
+                charge.money()
+            )
+        }
         RecoveryStep::LetRetry => {
             format!(
                 "{title}: the service may charge the customer, using the same provider key. \

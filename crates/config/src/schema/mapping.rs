@@ -108,7 +108,14 @@ fn resume_section_keys() -> Vec<TomlKeySpec> {
              long.",
         ),
         describe_key("staging_charges", ValueType::string_enum(&["test", "test_or_live"]), "The charges that can finish a payment outside production. Allow live ones only for a copy of the production database.").with_default("test"),
-describe_key(
+        describe_key(
+            "corrections",
+            ValueType::Boolean,
+            "Turns on the steps that correct a failed or refunded payment, or pay the waiting \
+             order of a paid one. Each needs an approver.",
+        )
+        .with_default_description("`false`"),
+        describe_key(
             "event",
             Text,
             "The type of the provider's event that makes your application record a payment. \
@@ -147,8 +154,7 @@ describe_key(
         describe_key(
             "fail",
             Step(resume_step_toml_keys()),
-            "The writes for a charge that was declined, was refunded as the order's second \
-             charge, or is proven not to exist.",
+            "The writes for a charge that was declined, was refunded in full, or is proven not to exist.",
         )
         .with_default_description("the decision waits for your service"),
         describe_key(
@@ -186,7 +192,7 @@ fn resume_step_toml_keys() -> Vec<TomlKeySpec> {
             "insert",
             ValueType::map_with_user_keys("TABLE", Rows),
             "Rows to insert, by the name of their table. The key `\"@from\"` limits a row \
-             to payments in some of the states `created`, `open` and `unknown`.",
+             to payments in some of the states `created`, `open`, `unknown` and `failed`.",
         ),
     ]
 }

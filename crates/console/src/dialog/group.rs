@@ -193,9 +193,10 @@ impl BulkPlanDialog {
             (Command::Ticket(SupportCaseCommand::Export), _) => DialogToOpen::Report.into(),
             (Command::Guard(PlanDialogCommand::Again), _) => match &self.job {
                 BulkDialogPurpose::Finish { ids, .. } => {
-                    let open = ids
-                        .iter()
-                        .filter(|id| world.latest_poll.find_listed_record(id).is_some());
+                    let finished = world.finished_correction_candidates();
+                    let open = ids.iter().filter(|id| {
+                        world.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
+                    });
                     DialogToOpen::Group(open.cloned().collect()).into()
                 }
                 BulkDialogPurpose::Decide { id, .. } => {

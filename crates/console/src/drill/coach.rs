@@ -156,6 +156,7 @@ fn hint_for_open_payment(world: &ConsoleData, id: &RecordId, now: Now) -> String
         }
         Some(
             RecoveryStep::LetRetry
+            | RecoveryStep::Correct { .. }
             | RecoveryStep::FinishAsNotCharged
             | RecoveryStep::FinishAsReversed { .. },
         ) => "This step needs an approver. Press a, then r, to ask for one.",

@@ -1,6 +1,7 @@
 //! What the console knows about each open payment: its state, its name, and whether it needs a person.
 
 use super::ConsoleData;
+use guard::action::CORRECTION_STEP_NAME;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::Signal;
@@ -122,12 +123,37 @@ impl ConsoleData {
     }
 
     /// Returns the payments for one bulk resume plan: all stuck ones, and the declined ones that can be marked as
-    /// failed.
+    /// failed. When none of them has an ordinary step, the finished payments that may need a correction follow.
     pub fn ids_for_bulk_resume(&self) -> Vec<RecordId> {
         let mut declined = self.risk_free_open_payments();
         declined.retain(|record| self.is_bulk_resumable(record));
-        let all = self.unresolved_records().into_iter().chain(declined);
-        all.map(|record| record.id.clone()).collect()
+        let open = [self.unresolved_records(), declined].concat();
+        let has_ordinary_step = |record: &&Record| {
+            self.payment_state_and_recovery_step(record)
+                .is_some_and(|one| one.is_finishable && one.next != CORRECTION_STEP_NAME)
+        };
+        let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
+        if !open.iter().any(has_ordinary_step) {
+            ids.extend(self.finished_correction_candidates());
+        }
+        ids
+    }
+
+    /// Returns the finished payments that may need a correction and that nobody is handling, if corrections are on.
+    pub fn finished_correction_candidates(&self) -> Vec<RecordId> {
+        let is_on = self
+            .facts
+            .as_ref()
+            .is_some_and(|server| server.allows_corrections);
+        let snapshot = self.snapshot().filter(|_| is_on);
+        let candidates = snapshot
+            .into_iter()
+            .flat_map(|all| all.correction_candidates());
+        candidates
+            .filter(|id| {
+                self.latest_poll.find_listed_record(id).is_none() && !self.is_escalated(id)
+            })
+            .collect()
     }
 
     pub fn is_bulk_resumable(&self, record: &Record) -> bool {

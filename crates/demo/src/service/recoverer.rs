@@ -55,13 +55,13 @@ impl RecoveryWorkerAction {
                 Some(Self::Fail(charge.clone(), reason.clone()))
             }
             RecoveryStep::LetRetry => Some(Self::Charge),
-            // The last two steps finish a payment without a charge, and need an operator and an
-            // approver.
+            // The last three steps need an operator and an approver.
             RecoveryStep::Refuse(_)
             | RecoveryStep::NothingToDo
             | RecoveryStep::LookUpFirst { .. }
             | RecoveryStep::Wait { .. }
             | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::Correct { .. }
             | RecoveryStep::FinishAsNotCharged => None,
         }
     }
@@ -179,6 +179,7 @@ impl RecoveryWorker {
             RecoveryStep::Wait { look_again, .. } => Some(*look_again),
             RecoveryStep::Refuse(_)
             | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::Correct { .. }
             | RecoveryStep::FinishAsNotCharged => {
                 Some(REFUSED_RECOVERY_RECHECK_DELAY.after(self.flow.records.now().await?))
             }
@@ -279,6 +280,7 @@ fn explain_skipped_recovery(decision: &Decision) -> String {
             "The charge was refunded and another payment paid the order. Marking this \
              payment as reversed needs an operator and an approver."
         }
+        RecoveryStep::Correct { .. } => "A correction needs an operator and an approver.",
         RecoveryStep::FinishAsNotCharged => {
             "Nothing was charged, and the idempotency key has expired at the provider. \
              Marking this payment as not charged needs an operator and an approver."

@@ -18,6 +18,7 @@ use guard::saved_plan::{
 };
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, RecordId};
+use payments::recovery::Correction;
 use store::contradictions::ContradictedChange;
 
 use super::canary::{
@@ -60,7 +61,7 @@ pub struct ApplyPlanJob<'a> {
     applied: BTreeSet<PlanHash>,
     /// The kinds of resume step, such as `adopt`, whose first change in this run (the canary) has been verified. Each
     /// kind is tracked separately, because it writes different rows.
-    verified: BTreeSet<&'a str>,
+    verified: BTreeSet<(&'a str, Option<Correction>)>,
     /// The reason why this run of the resume plan has stopped.
     halted: Option<&'static str>,
     /// The changes of earlier runs whose result contradicted their resume plan, as recorded in the audit log.
@@ -346,7 +347,7 @@ impl<'a> ApplyPlanJob<'a> {
             let is_plain = planned_external_command(&slot.step.promises).is_none();
             match self.halted {
                 Some(_) => break,
-                None if is_plain && self.verified.contains(slot.step.step.as_str()) => {
+                None if is_plain && self.verified.contains(&slot.step.kind()) => {
                     slots.push(slot);
                     together.push(armed);
                 }
@@ -410,7 +411,7 @@ impl<'a> ApplyPlanJob<'a> {
         if result.status.stops_plan_execution() {
             self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
         } else if result.status != PlanStepStatus::Skipped {
-            self.verified.insert(&step.step);
+            self.verified.insert(step.kind());
         }
     }
 

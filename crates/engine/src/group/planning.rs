@@ -1,6 +1,6 @@
 //! Looks up a group of payments and proposes a step for each. No payment is changed.
 
-use guard::saved_plan::{ProposedRecoveryStep, exclude_unbatchable_steps};
+use guard::saved_plan::{ProposedRecoveryStep, select_bulk_steps};
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 
@@ -44,6 +44,22 @@ impl<'a> PlanningJob<'a> {
     #[must_use]
     pub fn with_batch_size(self, at_once: usize) -> Self {
         Self { at_once, ..self }
+    }
+
+    /// Whether the payments that were looked up so far give a plan whose steps are no corrections.
+    pub fn has_ordinary_steps(&self) -> bool {
+        let mut selected = select_bulk_steps(self.proposals.clone()).into_iter();
+        selected.any(|one| one.planned.is_some() && one.correction.is_none())
+    }
+
+    /// Goes on with more payments, after all earlier ones were looked up.
+    #[must_use]
+    pub fn followed_by(self, ids: &'a [RecordId]) -> Self {
+        Self {
+            ids,
+            done: 0,
+            ..self
+        }
     }
 
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
@@ -100,13 +116,16 @@ impl<'a> PlanningJob<'a> {
     pub fn into_proposed_step_for_one_payment(
         mut self,
     ) -> (Option<ProposedRecoveryStep>, Vec<String>) {
-        (self.proposals.pop(), self.gaps)
+        let proposal = self.proposals.pop();
+        (
+            proposal.map(ProposedRecoveryStep::showing_withheld_correction),
+            self.gaps,
+        )
     }
 
     /// Returns the proposed resume steps, and a message for each payment that could not be read or looked up. Only the
     /// steps that cannot cause a charge are included in the plan.
-    pub fn into_proposals(mut self) -> (Vec<ProposedRecoveryStep>, Vec<String>) {
-        exclude_unbatchable_steps(&mut self.proposals);
-        (self.proposals, self.gaps)
+    pub fn into_proposals(self) -> (Vec<ProposedRecoveryStep>, Vec<String>) {
+        (select_bulk_steps(self.proposals), self.gaps)
     }
 }

@@ -11,7 +11,7 @@ use crate::plan::{
     plan_hash_part_for_external_command, plan_lines_for_uncharged_payment,
     plan_lines_to_record_charge,
 };
-use crate::plan_line::PlanLine;
+use crate::plan_line::{CorrectionNotice, PlanLine};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use payments::terms::PaymentMappingDetails;
@@ -51,6 +51,7 @@ impl StoredPlan {
             && order_id_hash_input(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
  // Where the rows have no amount, the request has that of the charge.
  && (record.money == request.money || (record.money.is_none() && self.change.charge_id().is_some()))
+            && self.expect.correction == self.change.correction()
             && self.binds_table_mapping_and_order()
             && self.is_shown_command_the_hashed_one()
             && self.description_matches_planned_change(terms)
@@ -99,6 +100,15 @@ impl StoredPlan {
         let promises = match (&self.change, self.promises.as_slice()) {
             (GuardedChange::Adopt { .. }, [before @ .., PlanLine::RunCommand { .. }]) => before,
             (_, all) => all,
+        };
+        let promises = match (self.change.correction(), promises) {
+            (None, all) => all,
+            (Some(correction), [PlanLine::Correction(shown), rest @ ..])
+                if *shown == CorrectionNotice::new(correction, terms) =>
+            {
+                rest
+            }
+            (Some(_), _) => return false,
         };
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
             let names = |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);

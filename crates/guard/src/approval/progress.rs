@@ -1,6 +1,5 @@
 //! The approval status of an operator's own plan, and descriptions of a request.
 
-use super::super::action::GuardedChange;
 use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
 use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordWithHistory;
@@ -77,13 +76,18 @@ impl Plan {
         waits: &ApprovalRequest,
         at: Instant,
     ) -> Result<(), StepRefusal> {
-        let GuardedChange::Adopt { .. } = self.planned_change() else {
-            return Err(StepRefusal::new(
+        if !self.planned_change().allows_break_glass() {
+            let why = if self.planned_change().correction().is_some() {
+                "A correction cannot skip approval."
+            } else {
                 "This step cannot skip approval. Break-glass can only mark a payment as paid \
-                 with an existing charge.",
+                 with an existing charge."
+            };
+            return Err(StepRefusal::new(
+                why,
                 "Wait for the approver, or escalate the record.",
             ));
-        };
+        }
         match waits.break_glass_from {
             Some(from) if at >= from => Ok(()),
             Some(from) => Err(StepRefusal::new(

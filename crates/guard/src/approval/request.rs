@@ -61,6 +61,12 @@ pub fn approval_needed(
         ApprovalRule::ByRisk if uses_possibly_refunded_charge(change, facts) => {
             always("The provider cannot show whether this charge was refunded")
         }
+        ApprovalRule::Always(why) if uses_possibly_refunded_charge(change, facts) => {
+            ApprovalRequirement::Yes(format!(
+                "{why}, so it always needs approval. The provider cannot show whether this \
+                 charge was refunded, so the approver also has to check that."
+            ))
+        }
         ApprovalRule::Always(why) => always(why),
         ApprovalRule::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
             always("This payment has a disputed look-up")

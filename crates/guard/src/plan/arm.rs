@@ -140,7 +140,7 @@ impl Plan {
         }
         let opens = request
             .break_glass_from
-            .filter(|_| matches!(self.change, GuardedChange::Adopt { .. }));
+            .filter(|_| self.change.allows_break_glass());
         match opens {
             Some(opens) if facts.at >= opens && !input.incident.trim().is_empty() => {
                 Ok(Some(request))

@@ -188,6 +188,7 @@ impl Plan {
                 .clone()
                 .filter(|_| claim.payment.is_none()),
             order_version: expected_order_version(&self.promises).cloned(),
+            correction: self.change.correction(),
             provider_ref: self.change.charge_id().cloned(),
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),

@@ -2,7 +2,7 @@
 
 use super::super::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
 use super::super::approval::request::approval_needed;
-use super::super::plan_line::PlanLine;
+use super::super::plan_line::{CorrectionNotice, PlanLine};
 use super::super::record_facts::RecordWithHistory;
 use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::{
@@ -18,7 +18,7 @@ use payments::ids::{EvidenceId, Holder};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::{self, Decision, RecoveryStep};
+use payments::recovery::{self, Correction, Decision, RecoveryStep};
 use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
 use payments::time::{self, Instant, Now};
 
@@ -292,7 +292,10 @@ fn plan_resume(
     };
     // Builds the lines that finish the payment with a charge. `what` is shown before the charge's
     // id.
-    let ends = |charge: &ObservedCharge, what: &str, status: PaymentStatus| {
+    let ends = |charge: &ObservedCharge,
+                what: &str,
+                status: PaymentStatus,
+                correction: Option<Correction>| {
         let (evidence, asked_at) = require_look_up_by_this_operator(record_facts, context)?;
         let reported = format!(
             "look-up at {} found {what}",
@@ -302,17 +305,65 @@ fn plan_resume(
             provider_ref: charge.provider_ref.clone(),
             reported,
         };
-        Ok::<_, StepRefusal>((
-            evidence,
-            payment()?,
-            plan_lines_to_record_charge(
-                record,
-                terms,
-                found,
-                status,
-                &charge.provider_ref,
-                record_facts.newest_resume_request_id(),
-            ),
+        let notice = correction.map(|one| PlanLine::Correction(CorrectionNotice::new(one, terms)));
+        let mut lines = Vec::from_iter(notice);
+        lines.extend(plan_lines_to_record_charge(
+            record,
+            terms,
+            found,
+            status,
+            &charge.provider_ref,
+            record_facts.newest_resume_request_id(),
+        ));
+        Ok::<_, StepRefusal>((evidence, payment()?, lines))
+    };
+    let adopt = |charge: ObservedCharge, correction| {
+        let money = charge.money();
+        let what = format!("{} {money} as", charge.class.display_label());
+        let (evidence, payment, mut promises) =
+            ends(&charge, &what, PaymentStatus::Succeeded, correction)?;
+        let instruction =
+            FinishViaAppInstruction::for_recording_charge(&record_facts.detail, &charge);
+        if let Some(step) = instruction
+            .as_ref()
+            .filter(|step| step.not_runnable.is_some())
+        {
+            return Err(StepRefusal::new(
+                step.text_including_command(),
+                "Record the payment in your application, or correct the command.",
+            ));
+        }
+        if let Some(command) = instruction.and_then(|instruction| instruction.command) {
+            let newest = record_facts.newest_resume_request_id();
+            promises.push(PlanLine::RunCommand { command, newest });
+        }
+        Ok((
+            GuardedChange::Adopt {
+                evidence,
+                payment,
+                provider_ref: charge.provider_ref,
+                money,
+                correction,
+            },
+            promises,
+        ))
+    };
+    let reverse = |charge: ObservedCharge, correction| {
+        let (evidence, payment, promises) = ends(
+            &charge,
+            "a full refund of",
+            PaymentStatus::Failed,
+            correction,
+        )?;
+        Ok((
+            GuardedChange::Reverse {
+                evidence,
+                payment,
+                money: record.money.clone().unwrap_or_else(|| charge.money()),
+                provider_ref: charge.provider_ref,
+                correction,
+            },
+            promises,
         ))
     };
     // The database rejects the wrong mode whatever the policy says, so refuse before the operator
@@ -331,6 +382,7 @@ fn plan_resume(
         RecoveryStep::Adopt { charge }
         | RecoveryStep::FinishAsFailed { charge, .. }
         | RecoveryStep::FinishAsReversed { charge }
+        | RecoveryStep::Correct { charge, .. }
             if other_mode.is_some() && charge.mode == other_mode =>
         {
             let why = format!(
@@ -343,57 +395,21 @@ fn plan_resume(
                  the API key and `kind`. For a copy of production, see staging_charges in [finish].",
             ))
         }
-        RecoveryStep::Adopt { charge } => {
-            let money = charge.money();
-            let what = format!("{} {money} as", charge.class.display_label());
-            let (evidence, payment, mut promises) = ends(&charge, &what, PaymentStatus::Succeeded)?;
-            let instruction =
-                FinishViaAppInstruction::for_recording_charge(&record_facts.detail, &charge);
-            if let Some(step) = instruction
-                .as_ref()
-                .filter(|step| step.not_runnable.is_some())
-            {
-                return Err(StepRefusal::new(
-                    step.text_including_command(),
-                    "Record the payment in your application, or correct the command.",
-                ));
-            }
-            if let Some(command) = instruction.and_then(|instruction| instruction.command) {
-                let newest = record_facts.newest_resume_request_id();
-                promises.push(PlanLine::RunCommand { command, newest });
-            }
-            Ok((
-                GuardedChange::Adopt {
-                    evidence,
-                    payment,
-                    provider_ref: charge.provider_ref,
-                    money,
-                },
-                promises,
-            ))
+        RecoveryStep::Adopt { charge } => adopt(charge, None),
+        RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
+            adopt(charge, Some(correction))
         }
+        RecoveryStep::FinishAsReversed { charge } => reverse(charge, None),
+        RecoveryStep::Correct { correction, charge } => reverse(charge, Some(correction)),
         RecoveryStep::FinishAsFailed { charge, reason } => {
             let what = format!("a final failure ({}) of", charge.raw);
-            let (evidence, payment, promises) = ends(&charge, &what, PaymentStatus::Failed)?;
+            let (evidence, payment, promises) = ends(&charge, &what, PaymentStatus::Failed, None)?;
             Ok((
                 GuardedChange::Fail {
                     evidence,
                     payment,
                     provider_ref: charge.provider_ref,
                     reason,
-                },
-                promises,
-            ))
-        }
-        RecoveryStep::FinishAsReversed { charge } => {
-            let (evidence, payment, promises) =
-                ends(&charge, "a full refund of", PaymentStatus::Failed)?;
-            Ok((
-                GuardedChange::Reverse {
-                    evidence,
-                    payment,
-                    money: record.money.clone().unwrap_or_else(|| charge.money()),
-                    provider_ref: charge.provider_ref,
                 },
                 promises,
             ))

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
+use payments::recovery::Correction;
 
 /// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,4 +32,7 @@ pub struct ExpectedPaymentValues {
     /// The row version that the order must still have, if the change updates the order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_version: Option<Version>,
+    /// The correction that the change is. The database then makes its checks too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub correction: Option<Correction>,
 }

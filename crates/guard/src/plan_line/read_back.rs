@@ -53,6 +53,7 @@ impl PlanLine {
                     }
                 }
             }
+            Self::Correction(notice) => notice.verify(after),
             Self::LeaseTaken { from } => match record.attempt {
                 Some(now) if now > *from => {
                     PlanEffectVerification::Yes(format!("attempt {}", now.0))

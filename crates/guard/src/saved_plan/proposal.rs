@@ -14,7 +14,7 @@ use payments::evidence::Evidence;
 use payments::ids::{EvidenceId, OrderId, ProviderRef};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::RecoveryStep;
+use payments::recovery::{Correction, Decision, RecoveryStep};
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
 
@@ -34,6 +34,10 @@ pub struct ProposedRecoveryStep {
     pub state: Option<PaymentState>,
     /// The name of the step: `adopt`, `fail`, `reverse`, `not_charged`, `hand_back`, `wait`, `refuse` or `nothing`.
     pub step: &'static str,
+    /// The correction that the step is.
+    pub correction: Option<Correction>,
+    /// The correction that is refused only because corrections are off.
+    pub withheld: Option<Correction>,
     /// The effect of the recovery step, or the reason why nothing is done.
     pub why: String,
     pub charge: Option<ProviderRef>,
@@ -81,9 +85,13 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let next = current_recovery_decision(&facts, context).step;
-        let awaits_payment = matches!(next, RecoveryStep::Adopt { .. })
-            && facts.detail.terms.adopt == ResumeExecutor::Service;
+        let Decision {
+            step: next,
+            withheld,
+            ..
+        } = current_recovery_decision(&facts, context);
+        let awaits_payment =
+            next.marks_paid() && facts.detail.terms.adopt == ResumeExecutor::Service;
         let refused = match plan_requested_action(RequestedAction::Resume, &facts, context, now) {
             Ok(plan) => {
                 return Self {
@@ -135,11 +143,13 @@ impl ProposedRecoveryStep {
             | RecoveryStep::Adopt { .. }
             | RecoveryStep::FinishAsFailed { .. }
             | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::Correct { .. }
             | RecoveryStep::LetRetry
             | RecoveryStep::FinishAsNotCharged => ("refuse", refused.to_string()),
         };
         Self {
             instruction,
+            withheld,
             ..Self::excluded_from_plan(facts.detail.record, step, why)
         }
     }
@@ -171,6 +181,8 @@ impl ProposedRecoveryStep {
         Self {
             record,
             step,
+            correction: None,
+            withheld: None,
             why,
             charge: None,
             approval: ApprovalRequirement::No,
@@ -201,6 +213,8 @@ impl ProposedRecoveryStep {
         Self {
             record: record.clone(),
             step: change.as_str(),
+            correction: change.correction(),
+            withheld: None,
             why: format!("{}.", promises.join("; ")),
             charge: change.charge_id().cloned(),
             approval: plan.approval_requirement().clone(),
@@ -223,6 +237,19 @@ impl ProposedRecoveryStep {
         }
     }
 
+    /// Names a withheld correction as the step. This is for a payment that the operator has named. It is still not planned.
+    #[must_use]
+    pub fn showing_withheld_correction(self) -> Self {
+        match self.withheld {
+            Some(correction) => Self {
+                step: correction.action(),
+                correction: Some(correction),
+                ..self
+            },
+            None => self,
+        }
+    }
+
     /// Returns a label that identifies the payment to people, using its order number where it has one.
     pub fn payment_label(&self) -> String {
         let by_order = self.order_code.as_ref().map(|code| format!("order {code}"));
@@ -242,6 +269,21 @@ impl ProposedRecoveryStep {
             ..Self::excluded_from_plan(self.record.clone(), "refuse", why)
         };
     }
+}
+
+/// Returns the proposals of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
+/// they are left out while any other step can be planned.
+pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> Vec<ProposedRecoveryStep> {
+    let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
+        .into_iter()
+        .partition(|proposal| proposal.correction.is_some());
+    exclude_unbatchable_steps(&mut others);
+    if others.iter().any(|proposal| proposal.planned.is_some()) {
+        return others;
+    }
+    exclude_unbatchable_steps(&mut corrections);
+    corrections.append(&mut others);
+    corrections
 }
 
 /// Removes the recovery steps that must not run in bulk from the plan. These are all steps except marking as paid,

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::summary::{PlanSummary, Subtotal, distinct_approval_reasons, sum_subtotals};
+use super::summary::{
+    PlanSummary, Subtotal, describe_corrections, distinct_approval_reasons, sum_subtotals,
+};
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
 use crate::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
 use crate::record_facts::RecordWithHistory;
@@ -91,6 +93,14 @@ impl ApprovalReview {
             .waiting_requests()
             .filter_map(|request| request.plan.as_ref());
         distinct_approval_reasons(plans.map(|plan| &plan.need))
+    }
+
+    /// Describes the corrections among the waiting requests. Approving a request verifies its description.
+    pub fn corrections(&self) -> Vec<String> {
+        let plans = self
+            .waiting_requests()
+            .filter_map(|request| request.plan.as_ref());
+        describe_corrections(plans.map(|plan| plan.promises.as_slice()))
     }
 
     /// Returns the first external command that a waiting approval request would run.

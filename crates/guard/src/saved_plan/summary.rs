@@ -8,10 +8,14 @@ use super::ProposedRecoveryStep;
 use crate::action::recovery_step_label;
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
+use crate::plan_line::{PlanLine, planned_correction};
 use payments::money::{Money, Totals};
 
 /// The maximum number of example payments that a plan summary lists for each group of excluded payments.
 const MAX_EXAMPLES_PER_GROUP: usize = 3;
+
+/// The maximum number of different corrections that a summary describes. The summary is stored with each request for approval.
+const MAX_CORRECTIONS_DESCRIBED: usize = 8;
 
 /// The count and total amount of a plan's payments that have the same recovery step. Payments that the plan leaves out
 /// are also grouped by their state.
@@ -39,6 +43,9 @@ pub struct PlanSummary {
     /// The reasons why planned steps need approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons_for_approval: Vec<String>,
+    /// What the plan's corrections change and what was not checked, each with the number of its payments.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub corrections: Vec<String>,
     /// The configured external command that runs for each payment, shown with the values of the plan's first payment.
     pub command: Option<String>,
 }
@@ -102,7 +109,9 @@ impl Subtotal {
 impl PlanSummary {
     pub fn from_proposals(proposals: &[ProposedRecoveryStep]) -> Self {
         let planned = proposals.iter().filter(|one| one.planned.is_some());
+        let steps = proposals.iter().filter_map(|one| one.planned.as_ref());
         let mut summary = Self {
+            corrections: describe_corrections(steps.map(|step| step.promises.as_slice())),
             reasons_for_approval: distinct_approval_reasons(planned.map(|one| &one.approval)),
             ..Self::default()
         };
@@ -148,6 +157,27 @@ impl PlanSummary {
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)
     }
+}
+
+/// Describes the corrections among these plans. Those with the same description are counted together, and the rarest come first,
+/// so that an unusual failure is not lost in a long list.
+pub(super) fn describe_corrections<'p>(plans: impl Iterator<Item = &'p [PlanLine]>) -> Vec<String> {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for notice in plans.filter_map(planned_correction) {
+        *counts.entry(notice.description()).or_default() += 1;
+    }
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, count)| *count);
+    let rest = counts.split_off(counts.len().min(MAX_CORRECTIONS_DESCRIBED));
+    let rest: usize = rest.iter().map(|(_, count)| count).sum();
+    let mut lines: Vec<String> = counts
+        .into_iter()
+        .map(|(what, count)| format!("{count} to {what}."))
+        .collect();
+    lines.extend((rest > 0).then(|| {
+        format!("{rest} more. unstuck resume --approve PLAN --json lists each with its reason.")
+    }));
+    lines
 }
 
 /// Returns one example of each reason for approval. Reasons that differ only in their amounts count as one.

@@ -52,6 +52,7 @@ pub(super) fn parse_finish_config_section(
         "test_or_live" => Ok(NonProductionChargeModes::TestOrLive),
         _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
     });
+    let corrections = section.read_typed_value("corrections", "true or false", DeValue::as_bool);
     let application = super::application::parse_mark_paid_settings(&mut section);
     let steps: BTreeMap<DirectWriteAction, FinishStepWrites> = DirectWriteAction::VARIANTS
         .iter()
@@ -82,6 +83,7 @@ pub(super) fn parse_finish_config_section(
         staging_charges: staging_charges
             .map(toml::Spanned::into_inner)
             .unwrap_or_default(),
+        corrections: corrections.is_some_and(toml::Spanned::into_inner),
         steps,
         application,
         definition,
@@ -126,11 +128,11 @@ fn parse_updates_and_inserts(mapping: &Mapping, mut section: TomlSection<'_>) ->
         let table = mapped.map_or(name.get_ref(), |table| &table.from);
         for mut section in rows {
             let only_from = section.parse_string_list(INSERT_STATE_FILTER_CONFIG_KEY, |state| {
-                if UNFINISHED_PAYMENT_STATES.contains(&state) {
+                if UNFINISHED_PAYMENT_STATES.contains(&state) || state == "failed" {
                     Ok(state.to_owned())
                 } else {
                     Err(format!(
-                        "must list some of {}",
+                        "must list some of {}, failed",
                         UNFINISHED_PAYMENT_STATES.join(", ")
                     ))
                 }

@@ -20,6 +20,8 @@ const REFUSAL_ERRCODE_CLAUSE: &str = "USING ERRCODE = 'UN001'";
 const PAYMENT_NOT_FINAL_CONDITION: &str =
     "p_target.payment_status IN ('created', 'pending', 'unknown')";
 
+const PAYMENT_FAILED_CONDITION: &str = "p_target.payment_status = 'failed'";
+
 /// Returns the body of the SQL function `service_writes(p_target, p_step)`, which says whether the installed function
 /// writes this `[finish]` step for this payment operation.
 pub(crate) fn can_write_function_body(schema: &Schema) -> String {
@@ -197,6 +199,11 @@ pub fn target_row_condition(schema: &Schema, relation: Relation) -> String {
     }
 }
 
+/// Whether a step may write a payment that has failed, and its finished record.
+fn corrects_failures(schema: &Schema, step: DirectWriteAction) -> bool {
+    step == DirectWriteAction::Adopt && schema.allows_corrections()
+}
+
 /// Returns the SQL condition under which the installed function runs one write statement of `[finish]`.
 fn statement_precondition_sql(
     schema: &Schema,
@@ -204,6 +211,14 @@ fn statement_precondition_sql(
     statement: &WriteStatement,
 ) -> String {
     match &statement.target {
+        WriteTarget::Update(Relation::Payments) if corrects_failures(schema, step) => {
+            format!("{PAYMENT_NOT_FINAL_CONDITION} OR {PAYMENT_FAILED_CONDITION}")
+        }
+        WriteTarget::Update(Relation::IdempotencyKeys) if corrects_failures(schema, step) => {
+            format!(
+                "p_target.record_state = 'open' OR (p_target.record_state = 'done' AND {PAYMENT_FAILED_CONDITION})"
+            )
+        }
         WriteTarget::Update(Relation::Payments) if step.marks_paid_or_failed() => {
             PAYMENT_NOT_FINAL_CONDITION.to_owned()
         }
@@ -395,7 +410,8 @@ fn insert_payment_sql(schema: &Schema, values: &[ColumnValue]) -> Vec<String> {
 }
 
 /// Returns the SQL lines that insert a row. They skip the insert if the payment is already final and the service has
-/// already written that row together with it.
+/// already written that row together with it. Beside a failed payment, such a row may announce the failure or an earlier
+/// success, so the correction is refused.
 fn insert_if_missing_sql(
     schema: &Schema,
     step: DirectWriteAction,
@@ -408,6 +424,14 @@ fn insert_if_missing_sql(
         (DuplicateRowCheck::Where { condition, .. }, Some(table)) => {
             let exists = format!("EXISTS (SELECT 1 FROM {} AS t WHERE {condition})", table.qualified_name());
             lines.push(format!("unstuck_rows := 0; IF {is_final} THEN unstuck_rows := ({exists})::int; END IF;"));
+            if corrects_failures(schema, step) {
+                lines.push(format!(
+                    "IF unstuck_rows > 0 AND {PAYMENT_FAILED_CONDITION} THEN RAISE EXCEPTION 'Table % already has a row of this payment \
+                     like the one that [finish.adopt] inserts, so your service may have treated it as paid before. Escalate it.', {} \
+                     {REFUSAL_ERRCODE_CLAUSE}; END IF;",
+                    quote_literal(&table.name)
+                ));
+            }
             lines.push(format!("IF unstuck_rows = 0 THEN {insert}; END IF;"));
             return lines;
         }

@@ -46,23 +46,27 @@ impl WriteStatement {
         let Some(mut matches) = self.operation_id_column_conditions(schema) else {
             return DuplicateRowCheck::Unrecognisable;
         };
-        for (column, value) in &self.row.values {
-            let is_kind = EVENT_TYPE_COLUMN_NAME_PARTS
-                .iter()
-                .any(|word| column.to_lowercase().contains(word));
-            if let (ConfiguredValue::Text(_), Some(constant)) =
-                (value, value.as_constant().filter(|_| is_kind))
-            {
-                let condition =
-                    format!("{}::text = {}", column_sql(column), quote_literal(constant));
-                matches.push((column.clone(), condition));
-            }
+        for (column, kind) in self.kind_columns() {
+            let condition = format!("{}::text = {}", column_sql(column), quote_literal(kind));
+            matches.push((column.to_owned(), condition));
         }
         let (columns, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
         DuplicateRowCheck::Where {
             condition: conditions.join(" AND "),
             columns,
         }
+    }
+
+    /// Returns the columns that say which kind of event or entry the row is, each with its constant value.
+    pub(super) fn kind_columns(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.row.values.iter().filter_map(|(column, value)| {
+            let is_kind = EVENT_TYPE_COLUMN_NAME_PARTS
+                .iter()
+                .any(|word| column.to_lowercase().contains(word));
+            let is_text = matches!(value, ConfiguredValue::Text(_));
+            let kind = value.as_constant().filter(|_| is_kind && is_text)?;
+            Some((column.as_str(), kind))
+        })
     }
 
     /// Whether the row that this statement writes is a record of the resume itself, so that the payment service never

@@ -31,7 +31,8 @@ impl RecoveryInputs<'_> {
                 .refuse_if_final_status_differs(&PaymentStatus::Failed)
                 .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
             RecoveryStep::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
-            RecoveryStep::Refuse(_)
+            RecoveryStep::Correct { .. }
+            | RecoveryStep::Refuse(_)
             | RecoveryStep::NothingToDo
             | RecoveryStep::LookUpFirst { .. }
             | RecoveryStep::Wait { .. } => None,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::FinalPaymentFacts;
 use crate::balance::Books;
 use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Version};
 use crate::payment::PaymentStatus;
@@ -34,6 +35,12 @@ pub struct RowDataForResumeChecks {
     /// What the balance needs to know about the operation's payment and the other payments of its order.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub books: BTreeMap<PaymentId, PaymentBooks>,
+    /// What decides whether a paid or failed payment may be corrected. It is `None` for any other payment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub final_payment: Option<FinalPaymentFacts>,
+    /// The keys of the findings that were acknowledged since the operation began. They are read only where corrections are on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub acknowledged: Vec<String>,
 }
 
 impl RowDataForResumeChecks {

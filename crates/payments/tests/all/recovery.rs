@@ -744,7 +744,8 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
         decide(&stuck_record_detail(), &proof),
         Decision {
             row: 16,
-            step: RecoveryStep::LetRetry
+            step: RecoveryStep::LetRetry,
+            withheld: None
         }
     );
     let with = |status| {
@@ -819,7 +820,8 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
         by(&bare, None),
         Decision {
             row: 16,
-            step: RecoveryStep::Refuse(_)
+            step: RecoveryStep::Refuse(_),
+            withheld: None
         }
     ));
     assert_eq!(by(&bare, Some(Seconds(600))).step, RecoveryStep::LetRetry);
@@ -907,7 +909,8 @@ fn rows_17_and_18_the_key_decides() {
         decide(&old, &proof),
         Decision {
             row: 18,
-            step: RecoveryStep::FinishAsNotCharged
+            step: RecoveryStep::FinishAsNotCharged,
+            withheld: None
         }
     );
     old.siblings = vec![paid_sibling_payment("pay_2", "ch_2")];
@@ -964,6 +967,7 @@ proptest! {
             RecoveryStep::FinishAsReversed { charge } => {
                 prop_assert!(charge.class == ChargeStatusClass::Reversed && paid_otherwise && own(charge));
             }
+            RecoveryStep::Correct { .. } => prop_assert!(false, "corrections are off"),
             RecoveryStep::Refuse(refusal) => prop_assert!(!refusal.why.is_empty() && !refusal.way_out.is_empty()),
             RecoveryStep::Wait { why, .. } | RecoveryStep::LookUpFirst { why } => prop_assert!(!why.is_empty()),
             RecoveryStep::NothingToDo => prop_assert_eq!(&detail.record.status, &RecordStatus::Done),

@@ -193,7 +193,9 @@ fn ask(fence: Fence, situation: Situation) -> Next {
         RecoveryStep::NothingToDo => Next::Nothing,
         RecoveryStep::LookUpFirst { .. } => Next::LookUp,
         RecoveryStep::Wait { .. } => Next::Wait,
-        RecoveryStep::Refuse(_) | RecoveryStep::FinishAsReversed { .. } => Next::Refuse(
+        RecoveryStep::Refuse(_)
+        | RecoveryStep::FinishAsReversed { .. }
+        | RecoveryStep::Correct { .. } => Next::Refuse(
             next_step(
                 &detail(fence, situation),
                 &stored(situation),

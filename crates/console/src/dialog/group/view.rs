@@ -385,6 +385,12 @@ fn approval_reason_lines(reasons: &[String]) -> impl Iterator<Item = Line> {
         .map(|why| labelled_row("NEEDS APPROVAL", why))
 }
 
+fn correction_lines(corrections: &[String]) -> impl Iterator<Item = Line> {
+    corrections
+        .iter()
+        .map(|what| labelled_row("CORRECTION", what))
+}
+
 fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
     let summary = plan.summary();
     let mut lines = vec![if plan.steps().is_empty() {
@@ -414,6 +420,7 @@ fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line
     }
     if !plan.steps().is_empty() {
         lines.push(Line::empty());
+        lines.extend(correction_lines(&summary.corrections));
         lines.extend(approval_reason_lines(&summary.reasons_for_approval));
         lines.extend(summary.command.iter().map(|command| {
             labelled_row(
@@ -478,6 +485,7 @@ fn approval_review_page_lines(id: &PlanId, review: &ApprovalReview) -> Vec<Line>
             ),
         );
         lines.extend(subtotal_lines(&review.subtotals()));
+        lines.extend(correction_lines(&review.corrections()));
     } else {
         lines.push(labelled_row(
             "STATE",

@@ -71,6 +71,9 @@ pub fn suggest_next_action(
         return suggest_resuming_payments(world, split);
     };
     let can_ask = !world.unresolved_records().is_empty() && !world.setup.context.terms.is_empty();
+    if !can_ask && let Some(correcting) = suggest_corrections(world) {
+        return Some(correcting);
+    }
     if assessment.waiting.is_none() || !can_ask {
         return Some(SuggestedAction {
             item: link_target_for_alarm(first).filter(|_| assessment.waiting.is_none()),
@@ -138,12 +141,28 @@ fn suggest_resuming_payments(
             }
         })
         .collect();
-    let note = match world.setup.acting {
+    let what = format!("resume {count}: mark {}", steps.join(", "));
+    (count > 0).then(|| SuggestedAction::with_shortcut_key("F", what, resume_note(world)))
+}
+
+fn suggest_corrections(world: &ConsoleData) -> Option<SuggestedAction> {
+    let what = match world.finished_correction_candidates().len() {
+        0 => return None,
+        1 => "check 1 finished payment for a correction".to_owned(),
+        count => format!("check {count} finished payments for a correction"),
+    };
+    Some(SuggestedAction::with_shortcut_key(
+        "F",
+        what,
+        resume_note(world),
+    ))
+}
+
+fn resume_note(world: &ConsoleData) -> &'static str {
+    match world.setup.acting {
         WriteMode::On => " (shows the plan first)",
         WriteMode::Off => " (restart with --act first)",
-    };
-    let what = format!("resume {count}: mark {}", steps.join(", "));
-    (count > 0).then(|| SuggestedAction::with_shortcut_key("F", what, note))
+    }
 }
 
 fn suggest_manual_decision(world: &ConsoleData) -> Option<SuggestedAction> {

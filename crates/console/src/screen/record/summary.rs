@@ -608,6 +608,11 @@ fn recovery_step_instruction_lines(
              approval.",
             charge.provider_ref
         ))],
+        RecoveryStep::Correct { correction, charge } => vec![lead(format!(
+            "resume (press a, then r) to {} ({}). This correction needs approval.",
+            correction.title(),
+            charge.provider_ref
+        ))],
         RecoveryStep::FinishAsNotCharged => {
             vec![lead(
                 "nothing was charged. Resume (press a, then r) to mark it as not charged. This \

@@ -234,6 +234,7 @@ impl RecoveryWorker {
             | RecoveryStep::NothingToDo
             | RecoveryStep::Refuse(_)
             | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::Correct { .. }
             | RecoveryStep::FinishAsNotCharged => {
                 self.close_and_log_retry_request(
                     asked,

@@ -313,6 +313,8 @@ impl Judged {
             | RecoveryStep::LookUpFirst { .. }
             | RecoveryStep::Wait { .. } => true,
             RecoveryStep::Adopt { charge } => own(charge).is_some_and(whole),
+            // These histories are of shops that have corrections off.
+            RecoveryStep::Correct { .. } => false,
             RecoveryStep::FinishAsFailed { .. } | RecoveryStep::FinishAsNotCharged => never_took(),
             RecoveryStep::FinishAsReversed { charge } => own(charge).is_some_and(|charge| {
                 charge

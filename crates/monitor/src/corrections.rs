@@ -1,0 +1,35 @@
+//! Finds the finished payments that may need a correction. Only a look-up and the recovery table decide whether they do.
+
+use std::collections::BTreeSet;
+
+use crate::snapshot::Snapshot;
+use payments::balance::FindingKind;
+use payments::ids::RecordId;
+use payments::rule::RuleReport;
+
+/// The rule whose violations are paid payments without a paid order.
+const UNPAID_ORDER_RULE_ID: &str = "I17";
+
+impl Snapshot {
+    /// Returns the payments whose charge is not recorded, and the paid ones whose order is not paid.
+    pub fn correction_candidates(&self) -> BTreeSet<RecordId> {
+        let findings = self.live.iter().flat_map(|summary| &summary.findings);
+        let unrecorded = findings
+            .filter(|finding| {
+                matches!(
+                    finding.kind,
+                    FindingKind::NotRecorded | FindingKind::NoOrder
+                )
+            })
+            .filter_map(|finding| finding.record.clone());
+        let rules = self.rules.iter();
+        let unserved = rules
+            .filter(|report| report.rule.id == UNPAID_ORDER_RULE_ID)
+            .flat_map(RuleReport::violations)
+            .filter_map(|violation| {
+                let (scope, key) = violation.scope.clone().zip(violation.key.clone())?;
+                Some(RecordId { scope, key })
+            });
+        unrecorded.chain(unserved).collect()
+    }
+}

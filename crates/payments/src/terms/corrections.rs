@@ -1,0 +1,51 @@
+//! What the mapping and a payment's rows say about correcting it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::recovery::{Correction, StepRefusal};
+
+/// The setting `corrections` of `[finish]`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Corrections {
+    #[default]
+    Off,
+    On(Box<CorrectionTerms>),
+}
+
+impl Corrections {
+    pub const TURNED_OFF: &str =
+        "Corrections are off. Set corrections = true in [finish], and run unstuck install --apply.";
+
+    pub fn is_off(&self) -> bool {
+        *self == Self::Off
+    }
+
+    pub fn terms(&self) -> Option<&CorrectionTerms> {
+        match self {
+            Self::Off => None,
+            Self::On(terms) => Some(terms),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CorrectionTerms {
+    /// The corrections that `[finish]` cannot carry out completely, each with what it lacks.
+    pub gaps: BTreeMap<Correction, StepRefusal>,
+    /// The rows that `[finish.fail]` inserts and that the service may react to, such as `outbox (payment.failed)`.
+    pub failure_events: Vec<String>,
+}
+
+/// What the rows of a final payment show, from `queries/questions/parts/correction_facts.sql`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FinalPaymentFacts {
+    pub failure_reason: Option<String>,
+    /// A sentence that says what shows that the payment's state is meant, or that its customer has moved on.
+    pub obstacle: Option<String>,
+    /// Whether the payment has an idempotency record, in any state.
+    pub has_record: bool,
+}

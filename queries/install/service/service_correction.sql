@@ -1,0 +1,8 @@
+-- Why the service's rows forbid a correction of an operation's payment, or NULL.
+-- $1 unstuck.target.
+-- roles: payments, payments.corrected
+WITH shown_payment AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.id_raw = {($1).payment_id as payments.id} LIMIT 1
+),
+{correction_facts}
+SELECT f.obstacle || ' Escalate it.' FROM correction_facts f

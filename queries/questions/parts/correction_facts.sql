@@ -1,0 +1,59 @@
+-- After an entry `shown_payment` with one payment: `correction_facts` has a row if that payment is final. `obstacle` says what shows
+-- that its state is meant, or that the customer has moved on. The plan and the installed function both read this part, so they agree.
+-- Other rows are read only where corrections are turned on.
+correction_facts AS MATERIALIZED (
+  SELECT CASE WHEN c.status = 'failed' THEN left(said.reason, 200) END AS failure_reason,
+    CASE
+-- if payments.corrected, refunds
+      WHEN EXISTS (SELECT 1 FROM refunds r WHERE r.payment_id_raw = {c.id as refunds.payment_id})
+        THEN format('Your rows have a refund of payment %s.', c.id)
+-- end
+      WHEN c.status <> 'failed' THEN NULL
+      WHEN c.changed_at < now() - interval '72 hours' THEN format('Payment %s failed more than 72 hours ago.', c.id)
+      WHEN said.words ~ 'fraud|stolen|lost.?card|pick.?up.?card|blocked|(black|block|deny).?list|sanction|suspici|abuse|complian|\m(risk|radar|aml\M)'
+        THEN format('The failure of payment %s points to fraud (%s).', c.id, left(said.words, 200))
+      WHEN said.words ~ 'manual|staff|back.?office|\m(admin|support|review)\M|\mby (the |an? )?(admin|merchant|seller|shop|agent|operator)'
+        THEN format('The failure of payment %s points to a decision of your staff (%s).', c.id, left(said.words, 200))
+-- if payments.corrected
+      ELSE coalesce(
+        (SELECT format('Payment %s has the same key, so the record may belong to that retry.', p.id)
+        FROM payments p
+        WHERE {payments p of c.scope, c.key} AND p.id <> c.id
+        ORDER BY p.id_raw LIMIT 1),
+  -- if payments.once
+        (SELECT format('The order has another payment, %s, which is %s.', p.id, p.status)
+        FROM payments p
+        WHERE p.order_id_raw = {c.order_id as payments.order_id} AND p.status <> 'failed'
+        ORDER BY p.id_raw LIMIT 1),
+  -- end
+        -- A later attempt counts in every state, because it may have been booked as wrongly as this one.
+        (SELECT format('The same customer began payment %s of the same amount afterwards, and may have bought the same thing again.', p.id)
+        FROM payments p
+        WHERE p.created_at_raw >= {c.created_at as payments.created_at} AND p.id <> c.id
+          AND p.amount = c.amount AND p.currency IS NOT DISTINCT FROM c.currency
+          AND CASE WHEN p.order_id = c.order_id THEN NOT {has payments.once} ELSE
+            p.customer_id = c.customer_id OR lower(p.email) = nullif(lower(c.email), '')
+  -- if orders.email
+            OR (SELECT lower(o.email) FROM orders o WHERE o.id_raw = {p.order_id as orders.id} LIMIT 1)
+              = (SELECT nullif(lower(o.email), '') FROM orders o WHERE o.id_raw = {c.order_id as orders.id} LIMIT 1)
+  -- end
+          END
+        ORDER BY p.created_at_raw LIMIT 1))
+-- end
+    END AS obstacle
+  FROM shown_payment c
+-- if payments.corrected, transitions
+  LEFT JOIN LATERAL (
+    SELECT t.reason, t.actor FROM transitions t
+    WHERE t.payment_id_raw = {c.id as transitions.payment_id} AND t.to_status = 'failed'
+    ORDER BY t.place DESC LIMIT 1
+  ) failing ON true
+-- else
+  CROSS JOIN (SELECT NULL::text AS reason, NULL::text AS actor) failing
+-- end
+  CROSS JOIN LATERAL (
+    SELECT coalesce(nullif(c.failure_reason, ''), failing.reason) AS reason,
+      translate(lower(concat_ws(', ', c.status_word, c.failure_reason, failing.reason, failing.actor)), '_-', '  ') AS words
+  ) said
+  WHERE c.status IN ('failed', 'succeeded')
+)
