@@ -299,7 +299,11 @@ BEGIN
       FROM pg_catalog.jsonb_array_elements(p_observed) AS d(one)
       -- An unattributed charge prevents marking the payment as failed. It does not prevent marking
       -- it as paid with a charge that is linked to it.
-      WHERE p_wanted <> 'succeeded' OR d.one ->> 'found_by' IS DISTINCT FROM 'amount_and_time'
+      -- Nor does another payment's attempt that was declined, although the customer could repeat it.
+      WHERE p_wanted <> 'succeeded' OR (d.one ->> 'found_by' IS DISTINCT FROM 'amount_and_time' AND (
+        d.one ->> 'class' = 'open' AND d.one ->> 'declined_because' IS NOT NULL
+        AND (d.one ->> 'provider_key' = t.provider_key OR d.one ->> 'reference' = t.payment_id OR stored = ANY (unstuck.refs(d.one))) IS NOT TRUE
+      ) IS NOT TRUE)
     ) h;
   IF seen = 0 THEN
     why := 'The look-up shows no charge. Look the payment up again.';

@@ -317,7 +317,7 @@ async fn the_decision_ends_when_a_look_up_shows_the_refund() {
     assert_eq!(service.resume("k-1")["result"], "waiting_for_service");
     service.provider.refund("k-1");
     let planned = service.json(&["resume", "acme", "k-1", "--act"]);
-    assert_eq!(planned["steps"][0]["step"], "refuse", "{planned}");
+    assert!(planned["plan"].is_null(), "{planned}");
     let open = "SELECT count(*) FROM unstuck.recoverer_open()";
     assert_eq!(service.ground.number(open).await, 0);
 }

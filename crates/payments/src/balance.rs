@@ -19,7 +19,9 @@ mod state;
 
 pub use count::{Charged, RefundObstacle};
 pub use discrepancy::{Discrepancy, FindingKind};
-pub use limits::{CHECKOUT_ABANDONED_AFTER, ORDER_UPDATE_GRACE, REFUND_SENDING_GRACE};
+pub use limits::{
+    CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, ORDER_UPDATE_GRACE, REFUND_SENDING_GRACE,
+};
 pub use open_ends::OpenEnd;
 pub use owner::{Owner, Tie};
 pub use purchase::{

@@ -9,10 +9,12 @@ use serde::{Deserialize, Serialize};
 mod absent;
 mod charge_match;
 mod correction;
-mod database;
+mod done;
 mod found;
+mod hits;
 mod not_found;
 mod overdue;
+mod paid_order;
 mod served;
 
 use super::calibration::LookUpCalibrationResult;
@@ -23,7 +25,6 @@ use super::policy::{Policy, ProviderGuarantees};
 use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
-pub use charge_match::is_fully_refunded;
 pub use correction::Correction;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 pub use overdue::explain_unprovable_charge_absence;
@@ -166,52 +167,16 @@ pub fn next_step(
     if let Some(refusal) = case.refuse_if_leased_to_another(caller) {
         return Decision::new(1, RecoveryStep::Refuse(refusal));
     }
-    match &detail.record.status {
-        RecordStatus::Done => {
-            return case
-                .describe_provider_contradiction()
-                .map_or(Decision::new(3, RecoveryStep::NothingToDo), |why| {
-                    Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE)
-                });
-        }
+    let decision = match &detail.record.status {
+        RecordStatus::Done => case.decide_when_done(),
+        RecordStatus::Processing => case.decide_by_latest_lookup(),
         RecordStatus::Unrecognised(word) => {
             let why = format!("The record has a status that unstuck does not recognise: {word}.");
             return Decision::refuse(1, why, ESCALATION_ADVICE);
         }
-        RecordStatus::Processing => {}
-    }
-    let latest = match case.latest_usable_lookup() {
-        Ok(latest) => latest,
-        Err(why) => return Decision::new(5, RecoveryStep::LookUpFirst { why }),
     };
-    let decision = match &latest.outcome {
-        LookupOutcome::Unreachable { why, retry_after_s } => {
-            let pause = Seconds(retry_after_s.unwrap_or(PROVIDER_RETRY_DELAY_SECONDS).max(1));
-            let why = format!(
-                "The provider gave no usable response ({why}), so the outcome is still not \
-                 known."
-            );
-            Decision::wait(6, why, pause.after(latest.started_at))
-        }
-        LookupOutcome::Found {
-            unanswered, others, ..
-        } => found::LookupWithCharges {
-            case: &case,
-            hits: &latest
-                .charges_for_recovery_decision()
-                .into_iter()
-                .cloned()
-                .collect::<Vec<_>>(),
-            unanswered: unanswered.as_deref(),
-            others: *others,
-            latest,
-        }
-        .decide_recovery_step(),
-        LookupOutcome::NotFound { .. } => case.decide_when_no_charge(latest),
-    };
-    case.wait_if_worker_may_write(
-        case.refuse_if_database_rows_conflict(case.refuse_if_wait_is_overdue(decision, latest)),
-    )
+    let served = case.refuse_if_database_rows_conflict(decision);
+    case.wait_if_worker_may_write(served)
 }
 
 /// Returns the two provider look-ups that together prove that nothing was charged, the earlier first, or `None` while
@@ -260,6 +225,40 @@ struct RecoveryInputs<'a> {
 }
 
 impl<'a> RecoveryInputs<'a> {
+    /// Decides rows 4 to 18, which all rest on the latest look-up.
+    fn decide_by_latest_lookup(&self) -> Decision {
+        let latest = match self.latest_usable_lookup() {
+            Ok(latest) => latest,
+            Err(why) => return Decision::new(5, RecoveryStep::LookUpFirst { why }),
+        };
+        let decision = match &latest.outcome {
+            LookupOutcome::Unreachable { why, retry_after_s } => {
+                let pause = Seconds(retry_after_s.unwrap_or(PROVIDER_RETRY_DELAY_SECONDS).max(1));
+                let why = format!(
+                    "The provider gave no usable response ({why}), so the outcome is still not \
+                     known."
+                );
+                Decision::wait(6, why, pause.after(latest.started_at))
+            }
+            LookupOutcome::Found {
+                unanswered, others, ..
+            } => {
+                let purchase = hits::OperationBalance::new(self.detail, latest, self.now);
+                found::LookupWithCharges {
+                    case: self,
+                    purchase: &purchase,
+                    hits: &purchase.hits(),
+                    unanswered: unanswered.as_deref(),
+                    others: *others,
+                    latest,
+                }
+                .decide_recovery_step()
+            }
+            LookupOutcome::NotFound { .. } => self.decide_when_no_charge(latest),
+        };
+        self.refuse_if_wait_is_overdue(decision, latest)
+    }
+
     fn refuse_if_leased_to_another(&self, caller: &Holder) -> Option<StepRefusal> {
         let lease = &self.detail.record.lease;
         if !lease.is_live(self.now) || lease.holder.as_ref() == Some(caller) {
@@ -325,7 +324,7 @@ impl<'a> RecoveryInputs<'a> {
     /// marked as disputed does not prevent marking the payment as paid.
     fn describe_charge_no_longer_found(
         &self,
-        latest: &[ObservedCharge],
+        latest: &[&ObservedCharge],
         adopts: bool,
     ) -> Option<String> {
         let concerns_us = |hit: &ObservedCharge| match hit.determine_charge_owner(self.detail) {

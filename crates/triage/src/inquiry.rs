@@ -113,8 +113,8 @@ pub fn application_recovery_instructions<'c>(
     let is_unserved = triage.verdict == DoubleChargeVerdict::PaidNotRecorded
         && triage.next == SupportNextStep::Escalate;
     let is_due = |step: &&RecommendedRecoveryStep| match step.next {
+        None | Some(SupportNextStep::Escalate) => is_unserved,
         Some(_) => triage.next == SupportNextStep::Resume,
-        None => is_unserved,
     };
     let steps = case.steps.iter().filter(is_due);
     steps
@@ -267,7 +267,8 @@ fn recovery_step_for_record(
             .map(|own| own.text_including_command());
         (step.next, step.why, step.look_again) =
             support_action_for_recovery_step(decision.row, decision.step.clone());
-        if step.next.is_none() {
+        let is_done = (key.detail).is_some_and(|detail| detail.record.status == RecordStatus::Done);
+        if is_done && step.instruction.is_none() && step.next != Some(SupportNextStep::Wait) {
             step.instruction = order_completion_instruction(case, key);
         }
     }
@@ -330,7 +331,7 @@ fn order_completion_instruction(
         .flat_map(Evidence::charges);
     let charge = charges
         .find(|hit| hit.class == ChargeStatusClass::Succeeded && hit.is_known_by_id(stored))?;
-    // Only a resume runs the command of `[finish]`, and a finished payment cannot be resumed.
+    // Only a resume runs the command of `[finish]`.
     let step = FinishViaAppInstruction::for_recording_charge(key.detail?, charge)?
         .sentences
         .join(" ");

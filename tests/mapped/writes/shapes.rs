@@ -30,8 +30,7 @@ async fn one_of_the_rows_that_retries_inserted_is_paid() {
     service.ground.run(RETRY).await;
     apply(&service, &plan_all(&service), &["done"]);
     assert_eq!(payments(&mut service).await, "new paid");
-    let again = service.json(&["resume", "acme", "k-1"]);
-    assert_eq!(again["steps"][0]["step"], "nothing", "{again}");
+    assert_refused(&service, "k-1", "is still PENDING");
 }
 
 #[tokio::test(flavor = "multi_thread")]

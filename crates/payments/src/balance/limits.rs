@@ -13,7 +13,7 @@ pub const ORDER_UPDATE_GRACE: Seconds = Seconds(300);
 pub const REFUND_SENDING_GRACE: Seconds = Seconds(3_600);
 
 /// The hold of a placed order is reported this long before it expires.
-pub(super) const HOLD_EXPIRY_WARNING: Seconds = Seconds(86_400);
+pub const HOLD_EXPIRY_WARNING: Seconds = Seconds(86_400);
 
 /// The longest time between two attempts at one purchase, where nothing else shows that they belong together.
 pub(super) const MAX_GAP_BETWEEN_ATTEMPTS: Seconds = Seconds(86_400);

@@ -89,7 +89,8 @@ impl Ledger<'_> {
 
     /// Whether the customer has left a checkout. At the provider, such a checkout stays open indefinitely.
     fn is_abandoned(&self, entry: &Entry) -> bool {
-        let times = entry.charge.created_at.zip(self.now);
+        let began = (entry.charge.created_at).or_else(|| self.row(entry.row)?.changed_at);
+        let times = began.zip(self.now);
         let is_idle = times.is_some_and(|(at, now)| CHECKOUT_ABANDONED_AFTER.after(at) < now);
         // An old bundle does not tell a checkout from a charge that is being processed.
         self.purchase.coverage.basis != Some(Basis::Bundle)

@@ -3,17 +3,17 @@
 
 use super::super::evidence::{ChargeOwner, ChargeStatusClass, ObservedCharge};
 use super::super::money::Money;
+use super::hits::Hit;
 use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, StepRefusal};
 
 impl RecoveryInputs<'_> {
-    /// Returns the reason why this charge cannot be used to mark the payment as paid or failed (row 7 of the recovery
-    /// decision table). Charges that match only the order, or belong to another payment, are not checked here.
-    pub(super) fn refuse_unusable_charge(&self, hit: &ObservedCharge) -> Option<StepRefusal> {
-        let name = &hit.provider_ref;
-        match hit.determine_charge_owner(self.detail) {
-            ChargeOwner::ThisPayment => self
-                .refuse_if_wrong_live_or_test_mode(hit)
-                .or_else(|| self.refuse_if_money_mismatch(hit)),
+    /// Refuses a charge that may be somebody else's, or is in the wrong mode (row 7 of the recovery table). Charges that
+    /// match only the order, or belong to another payment, are not checked here.
+    pub(super) fn refuse_if_foreign(&self, hit: &Hit<'_>) -> Option<StepRefusal> {
+        let charge = hit.charge;
+        let name = &charge.provider_ref;
+        match &hit.owner {
+            ChargeOwner::ThisPayment => self.refuse_if_wrong_live_or_test_mode(charge),
             ChargeOwner::Contested { ours, theirs } => Some(StepRefusal::new(
                 format!("{name} carries our {ours}, but belongs to {theirs}."),
                 MANUAL_RECONCILIATION_ADVICE,
@@ -22,8 +22,8 @@ impl RecoveryInputs<'_> {
                 format!(
                     "{name} ({}, {}) has no id that links it to any payment, so it may \
                      belong to this one.",
-                    hit.class,
-                    hit.money()
+                    charge.class,
+                    charge.money()
                 ),
                 ESCALATION_ADVICE,
             )),
@@ -125,16 +125,4 @@ impl RecoveryInputs<'_> {
             Some(_) | None => None,
         }
     }
-}
-
-/// Returns true if a charge was refunded in full. A reversed charge without a refunded amount counts as fully refunded,
-/// unless its adapter has added a caveat.
-pub fn is_fully_refunded(hit: &ObservedCharge) -> bool {
-    hit.class == ChargeStatusClass::Reversed
-        && hit
-            .money
-            .refunded
-            .map_or(hit.details.caveats.is_empty(), |back| {
-                back >= hit.money.captured.unwrap_or(hit.money.amount)
-            })
 }

@@ -1,8 +1,7 @@
-//! Rows 4 and 7 to 13: the provider reports charges.
+//! Rows 7 to 13: the provider reports charges.
 
-use super::super::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge,
-};
+use super::super::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
+use super::super::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
 use super::super::payment::PaymentStatus;
 use super::super::record::MAX_SIBLING_PAYMENTS;
 use super::super::terms::{
@@ -10,19 +9,17 @@ use super::super::terms::{
     RowWritesOnResume,
 };
 use super::super::time::{self, Instant, Seconds};
-use super::charge_match::is_fully_refunded;
+use super::hits::{Hit, OperationBalance};
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, RecoveryStep, StepRefusal, refuse_if_calibration_failed,
+    RecoveryInputs, RecoveryStep, refuse_if_calibration_failed,
 };
-
-/// An authorisation hold that expires within this time is escalated at once.
-const HOLD_EXPIRY_ESCALATION_PERIOD: Seconds = Seconds(86_400);
 
 /// A provider look-up that found charges.
 pub(super) struct LookupWithCharges<'a> {
     pub case: &'a RecoveryInputs<'a>,
-    pub hits: &'a [ObservedCharge],
+    pub purchase: &'a OperationBalance<'a>,
+    pub hits: &'a [Hit<'a>],
     /// A description of the look-up's provider requests that failed, if any did.
     pub unanswered: Option<&'a str>,
     /// Whether the provider look-up could have missed another charge.
@@ -30,87 +27,117 @@ pub(super) struct LookupWithCharges<'a> {
     pub latest: &'a Evidence,
 }
 
-impl LookupWithCharges<'_> {
+impl<'a> LookupWithCharges<'a> {
     pub(super) fn decide_recovery_step(&self) -> Decision {
-        if let Some(decision) = self.decide_if_order_paid_by_other_payment() {
+        if let Some(decision) = self.decide_beside_paid_payment() {
             return decision;
         }
-        if let Some(refusal) = self
+        let mut hits = self.hits.iter();
+        if let Some(refusal) = hits.find_map(|hit| self.case.refuse_if_foreign(hit)) {
+            return Decision::new(7, RecoveryStep::Refuse(refusal));
+        }
+        match self.purchase.discrepancies().next().map(|one| one.kind) {
+            Some(FindingKind::ChargedTwice) => Decision::new(
+                8,
+                RecoveryStep::Refuse(self.purchase.refuse_double_charge()),
+            ),
+            Some(_) | None => self.decide_by_status(),
+        }
+    }
+
+    /// Returns the hits that count from row 7 on. Beside a charge that this payment could be marked as paid with,
+    /// another payment's declined attempt is no second charge.
+    fn counted_hits(&self) -> Vec<&'a Hit<'a>> {
+        let detail = self.case.detail;
+        let has_money = self.hits.iter().any(|hit| {
+            hit.entry.role == Role::Pays && (hit.is_own() || hit.names_only_order(detail))
+        });
+        let is_over = |hit: &Hit<'_>| hit.is_of_order() && hit.charge.is_declined();
+        let hits = self
             .hits
             .iter()
-            .find_map(|hit| self.case.refuse_unusable_charge(hit))
+            .filter(|hit| hit.is_own() || hit.is_of_order());
+        hits.filter(|hit| !(has_money && is_over(hit))).collect()
+    }
+
+    /// Decides rows 7 to 13 for a purchase that was not charged twice.
+    fn decide_by_status(&self) -> Decision {
+        let (mut own, mut of_order): (Vec<&Hit<'_>>, Vec<_>) = self
+            .counted_hits()
+            .into_iter()
+            .partition(|hit| hit.is_own());
+        of_order.retain(|hit| !hit.is(ChargeStatusClass::Failed));
+        if let Some(refusal) = own
+            .iter()
+            .find_map(|hit| self.case.refuse_if_money_mismatch(hit.charge))
         {
             return Decision::new(7, RecoveryStep::Refuse(refusal));
         }
-        if let Some(hit) = self
-            .filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisPayment)
+        let extra = of_order.iter().filter(|hit| hit.entry.role == Role::Extra);
+        if let Some(hit) = own
             .iter()
-            .find(|hit| hit.class == ChargeStatusClass::Refunding)
+            .chain(extra)
+            .find(|hit| hit.is(ChargeStatusClass::Refunding))
         {
             let why = format!(
                 "A refund of {} ({}) is in progress. Do not refund it again.",
-                hit.provider_ref,
-                hit.money()
+                hit.charge.provider_ref,
+                hit.charge.money()
             );
-            return Decision::wait(
-                7,
-                why,
-                self.case
-                    .policy
-                    .not_found_gap_max
-                    .after(self.latest.started_at),
-            );
+            return Decision::wait(7, why, self.next_refund_lookup_time());
         }
-        let mut own = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisPayment);
-        let of_order = self.charges_matched_only_by_order(&own);
-        let unfit = |hit: &&ObservedCharge| {
-            let is_open = hit.class == ChargeStatusClass::Open;
-            let wrong_money = || self.case.refuse_if_money_mismatch(hit).filter(|_| !is_open);
-            self.case
-                .refuse_if_wrong_live_or_test_mode(hit)
-                .or_else(wrong_money)
-        };
-        if let Some(refusal) = of_order.iter().find_map(unfit) {
-            return Decision::new(7, RecoveryStep::Refuse(refusal));
+        if self.may_stand_in(&of_order, &own) {
+            let unfit = |hit: &&Hit<'_>| {
+                let wrong_money = self.case.refuse_if_money_mismatch(hit.charge);
+                (self.case.refuse_if_wrong_live_or_test_mode(hit.charge))
+                    .or(wrong_money.filter(|_| !hit.is(ChargeStatusClass::Open)))
+            };
+            if let Some(refusal) = of_order.iter().find_map(unfit) {
+                return Decision::new(7, RecoveryStep::Refuse(refusal));
+            }
+            own.append(&mut of_order);
         }
-        if of_order.is_empty()
-            && let Some(refusal) = self.refuse_if_charged_twice(&own)
-        {
-            return Decision::new(8, RecoveryStep::Refuse(refusal));
+        let mut paid = own
+            .iter()
+            .filter(|hit| hit.is(ChargeStatusClass::Succeeded));
+        let yes = paid.next();
+        let mut rivals = of_order
+            .iter()
+            .filter(|hit| !self.pays_another_purchase(hit));
+        if let Some(other) = rivals.next().or(paid.next()) {
+            return refuse_other_charge(other);
         }
-        own.extend(of_order);
         let find = |wanted: &[ChargeStatusClass]| {
-            own.iter().find(|hit| wanted.contains(&hit.class)).copied()
+            own.iter().find(|hit| wanted.contains(&hit.charge.class))
         };
-        let yes = find(&[ChargeStatusClass::Succeeded]);
         let moving = find(&[ChargeStatusClass::Pending, ChargeStatusClass::Unrecognised]);
         let open = find(&[ChargeStatusClass::Open]);
         let hold = find(&[ChargeStatusClass::Authorised]);
-        let not_final = |row, hit: &ObservedCharge| {
+        let not_final = |hit: &ObservedCharge| {
             let why = format!(
                 "{} is {} ({}), which is not final.",
                 hit.provider_ref, hit.class, hit.raw
             );
-            Decision::wait(row, why, self.next_lookup_time())
+            Decision::wait(12, why, self.next_lookup_time())
         };
         match (yes, moving.or(open), hold) {
             (Some(yes), Some(other), _) => {
                 let why = format!(
                     "{} succeeded, but {} is still {}.",
-                    yes.provider_ref, other.provider_ref, other.raw
+                    yes.charge.provider_ref, other.charge.provider_ref, other.charge.raw
                 );
                 Decision::wait(9, why, self.next_lookup_time())
             }
             (Some(yes), None, _) => self
-                .wait_or_refuse_if_inconclusive(yes)
-                .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(yes)),
-            (None, Some(open), None) if moving.is_none() && self.is_checkout_abandoned() => {
-                let name = &open.provider_ref;
+                .wait_or_refuse_if_inconclusive(yes.charge)
+                .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(yes.charge)),
+            (None, Some(open), None) if open.is_abandoned && self.has_last_attempt_settled() => {
+                let name = &open.charge.provider_ref;
                 Decision::refuse(
                     11,
                     format!(
                         "{name} ({}) is waiting for the customer, who may still pay it.",
-                        open.raw
+                        open.charge.raw
                     ),
                     format!(
                         "Have the payment service cancel {name} at the provider, then look \
@@ -118,27 +145,19 @@ impl LookupWithCharges<'_> {
                     ),
                 )
             }
-            (None, Some(other), _) => not_final(12, other),
+            (None, Some(other), _) => not_final(other.charge),
             (None, None, Some(hold)) => self
-                .decide_for_expiring_authorisation(hold)
-                .unwrap_or_else(|| not_final(12, hold)),
-            (None, None, None) => self.decide_when_all_declined(&own),
+                .decide_for_expiring_authorisation(hold.charge)
+                .unwrap_or_else(|| not_final(hold.charge)),
+            (None, None, None) => self.decide_when_all_declined(own.first().map(|hit| hit.charge)),
         }
     }
 
-    /// The charges that are tied only to the order and stand in for this payment's own.
+    /// Whether the order's charges may be treated as this payment's own.
     ///
-    /// That is either the order's only charge, where no other payment can claim it, or charges that the customer never finished.
-    fn charges_matched_only_by_order(&self, own: &[&ObservedCharge]) -> Vec<&ObservedCharge> {
+    /// That holds for the order's only charge, where no other payment can claim it, and for charges that the customer never finished.
+    fn may_stand_in(&self, of_order: &[&Hit<'_>], own: &[&Hit<'_>]) -> bool {
         let detail = self.case.detail;
-        let mut hits = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisOrder);
-        hits.retain(|hit| hit.class != ChargeStatusClass::Failed);
-        let is_unpaid = |hit: &&ObservedCharge| {
-            matches!(
-                hit.class,
-                ChargeStatusClass::Open | ChargeStatusClass::Failed
-            )
-        };
         let is_only_claim = detail.terms.orders == OrderPaymentModel::PaidOnce
             && self.case.policy.unique_orders != Some(false)
             && detail.record.provider_ref.is_none()
@@ -147,13 +166,17 @@ impl LookupWithCharges<'_> {
                 .siblings
                 .iter()
                 .all(|one| one.status == PaymentStatus::Failed)
-            && own.iter().all(|hit| hit.class == ChargeStatusClass::Failed)
-            && matches!(hits.as_slice(), [only] if only.class != ChargeStatusClass::Refunding);
-        let stands_in = hits
-            .iter()
-            .all(|hit| hit.is_linked_only_by_order_id(detail))
-            && (is_only_claim || hits.iter().chain(own).all(is_unpaid));
-        if stands_in { hits } else { Vec::new() }
+            && own.iter().all(|hit| hit.is(ChargeStatusClass::Failed))
+            && matches!(of_order, [only] if !only.is(ChargeStatusClass::Refunding));
+        of_order.iter().all(|hit| hit.names_only_order(detail))
+            && (is_only_claim || of_order.iter().chain(own).all(|hit| hit.charge.is_unpaid()))
+    }
+
+    /// Whether another payment stores the charge, of an order whose payments are purchases of their own.
+    pub(super) fn pays_another_purchase(&self, hit: &Hit<'_>) -> bool {
+        self.case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes
+            && hit.is_of_order()
+            && hit.entry.is_stored()
     }
 
     /// Decides the recovery step for an uncaptured authorisation hold with a known expiry (row 11a of the recovery
@@ -166,41 +189,26 @@ impl LookupWithCharges<'_> {
             hold.money(),
             expires_at.format("%Y-%m-%d at %H:%M UTC")
         );
-        Some(
-            if expires_at <= HOLD_EXPIRY_ESCALATION_PERIOD.after(self.case.now) {
-                Decision::refuse(
-                    11,
-                    why,
-                    "Escalate the record, so that the hold is captured or cancelled before then.",
-                )
-            } else {
-                Decision::wait(12, why, self.next_lookup_time())
-            },
-        )
+        Some(if expires_at <= HOLD_EXPIRY_WARNING.after(self.case.now) {
+            Decision::refuse(
+                11,
+                why,
+                "Escalate the record, so that the hold is captured or cancelled before then.",
+            )
+        } else {
+            Decision::wait(12, why, self.next_lookup_time())
+        })
     }
 
-    /// Whether the customer has had time to complete the checkout. If the last possible charge attempt is not known,
-    /// the last change of the payment's row counts.
-    fn is_checkout_abandoned(&self) -> bool {
-        let idle = self
-            .case
-            .policy
-            .stuck_after
-            .after(self.case.detail.record.changed_at);
-        let since = self
-            .last_attempt_visible_at()
-            .unwrap_or_else(|| self.case.terms.settle.after(idle));
-        self.latest.started_at > since
+    /// Whether the look-up would show the last possible charge attempt, as far as its time is known.
+    fn has_last_attempt_settled(&self) -> bool {
+        let settled = self.last_attempt_visible_at();
+        settled.is_none_or(|settled| self.latest.started_at > settled)
     }
 
-    fn filter_charges_by_owner(
-        &self,
-        wanted: impl Fn(&ChargeOwner) -> bool,
-    ) -> Vec<&ObservedCharge> {
-        self.hits
-            .iter()
-            .filter(|hit| wanted(&hit.determine_charge_owner(self.case.detail)))
-            .collect()
+    pub(super) fn next_refund_lookup_time(&self) -> Instant {
+        let pause = self.case.policy.not_found_gap_max;
+        pause.after(self.latest.started_at)
     }
 
     fn next_lookup_time(&self) -> Instant {
@@ -232,147 +240,9 @@ impl LookupWithCharges<'_> {
         )
     }
 
-    /// Decides the recovery step if another payment paid the order and this payment was charged as well (row 4 of the
-    /// recovery table). Charges in the wrong mode, and charges that are not final, are left to later rows.
-    fn decide_if_order_paid_by_other_payment(&self) -> Option<Decision> {
-        let case = self.case;
-        if case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
-            return None;
-        }
-        let siblings = &case.detail.siblings;
-        let paid = siblings
-            .iter()
-            .find(|sibling| sibling.status == PaymentStatus::Succeeded)?;
-        let ours = self.filter_charges_by_owner(|owner| {
-            !matches!(owner, ChargeOwner::ThisOrder | ChargeOwner::Another { .. })
-        });
-        let held = ours
-            .iter()
-            .any(|hit| hit.class == ChargeStatusClass::Authorised);
-        let settled = |hit: &&ObservedCharge| {
-            matches!(
-                hit.class,
-                ChargeStatusClass::Failed | ChargeStatusClass::Authorised
-            ) || (hit.class.has_ever_moved_money()
-                && hit.determine_charge_owner(case.detail) == ChargeOwner::ThisPayment
-                && case.refuse_if_wrong_live_or_test_mode(hit).is_none())
-        };
-        if !ours.iter().all(settled) {
-            return None;
-        }
-        let moved: Vec<&ObservedCharge> = ours
-            .into_iter()
-            .filter(|hit| hit.class.has_ever_moved_money())
-            .collect();
-        let first = moved.first()?;
-        if paid
-            .provider_ref
-            .as_ref()
-            .is_some_and(|stored| first.is_known_by_id(stored))
-        {
-            return Some(refuse_charge_stored_elsewhere(
-                first,
-                paid.payment.as_str(),
-                4,
-            ));
-        }
-        let is_back = |hit: &&ObservedCharge| {
-            hit.class == ChargeStatusClass::Refunding || is_fully_refunded(hit)
-        };
-        if held && moved.iter().all(is_back) {
-            return None;
-        }
-        if let Some(on_its_way) = moved
-            .iter()
-            .find(|hit| hit.class == ChargeStatusClass::Refunding)
-            && moved.iter().all(is_back)
-        {
-            let (payment, name) = (&paid.payment, &on_its_way.provider_ref);
-            let why = format!(
-                "Payment {payment} paid this order, and the refund of {name} is in progress."
-            );
-            return Some(Decision::wait(
-                4,
-                why,
-                case.policy.not_found_gap_max.after(self.latest.started_at),
-            ));
-        }
-        if let [only] = moved.as_slice()
-            && is_fully_refunded(only)
-        {
-            let finish = || {
-                Decision::new(
-                    4,
-                    RecoveryStep::FinishAsReversed {
-                        charge: (*only).clone(),
-                    },
-                )
-            };
-            return Some(
-                self.wait_or_refuse_if_inconclusive(only)
-                    .unwrap_or_else(finish),
-            );
-        }
-        let theirs = paid
-            .provider_ref
-            .as_ref()
-            .map_or("no provider id", |stored| stored.as_str());
-        let why = format!(
-            "Payment {} ({theirs}) already paid this order, and {} charged {} as well. This \
-             is probably a double charge.",
-            paid.payment,
-            first.provider_ref,
-            first.money()
-        );
-        Some(Decision::refuse(4, why, MANUAL_RECONCILIATION_ADVICE))
-    }
-
-    /// Refuses to recover the payment if it and its order have several charges that moved money or still may, or if the
-    /// only charge is linked to the order but not to the payment (row 8 of the recovery decision table).
-    fn refuse_if_charged_twice(&self, own: &[&ObservedCharge]) -> Option<StepRefusal> {
-        let mut orders = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisOrder);
-        orders.retain(|hit| hit.class != ChargeStatusClass::Failed);
-        if self.case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
-            // A charge that another payment of the order stores is that payment's.
-            let stored = self
-                .case
-                .detail
-                .siblings
-                .iter()
-                .filter_map(|sibling| sibling.provider_ref.as_ref());
-            orders.retain(|hit| !stored.clone().any(|stored| hit.is_known_by_id(stored)));
-        }
-        let moved: Vec<&ObservedCharge> = own
-            .iter()
-            .copied()
-            .filter(|hit| hit.class.has_ever_moved_money())
-            .chain(orders.iter().copied())
-            .collect();
-        let describe =
-            |hit: &ObservedCharge| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
-        match (moved.as_slice(), orders.first()) {
-            ([first, second, ..], _) => Some(StepRefusal::new(
-                format!(
-                    "This order has two charges: {} and {}. This is probably a double charge.",
-                    describe(first),
-                    describe(second)
-                ),
-                MANUAL_RECONCILIATION_ADVICE,
-            )),
-            ([_], Some(other)) => Some(StepRefusal::new(
-                format!(
-                    "{} is for the same order, but was not made with this record's key.",
-                    describe(other)
-                ),
-                MANUAL_RECONCILIATION_ADVICE,
-            )),
-            ([_], None) | ([], _) => None,
-        }
-    }
-
     /// Returns a decision to wait or to refuse if no conclusion is safe, because a provider request failed or a charge
     /// that was found earlier is missing.
-    fn wait_or_refuse_if_inconclusive(&self, hit: &ObservedCharge) -> Option<Decision> {
+    pub(super) fn wait_or_refuse_if_inconclusive(&self, hit: &ObservedCharge) -> Option<Decision> {
         let (name, class) = (&hit.provider_ref, hit.class);
         if let Some(why) = self.unanswered {
             let why = format!(
@@ -385,14 +255,13 @@ impl LookupWithCharges<'_> {
                 Seconds(PROVIDER_RETRY_DELAY_SECONDS).after(self.latest.started_at),
             ));
         }
-        if let Some(gone) = self
-            .case
-            .describe_charge_no_longer_found(self.hits, hit.class == ChargeStatusClass::Succeeded)
-        {
+        let shown: Vec<&ObservedCharge> = self.hits.iter().map(|hit| hit.charge).collect();
+        let adopts = hit.class == ChargeStatusClass::Succeeded;
+        if let Some(gone) = self.case.describe_charge_no_longer_found(&shown, adopts) {
             return Some(Decision::refuse(8, gone, MANUAL_RECONCILIATION_ADVICE));
         }
         let stored = self.case.detail.record.provider_ref.as_ref()?;
-        if self.hits.iter().any(|hit| hit.is_known_by_id(stored)) {
+        if shown.iter().any(|charge| charge.is_known_by_id(stored)) {
             return None;
         }
         Some(Decision::refuse(
@@ -436,7 +305,7 @@ impl LookupWithCharges<'_> {
 
     /// Refuses to resume an idempotency record that has no payment row, if the service writes that row before it calls
     /// the provider, or if the order is needed but not known. This is row 9a of the recovery decision table.
-    fn refuse_if_no_payment_row(
+    pub(super) fn refuse_if_no_payment_row(
         &self,
         hit: &ObservedCharge,
         needs_order: bool,
@@ -469,12 +338,12 @@ impl LookupWithCharges<'_> {
     }
 
     /// Decides the recovery step when every charge of this payment was declined (row 13 of the recovery table).
-    fn decide_when_all_declined(&self, own: &[&ObservedCharge]) -> Decision {
-        let Some(declined) = own.first() else {
+    fn decide_when_all_declined(&self, first: Option<&ObservedCharge>) -> Decision {
+        let Some(declined) = first else {
             let names: Vec<&str> = self
                 .hits
                 .iter()
-                .map(|hit| hit.provider_ref.as_str())
+                .map(|hit| hit.charge.provider_ref.as_str())
                 .collect();
             let why = format!(
                 "The provider shows only charges of other payments ({}), and none for this \
@@ -534,7 +403,7 @@ impl LookupWithCharges<'_> {
         Decision::new(
             13,
             RecoveryStep::FinishAsFailed {
-                charge: (*declined).clone(),
+                charge: declined.clone(),
                 reason,
             },
         )
@@ -542,7 +411,11 @@ impl LookupWithCharges<'_> {
 }
 
 /// Refuses to recover the payment, because another payment already stores the charge's id.
-fn refuse_charge_stored_elsewhere(hit: &ObservedCharge, payment: &str, row: u8) -> Decision {
+pub(super) fn refuse_charge_stored_elsewhere(
+    hit: &ObservedCharge,
+    payment: &str,
+    row: u8,
+) -> Decision {
     Decision::refuse(
         row,
         format!(
@@ -551,4 +424,21 @@ fn refuse_charge_stored_elsewhere(hit: &ObservedCharge, payment: &str, row: u8) 
         ),
         MANUAL_RECONCILIATION_ADVICE,
     )
+}
+
+/// Refuses to recover the payment beside a charge that is not known to be over, although it is no double charge.
+fn refuse_other_charge(hit: &Hit<'_>) -> Decision {
+    let charge = hit.charge;
+    let relation = if hit.is_own() {
+        "is another charge of this payment"
+    } else {
+        "is for the same order, but was not made with this record's key"
+    };
+    let why = format!(
+        "{} ({}, {}) {relation}.",
+        charge.provider_ref,
+        charge.class,
+        charge.money()
+    );
+    Decision::refuse(8, why, MANUAL_RECONCILIATION_ADVICE)
 }

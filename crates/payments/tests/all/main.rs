@@ -16,6 +16,8 @@ mod policy;
 #[cfg(test)]
 mod recovery;
 #[cfg(test)]
+mod recovery_balance;
+#[cfg(test)]
 mod recovery_not_found;
 #[cfg(test)]
 mod recovery_on_shops;

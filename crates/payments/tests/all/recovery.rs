@@ -87,7 +87,7 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
     let table = [
         (ChargeStatusClass::Succeeded, 3, 2),
         (ChargeStatusClass::Failed, 2, 3),
-        (ChargeStatusClass::Authorised, 2, 3),
+        (ChargeStatusClass::Authorised, 3, 2),
         (ChargeStatusClass::Reversed, 2, 3),
         (ChargeStatusClass::Refunding, 2, 2),
         (ChargeStatusClass::Disputed, 2, 2),
@@ -489,7 +489,6 @@ fn row_8_two_charges_are_never_take_the_newest() {
     );
     for class in [
         ChargeStatusClass::Succeeded,
-        ChargeStatusClass::Reversed,
         ChargeStatusClass::Disputed,
         ChargeStatusClass::Pending,
         ChargeStatusClass::Open,
@@ -662,7 +661,10 @@ fn row_10_a_ref_we_stored_has_to_be_among_the_charges() {
 #[test]
 fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
     let open = hits(vec![
-        charge_of_sample_payment("ch_1", ChargeStatusClass::Open),
+        ObservedCharge {
+            created_at: Some(seconds_before_sample_now(4_000)),
+            ..charge_of_sample_payment("ch_1", ChargeStatusClass::Open)
+        },
         charge_of_sample_payment("ch_2", ChargeStatusClass::Failed),
     ]);
     let RecoveryStep::Refuse(refusal) = decide(&stuck_record_detail(), &open).step else {

@@ -91,10 +91,14 @@ fn an_abandoned_payment_is_to_be_cancelled_even_without_a_lease_or_key() {
     let mut detail = stuck_record_detail();
     detail.record.lease = Lease::default();
     detail.provider_key = None;
-    let open = ["ch_1", "ch_2"].map(|name| of_the_order(name, ChargeStatusClass::Open));
-    assert_eq!(row(&detail, &open), 11);
-    detail.record.changed_at = sample_now();
-    assert_eq!(row(&detail, &open), 12);
+    let open = |age| {
+        ["ch_1", "ch_2"].map(|name| ObservedCharge {
+            created_at: Some(Seconds(age).before(sample_now())),
+            ..of_the_order(name, ChargeStatusClass::Open)
+        })
+    };
+    assert_eq!(row(&detail, &open(4_000)), 11);
+    assert_eq!(row(&detail, &open(60)), 12);
 }
 
 #[test]

@@ -55,7 +55,7 @@ pub fn describe_record_state(
             completed_record_warning(world, record),
             world.next_recovery_step(&record.id, now),
         ) {
-            (_, Some(RecoveryStep::Refuse(_))) => {
+            (_, Some(step)) if step != RecoveryStep::NothingToDo && !has_open_payment(record) => {
                 (RESPONSE_REPLAYED_TEXT.to_owned(), NO_MANUAL_CHARGE_WARNING)
             }
             (Some(RecordWarning { message, more }), _) => (message, more),
@@ -328,18 +328,19 @@ struct RecordWarning<'m> {
     more: &'m str,
 }
 
+fn has_open_payment(record: &Record) -> bool {
+    matches!(
+        record.payment_status,
+        Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown)
+    )
+}
+
 /// Returns a warning if a completed idempotency record has an open payment or violates a rule.
 fn completed_record_warning<'m>(
     world: &'m ConsoleData,
     record: &Record,
 ) -> Option<RecordWarning<'m>> {
-    let open = |status: &PaymentStatus| {
-        matches!(
-            status,
-            PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown
-        )
-    };
-    if record.payment_status.as_ref().is_some_and(open) {
+    if has_open_payment(record) {
         return Some(RecordWarning {
             message: "That payment has no final status in our database.".to_owned(),
             more: "The customer may have been charged. Press l to look it up, or v for the \

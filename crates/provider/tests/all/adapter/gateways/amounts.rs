@@ -104,7 +104,7 @@ async fn a_refund_that_may_be_partial_does_not_count_as_a_full_one() {
         .await;
         let charge = &found(&evidence)[0];
         assert_eq!(charge.class, class, "{name}");
-        assert!(!payments::recovery::is_fully_refunded(charge), "{name}");
+        assert!(!charge.is_fully_refunded(), "{name}");
     }
 }
 

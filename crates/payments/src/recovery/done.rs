@@ -1,0 +1,149 @@
+//! Rows 2 and 3: the record is done.
+
+use super::super::balance::{Discrepancy, FindingKind, OpenEnd, Owner};
+use super::super::evidence::{Evidence, LookupOutcome, ObservedCharge};
+use super::super::payment::PaymentStatus;
+use super::super::time;
+use super::hits::OperationBalance;
+use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
+use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep};
+
+impl RecoveryInputs<'_> {
+    pub(super) fn decide_when_done(&self) -> Decision {
+        let known = self.all_that_was_seen();
+        let by_balance = known.and_then(|known| self.decide_by_balance(&known));
+        by_balance
+            .or_else(|| self.refuse_open_payment())
+            .or_else(|| self.refuse_paid_row_without_charge())
+            .unwrap_or(Decision::new(3, RecoveryStep::NothingToDo))
+    }
+
+    /// Returns the newest look-up that was answered, with every charge that only earlier ones have found.
+    fn all_that_was_seen(&self) -> Option<Evidence> {
+        let is_usable = |one: &&Evidence| {
+            one.disputed.is_none() && !matches!(one.outcome, LookupOutcome::Unreachable { .. })
+        };
+        let usable = self.evidence.iter().filter(is_usable);
+        let mut newest = usable.max_by_key(|one| (one.started_at, one.id))?.clone();
+        for (charge, _) in self.observed_charges_newest_first(false) {
+            let is_same = |known: &ObservedCharge| known.is_same_charge(charge);
+            if !newest.charges().iter().any(is_same) {
+                newest.add_charge(charge.clone());
+            }
+        }
+        Some(newest)
+    }
+
+    fn decide_by_balance(&self, known: &Evidence) -> Option<Decision> {
+        let purchase = OperationBalance::new(self.detail, known, self.now);
+        let record = &self.detail.record;
+        // A charge that had no money when it was seen may since have ended as our database says.
+        let is_current = |one: &&Discrepancy| {
+            !matches!(one.kind, FindingKind::NotCharged | FindingKind::UnknownId)
+                || known.started_at > record.changed_at
+        };
+        let Some(first) = purchase.discrepancies().find(is_current) else {
+            return self.decide_without_discrepancy(&purchase, known);
+        };
+        Some(if first.kind == FindingKind::ChargedTwice {
+            Decision::new(2, RecoveryStep::Refuse(purchase.refuse_double_charge()))
+        } else {
+            refuse(&purchase, first)
+        })
+    }
+
+    fn decide_without_discrepancy(
+        &self,
+        purchase: &OperationBalance<'_>,
+        known: &Evidence,
+    ) -> Option<Decision> {
+        let balance = &purchase.balance;
+        let mut own = balance
+            .entries
+            .iter()
+            .enumerate()
+            .filter(|(_, entry)| entry.row == Some(0));
+        own.find_map(|(index, entry)| {
+            let name = &entry.charge.provider_ref;
+            if let (Owner::Contested { theirs, .. }, Some(_)) = (&entry.owner, entry.booked_by) {
+                let why =
+                    format!("The record is done with charge {name}, which belongs to {theirs}.");
+                return Some(Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE));
+            }
+            balance
+                .open_ends
+                .contains(&OpenEnd::Refund(index))
+                .then(|| {
+                    let why = format!(
+                        "The record is done, and {name} is being refunded. Do not refund it again."
+                    );
+                    Decision::wait(
+                        2,
+                        why,
+                        self.policy.not_found_gap_max.after(known.started_at),
+                    )
+                })
+        })
+    }
+
+    /// Refuses a record that is done although a payment with its key is still open. No step can finish such a row.
+    fn refuse_open_payment(&self) -> Option<Decision> {
+        let record = &self.detail.record;
+        let others = self.detail.terms.rows.key_payments.iter();
+        let own = record.payment.as_ref().zip(record.payment_status.as_ref());
+        let mut payments = own
+            .into_iter()
+            .chain(others.map(|one| (&one.payment, &one.status)));
+        let (payment, status) = payments.find(|(_, status)| {
+            matches!(
+                status,
+                PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown
+            )
+        })?;
+        Some(Decision::refuse(
+            2,
+            format!("The record is done, but its payment {payment} is still {status}."),
+            "Escalate the record: someone has to close that payment in your application.",
+        ))
+    }
+
+    /// Refuses a paid payment for which two look-ups prove that there is no charge.
+    fn refuse_paid_row_without_charge(&self) -> Option<Decision> {
+        let record = &self.detail.record;
+        if record.payment_status != Some(PaymentStatus::Succeeded) {
+            return None;
+        }
+        let last_attempt = self
+            .detail
+            .latest_possible_charge_request_time(self.policy)?
+            .max(record.changed_at);
+        let NoChargeVerdict::Proven { latest, .. } = evaluate_no_charge_proof(
+            self.evidence,
+            last_attempt,
+            self.policy,
+            self.terms,
+            self.now,
+        ) else {
+            return None;
+        };
+        let at = time::format_time_dated_unless_today(latest.started_at, self.now);
+        let why = format!(
+            "Our database says SUCCEEDED, but two look-ups, the last at {at}, found no charge."
+        );
+        Some(Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE))
+    }
+}
+
+fn refuse(purchase: &OperationBalance<'_>, discrepancy: &Discrepancy) -> Decision {
+    let entry = discrepancy
+        .entry
+        .and_then(|index| purchase.balance.entries.get(index));
+    let charge =
+        entry.map(|entry| format!(" ({}, {})", entry.charge.provider_ref, entry.charge.money()));
+    let why = format!(
+        "The record is done, but {}{}.",
+        discrepancy.detail,
+        charge.unwrap_or_default()
+    );
+    Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE)
+}
