@@ -15,6 +15,8 @@ mod cli;
 #[cfg(test)]
 mod cluster;
 #[cfg(test)]
+mod corrections;
+#[cfg(test)]
 mod docs;
 #[cfg(test)]
 mod drill;

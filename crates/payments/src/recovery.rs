@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 mod absent;
 mod charge_match;
+mod correcting;
 mod correction;
 mod done;
 mod found;
@@ -176,7 +177,7 @@ pub fn next_step(
         }
     };
     let served = case.refuse_if_database_rows_conflict(decision);
-    case.wait_if_worker_may_write(served)
+    case.wait_if_worker_may_write(case.withhold_correction(served))
 }
 
 /// Returns the two provider look-ups that together prove that nothing was charged, the earlier first, or `None` while

@@ -13,7 +13,12 @@ async fn a_paid_payment_gets_its_response_and_no_second_event() {
         INSERT INTO shop.events (charge, topic) SELECT id, 'paid' FROM shop.charges WHERE token = 'k-1';
         UPDATE shop.charges SET state = 'declined' WHERE token = 'k-2'";
     service.ground.run(finished).await;
-    assert_refused(&service, "k-2", "is already FAILED");
+    let withheld = service.json(&["resume", "acme", "k-2", "--act"]);
+    assert_eq!(
+        withheld["steps"][0]["correction"], "failed_row",
+        "{withheld}"
+    );
+    assert!(withheld["plan"].is_null(), "{withheld}");
 
     apply(&service, &plan_all(&service), &["done"]);
     assert_eq!(service.ground.text(RESPONSE).await, "over 201");

@@ -45,11 +45,40 @@ impl RecoveryInputs<'_> {
         let Some(first) = purchase.discrepancies().find(is_current) else {
             return self.decide_without_discrepancy(&purchase, known);
         };
-        Some(if first.kind == FindingKind::ChargedTwice {
-            Decision::new(2, RecoveryStep::Refuse(purchase.refuse_double_charge()))
-        } else {
-            refuse(&purchase, first)
+        Some(match (first.kind, &record.payment_status) {
+            (FindingKind::ChargedTwice, _) => {
+                Decision::new(2, RecoveryStep::Refuse(purchase.refuse_double_charge()))
+            }
+            (FindingKind::NotRecorded, Some(PaymentStatus::Failed))
+            | (FindingKind::NoOrder, Some(PaymentStatus::Succeeded)) => {
+                self.correct_or_refuse(&purchase, first)
+            }
+            _ => refuse(&purchase, first),
         })
+    }
+
+    /// Plans the correction of a final payment, which needs all that marking an open one as paid needs.
+    fn correct_or_refuse(
+        &self,
+        purchase: &OperationBalance<'_>,
+        discrepancy: &Discrepancy,
+    ) -> Decision {
+        let decision = self.decide_by_latest_lookup();
+        let is_on = !self.detail.terms.corrections.is_off();
+        match decision.step {
+            RecoveryStep::Correct { .. } | RecoveryStep::Refuse(_) => {
+                Decision { row: 2, ..decision }
+            }
+            RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. } if is_on => decision,
+            RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. }
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::Adopt { .. }
+            | RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::LetRetry
+            | RecoveryStep::FinishAsNotCharged => refuse(purchase, discrepancy),
+        }
     }
 
     fn decide_without_discrepancy(

@@ -41,18 +41,26 @@ impl<'a> LookupWithCharges<'a> {
                 8,
                 RecoveryStep::Refuse(self.purchase.refuse_double_charge()),
             ),
+            Some(FindingKind::RefundedStillOpen)
+                if let Some(refunded) = self.only_refunded_charges() =>
+            {
+                self.correct_refunded_row(refunded)
+            }
             Some(_) | None => self.decide_by_status(),
         }
     }
 
-    /// Returns the hits that count from row 7 on. Beside a charge that this payment could be marked as paid with,
-    /// another payment's declined attempt is no second charge.
+    /// Returns the hits that count from row 7 on. Beside a charge that this payment could be marked as paid with, a
+    /// refunded one and another payment's declined attempt are no second charge.
     fn counted_hits(&self) -> Vec<&'a Hit<'a>> {
         let detail = self.case.detail;
         let has_money = self.hits.iter().any(|hit| {
             hit.entry.role == Role::Pays && (hit.is_own() || hit.names_only_order(detail))
         });
-        let is_over = |hit: &Hit<'_>| hit.is_of_order() && hit.charge.is_declined();
+        let is_over = |hit: &Hit<'_>| {
+            (hit.is_refunded() && !hit.has_pending_refund())
+                || (hit.is_of_order() && hit.charge.is_declined())
+        };
         let hits = self
             .hits
             .iter()
@@ -292,13 +300,14 @@ impl<'a> LookupWithCharges<'a> {
                     yes,
                     OrderPaymentModel::NotMapped != self.case.detail.terms.orders,
                 )
-                .unwrap_or_else(|| {
-                    Decision::new(
+                .unwrap_or_else(|| match self.correction_to_mark_paid() {
+                    Some(correction) => self.correct(10, correction, yes),
+                    None => Decision::new(
                         10,
                         RecoveryStep::Adopt {
                             charge: yes.clone(),
                         },
-                    )
+                    ),
                 }),
         }
     }

@@ -1,7 +1,7 @@
 //! A look-up as one operation sees it: the balance of its purchase, and the charges that bear on its step.
 
 use crate::balance::{Balance, Discrepancy, Entry, FindingKind, OpenEnd, Owner, Role, Row};
-use crate::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge};
+use crate::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge, RefundState};
 use crate::record::RecordDetail;
 use crate::terms::OrderPaymentModel;
 use crate::time::Instant;
@@ -124,5 +124,11 @@ impl Hit<'_> {
     /// Whether the provider calls the charge reversed, and all of its money is back with the customer.
     pub fn is_refunded(&self) -> bool {
         self.is(ChargeStatusClass::Reversed) && self.charge.is_fully_refunded()
+    }
+
+    pub fn has_pending_refund(&self) -> bool {
+        let mut refunds = self.charge.details.refunds.iter();
+        self.is(ChargeStatusClass::Refunding)
+            || refunds.any(|refund| refund.state == RefundState::Pending)
     }
 }

@@ -31,8 +31,14 @@ impl RecoveryInputs<'_> {
                 .refuse_if_final_status_differs(&PaymentStatus::Failed)
                 .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
             RecoveryStep::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
-            RecoveryStep::Correct { .. }
-            | RecoveryStep::Refuse(_)
+            RecoveryStep::Correct { correction, charge } if correction.marks_paid() => self
+                .refuse_if_order_cannot_be_paid(charge)
+                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt"))
+                .or_else(|| self.refuse_if_app_action_had_no_effect(charge)),
+            RecoveryStep::Correct { .. } => self
+                .refuse_if_final_status_differs(&PaymentStatus::Failed)
+                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
+            RecoveryStep::Refuse(_)
             | RecoveryStep::NothingToDo
             | RecoveryStep::LookUpFirst { .. }
             | RecoveryStep::Wait { .. } => None,

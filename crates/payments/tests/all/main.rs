@@ -18,6 +18,8 @@ mod recovery;
 #[cfg(test)]
 mod recovery_balance;
 #[cfg(test)]
+mod recovery_corrections;
+#[cfg(test)]
 mod recovery_not_found;
 #[cfg(test)]
 mod recovery_on_shops;

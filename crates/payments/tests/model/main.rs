@@ -13,13 +13,14 @@
 //!
 //! All of this is checked on a schema with an attempt counter. `without_attempt.rs` checks the two other fences of `fence.rs`.
 //!
-//! `order.rs` checks what a resume does with the order and with the record's expiry.
+//! `order.rs` checks what a resume does with the order and with the record's expiry, and `corrections.rs` checks the corrections.
 //!
 //! Approval is left out: it only forbids more.
 
 #![cfg(test)]
 
 mod console;
+mod corrections;
 mod decide;
 mod explore;
 mod fence;
