@@ -1,5 +1,6 @@
 //! `unstuck init` on databases that nobody described: what it finds, what it is sure of, and what it writes.
 
+mod by_values;
 pub(crate) mod recovery;
 mod shops;
 mod stored_ids;

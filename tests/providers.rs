@@ -1,6 +1,7 @@
 //! Built-in providers from end to end: the real binary, a shop's own table, and gateways on loopback.
 
 mod adyen;
+mod card;
 mod commands;
 mod gateway;
 mod resume;
@@ -21,6 +22,7 @@ const PAYMENTS: &str = "
       currency text NOT NULL, charge text, created_at timestamptz NOT NULL);
     GRANT USAGE ON SCHEMA shop TO PUBLIC";
 
+/// The writes of a shop whose mapping has none.
 const FINISH: &str = r#"
     [schemas.shop.finish]
     late_worker = "guarded"
@@ -42,7 +44,12 @@ impl Shop {
         ground
             .run("GRANT SELECT ON ALL TABLES IN SCHEMA shop TO PUBLIC")
             .await;
-        let mapping = format!("{mapping}{FINISH}");
+        let finish = if mapping.contains(".finish]") {
+            ""
+        } else {
+            FINISH
+        };
+        let mapping = format!("{mapping}{finish}");
         let owner = StoreOptions::new(ground.database.admin_options());
         let described = described(&mapping);
         let script = Box::pin(install::generate_install_script(Some(&described), &owner)).await;

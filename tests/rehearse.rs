@@ -1,5 +1,6 @@
 //! `unstuck rehearse` on a service's own history, and an `init` that keeps only what passes it.
 
+mod footprint;
 mod gateways;
 mod setup;
 

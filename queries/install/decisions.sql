@@ -112,6 +112,10 @@ BEGIN
     RETURN;
   END IF;
   payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'reason', p_words, 'order_write', p_order_write,
+    'charge', (
+      SELECT h.one -> 'extras' FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
+      WHERE e.id = unstuck.number(o ->> 'evidence_id') AND p_ref = ANY (unstuck.refs(h.one))
+      ORDER BY h.one ->> 'class' = 'failed' LIMIT 1),
     'outcome', CASE p_action WHEN 'adopt' THEN 'adopted' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' ELSE 'not charged' END));
   PERFORM unstuck.require_served(t, step, payment);
   t.payment_id := payment;

@@ -119,6 +119,20 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'order', CASE WHEN ordered.standing IS NOT NULL THEN jsonb_build_object('standing', ordered.standing, 'status', ordered.status,
       'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment) END,
     'is_record_done', l.is_record_done,
+    'is_record_open', l.has_open_record,
+-- if payments.finished_here, payments.order_id
+    'lacks_order', CASE WHEN i.own_payment IS NOT NULL AND i.order_id IS NULL THEN
+      {paid_have_orders}
+    END,
+-- end
+-- if payments.finished_here, idempotency_keys, not payments.record_key
+    -- A crash can lose the link, or there is none. Middleware writes its record just before the payment.
+    'possible_record', CASE WHEN NOT l.has_record THEN (
+      SELECT min(k.key) FROM idempotency_keys k
+      WHERE k.is_open AND k.created_at_raw >= {(l.created_at - interval '1 minute') as idempotency_keys.created_at}
+        AND k.created_at_raw <= {(l.created_at + interval '5 seconds') as idempotency_keys.created_at}
+        AND NOT EXISTS (SELECT 1 FROM payments p WHERE {payments p of k.scope, k.key})) END,
+-- end
     'books', (
       SELECT jsonb_object_agg(b.id, jsonb_build_object('created_at', b.created_at, 'books', k.facts)) FROM booked_rows b JOIN books k ON k.id = b.id),
     'final_payment', (

@@ -1,5 +1,5 @@
 -- A sample of the operations that the service has finished: of each outcome, age and provider, and mostly recent paid ones.
--- $1 bigint: the row limit.
+-- $1 bigint: the row limit. $2 text[]: the keys and payments that unstuck has decided, which do not show what the service writes.
 WITH
 -- if idempotency_keys, not payments.unfinished
 -- The payment row is written last or never, so the record stands for the operation. Other client errors than 402, such as
@@ -15,8 +15,9 @@ finished AS MATERIALIZED (
   SELECT r.scope, r.key, r.provider, r.created_at, max(r.age) AS age, NULL::text AS payment_id,
     CASE WHEN r.is_failed OR r.response_code = 402 THEN 'declined' ELSE 'paid' END AS outcome
   FROM recent r
-  WHERE (r.is_done AND (coalesce(r.response_code, 200) BETWEEN 200 AND 299 OR r.response_code = 402))
-    OR (r.is_failed AND coalesce(r.response_code, 402) = 402)
+  WHERE ((r.is_done AND (coalesce(r.response_code, 200) BETWEEN 200 AND 299 OR r.response_code = 402))
+    OR (r.is_failed AND coalesce(r.response_code, 402) = 402))
+    AND 'key ' || r.key NOT IN (SELECT unnest($2::text[]))
   GROUP BY r.scope, r.key, r.provider, r.created_at, 7
 ),
 -- else
@@ -35,13 +36,16 @@ finished AS MATERIALIZED (
     CASE r.status WHEN 'succeeded' THEN 'paid' WHEN 'failed' THEN 'declined' ELSE 'refunded' END AS outcome
   FROM recent r
   WHERE r.status IN ('succeeded', 'failed', 'refunded') AND (r.amount > 0) IS NOT FALSE
+    AND 'payment ' || r.id NOT IN (SELECT unnest($2::text[]))
   GROUP BY r.id, r.provider, r.created_at, r.status
 ),
 -- end
--- A provider may not list the newest charges yet, so those of the last ten minutes come last.
+-- A provider may not list the newest charges yet, so those of the last ten minutes come last. The four newest paid payments are
+-- taken all the same, because only their rows are among the newest of a busy table.
 chosen AS MATERIALIZED (
   SELECT f.* FROM finished f
-  ORDER BY row_number() OVER (PARTITION BY f.outcome, f.age, f.provider
+  ORDER BY (f.outcome = 'paid' AND row_number() OVER (PARTITION BY f.outcome ORDER BY f.created_at DESC) <= 4) DESC,
+    row_number() OVER (PARTITION BY f.outcome, f.age, f.provider
       ORDER BY f.created_at > now() - interval '10 minutes', f.created_at DESC)
     * CASE WHEN f.outcome = 'paid' THEN 1 ELSE 4 END * CASE WHEN f.age = 0 THEN 1 ELSE 4 END, f.created_at DESC
   LIMIT $1::bigint

@@ -4,15 +4,15 @@ WITH open_payments AS MATERIALIZED (
   SELECT p.id, p.order_id, p.created_at, p.provider_ref FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw DESC LIMIT $1::bigint
 ),
 open_records AS MATERIALIZED (
-  SELECT k.scope, k.key, k.created_at, k.provider_ref FROM idempotency_keys k WHERE k.is_open ORDER BY k.created_at_raw DESC LIMIT $1::bigint
+  SELECT k.scope, k.key, k.order_id, k.created_at, k.provider_ref FROM idempotency_keys k WHERE k.is_open ORDER BY k.created_at_raw DESC LIMIT $1::bigint
 ),
 paid_orders AS MATERIALIZED (
   SELECT o.order_id FROM open_payments o JOIN payments p ON p.order_id_raw = {o.order_id as payments.order_id} WHERE p.is_succeeded
 )
-SELECT jsonb_build_object('part', 'payment', 'payment_id', o.id, 'created_at', o.created_at, 'has_charge', o.provider_ref IS NOT NULL) AS document
+SELECT jsonb_build_object('part', 'payment', 'payment_id', o.id, 'order_id', o.order_id, 'created_at', o.created_at, 'has_charge', o.provider_ref IS NOT NULL) AS document
 FROM open_payments o
 UNION ALL
-SELECT jsonb_build_object('part', 'record', 'scope', r.scope, 'key', r.key, 'created_at', r.created_at, 'has_charge', r.provider_ref IS NOT NULL)
+SELECT jsonb_build_object('part', 'record', 'scope', r.scope, 'key', r.key, 'order_id', r.order_id, 'created_at', r.created_at, 'has_charge', r.provider_ref IS NOT NULL)
 FROM open_records r
 UNION ALL
 SELECT jsonb_build_object('part', 'order', 'order_id', o.order_id, 'created_at', min(o.created_at), 'has_charge', false)

@@ -11,5 +11,10 @@ SELECT s.scope, s.key, s.order_id, s.id AS payment_id, s.provider_ref AS ref, s.
   'the payment succeeded, but its order is ' || s.order_state || coalesce(' (status ' || nullif(s.order_status, '') || ')', '') AS detail
 FROM order_states s
 WHERE s.order_state IN ('unpaid', 'cancelled', 'missing')
-ORDER BY s.changed_at DESC, s.id
+UNION ALL
+SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at, 'the payment succeeded, but it has no order'
+FROM paid_rows p
+WHERE p.order_id IS NULL AND (p.amount > 0) IS NOT FALSE AND
+  {paid_have_orders}
+ORDER BY at DESC, payment_id
 LIMIT 10000

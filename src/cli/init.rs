@@ -4,6 +4,7 @@
 //! It only reads the database, and keeps whatever is already in the configuration.
 
 mod ask;
+mod choice;
 mod draft;
 mod json;
 mod next_steps;
@@ -17,12 +18,13 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::{self, last_result};
 use crate::cli::connect;
 use ask::PromptInputReader;
+use choice::{ChosenFinish, choose_resume_write_config, show_rehearsal};
 use config::settings::Settings;
-use discover::commented::{self, LateWorkerBehaviour};
+use discover::commented;
 use discover::write::{self, MergedConfig, ResumeConfigText};
 use discover::{
-    DatabaseInspector, DiscoveredDatabase, ProposedResumeWrites, SettingsInferredFromCharges,
-    environment, provider_check, provider_section,
+    DatabaseInspector, DiscoveredDatabase, SettingsInferredFromCharges, environment,
+    provider_check, provider_section,
 };
 use draft::ConfigDraft;
 use guard::server::unmapped_key_table_warning;
@@ -32,9 +34,6 @@ use payments::evidence::LiveOrTestMode;
 use payments::time::{age, format_duration};
 use pgconnect::EnvVarReader;
 use provider::Adapter;
-use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
-use rehearsal::report::RehearsalReport;
-use search::{DEFAULT_WORKER_LIFETIME, DraftConfigTestLookups};
 use setup::InitCommandContext;
 
 /// Inspects the database, tests the guessed table mapping on finished payments, asks what the data cannot tell, and
@@ -82,24 +81,39 @@ pub async fn run(
         out,
     ))
     .await?;
-    let look_ups = Box::pin(search::infer_provider_lookup_settings(
+    if let Err(failure) = draft
+        .open_rehearsal_session(ResumeConfigText::default())
+        .await
+    {
+        return Err(draft.save_unusable(failure));
+    }
+    let mut look_ups = Box::pin(search::infer_provider_lookup_settings(
         &mut draft,
         answers.as_mut(),
         out,
     ))
     .await?;
+    if draft.proposed_mapping().has_writable_payments() {
+        rehearse::find_footprint(&mut look_ups.rehearsal, &look_ups.session, out).await?;
+    }
     let history = &look_ups.rehearsal.history;
+    let footprint = look_ups.rehearsal.footprint.clone().unwrap_or_default();
     let finish = inspector
-        .infer_what_resume_should_write(&draft.found, history, &look_ups.found_charges())
+        .infer_what_resume_should_write(
+            &draft.found,
+            history,
+            &look_ups.found_charges(),
+            &footprint,
+        )
         .await;
     let has_finish = settings
         .mapping
         .as_ref()
         .is_some_and(|mapping| mapping.finish.is_some());
-    let (active, report) = if has_finish {
+    let chosen = if has_finish {
         let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
         show_rehearsal(&draft, &report, out)?;
-        (None, report)
+        ChosenFinish::off(report, Vec::new())
     } else {
         Box::pin(choose_resume_write_config(
             &draft,
@@ -115,8 +129,10 @@ pub async fn run(
             &draft.schema,
             &draft.proposed_mapping(),
             &finish,
+            &chosen.left_out,
         ),
-        active: active.as_deref(),
+        active: chosen.active.as_deref(),
+        accepted: &chosen.accepted,
     };
     // A configuration that cannot be read back is never written.
     let session = draft.open_rehearsal_session(finish).await?;
@@ -138,13 +154,21 @@ pub async fn run(
     } else {
         let written = Box::pin(save_configuration(&draft, &merged, out)).await?;
         if !draft.providers.is_empty() {
-            last_result::save_rehearsal_result(&report, &written, variable, out);
+            last_result::save_rehearsal_result(&chosen.report, &written, variable, out);
         }
         Box::pin(next_steps::print_next_steps(&written, Some(history), out)).await;
     }
-    if args.finish && active.is_none() && !has_finish {
+    if args.finish && chosen.active.is_none() && !has_finish {
         return Err(Failure::problem_or_refusal(
-            "[finish] was not turned on, because no step passed the rehearsal.",
+            match chosen.left_out.as_slice() {
+                [] => {
+                    "[finish] was not turned on, because no step passed the rehearsal.".to_owned()
+                }
+                tables => format!(
+                    "[finish] was not turned on, because your service also writes {} when it finishes a payment.",
+                    tables.join(", ")
+                ),
+            },
         ));
     }
     Ok(ExitCode::Ok)
@@ -219,7 +243,16 @@ async fn build_first_config_draft<'a>(
              section, for example: succeeded = [\"paid\"]",
         );
     }
+    if draft.found.proposal.payments.is_some() && draft.found.related.order.is_none() {
+        out.print_line(
+            "No table of orders was found. Without one, a resume cannot mark an order as paid, and a paid payment whose order \
+             is unpaid goes unnoticed. If you have one, map it as `orders`, with `order_id` in the payments section.",
+        );
+    }
     let text = draft.merged_config_text(ResumeConfigText::default())?.text;
+    if let Err(failure) = setup.parse_config(&text) {
+        return Err(draft.save_unusable(failure));
+    }
     if let Some(section) = Box::pin(environment_config_section(
         setup,
         &text,
@@ -265,124 +298,6 @@ async fn environment_config_section(
     Ok(Some(environment::environment_toml_section(
         &chosen, schema, mode,
     )))
-}
-
-fn show_rehearsal(
-    draft: &ConfigDraft<'_>,
-    report: &RehearsalReport,
-    out: &mut Out<'_>,
-) -> Result<(), Failure> {
-    if !draft.providers.is_empty() {
-        let settings = draft
-            .setup
-            .resolve_settings(&draft.merged_config_text(ResumeConfigText::default())?.text)?;
-        out.print_line("");
-        rehearse::print_rehearsal_report(
-            report,
-            &last_result::summarise_rehearsal(report, &settings),
-            out,
-        );
-        out.print_line("");
-    }
-    Ok(())
-}
-
-/// Shows the rehearsal of the proposed `[finish]` section, which says what a resume writes to the team's tables.
-/// Returns the section's text if it is to be enabled, and the rehearsal report for the resulting configuration.
-async fn choose_resume_write_config(
-    draft: &ConfigDraft<'_>,
-    finish: &ProposedResumeWrites,
-    look_ups: &DraftConfigTestLookups,
-    mut answers: Option<&mut PromptInputReader<'_>>,
-    out: &mut Out<'_>,
-) -> Result<(Option<String>, RehearsalReport), Failure> {
-    let can_write = !draft.providers.is_empty() && draft.proposed_mapping().has_writable_payments();
-    let mut finish = if can_write {
-        finish.clone()
-    } else {
-        ProposedResumeWrites::default()
-    };
-    // Without a link no record is an example, and no answer could turn `[finish]` on.
-    let mut operations = look_ups.rehearsal.history.operations.iter();
-    let is_linked = !draft.proposed_mapping().lacks_idempotency_link()
-        || operations.any(|one| {
-            one.row_as_written_for_outcome(PaymentOperationRowKind::Record)
-                .is_some()
-                && one
-                    .row_as_written_for_outcome(PaymentOperationRowKind::Payment)
-                    .is_some()
-        });
-    let kept = answers
-        .as_deref_mut()
-        .filter(|_| is_linked)
-        .map(|answers| ask::ask_for_unknown_column_values(&mut finish, answers, out))
-        .unwrap_or_default();
-    let finish = &finish;
-    let proven = search::rehearse_resume_steps(draft, finish, &kept, look_ups).await?;
-    show_rehearsal(draft, &proven.report, out)?;
-    if let Some(mut left_out) = proven.left_out {
-        left_out.differences.retain(|one| one.step.is_some());
-        if !left_out.differences.is_empty() {
-            out.print_line(
-                "These parts of the proposed [finish] do not pass, so their steps stay off:",
-            );
-            rehearse::print_rehearsal_differences(&left_out, out);
-            out.print_line("");
-        }
-    }
-    for step in RehearsedRecoveryStep::ALL {
-        let unknown = finish.writes_for_step(step).unknown_columns();
-        if is_linked && finish.writes_for_step(step).has_example && !unknown.is_empty() {
-            out.print_line(&format!(
-                "[finish.{}] stays off, because no rule was found for what your service writes to {}. \
-                 Run unstuck init without --yes to supply that. The other values were learned:",
-                step.as_str(),
-                unknown.join(", ")
-            ));
-            out.print_lines(&commented::single_resume_step_toml(
-                &draft.schema,
-                finish,
-                step,
-            ));
-        }
-    }
-    if proven.steps.is_empty() {
-        return Ok((None, proven.report));
-    }
-    let sections = |late_worker: &LateWorkerBehaviour| {
-        commented::enabled_resume_steps_toml(&draft.schema, finish, &proven.steps, late_worker)
-    };
-    let mut late_worker = LateWorkerBehaviour::LivesFor(DEFAULT_WORKER_LIFETIME.to_owned());
-    let is_wanted = match answers {
-        Some(answers) => {
-            let is_wanted = draft.setup.args.finish
-                || ask::ask_to_enable_resume_writes(&sections(&late_worker), answers, out);
-            if is_wanted {
-                late_worker =
-                    ask::ask_how_long_late_worker_may_run(DEFAULT_WORKER_LIFETIME, answers, out)
-                        .unwrap_or(late_worker);
-            }
-            is_wanted
-        }
-        None if draft.setup.args.finish => {
-            out.print_line(&format!(
-                "No row shows how long a worker outlives its lease, so a resume waits {DEFAULT_WORKER_LIFETIME} for it. Shorten \
-                 `worker_life` if your service allows that."
-            ));
-            true
-        }
-        None => {
-            out.print_line("That is with the proposed [finish]. To turn it on, run unstuck init --yes --finish.");
-            false
-        }
-    };
-    if is_wanted {
-        return Ok((Some(sections(&late_worker)), proven.report));
-    }
-    Ok((
-        None,
-        Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?,
-    ))
 }
 
 /// Writes the configuration file, and returns its settings.

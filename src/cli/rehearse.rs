@@ -51,6 +51,7 @@ pub async fn run(
     }
     Ok(match (report.differences.is_empty(), report.tried) {
         (_, 0) => ExitCode::NotKnown,
+        (true, _) if !report.not_compared.is_empty() => ExitCode::NotKnown,
         (true, _) => ExitCode::Ok,
         (false, _) => ExitCode::Finding,
     })
@@ -73,6 +74,15 @@ pub async fn rehearse_configuration(
     look_up_finished_payments(&mut rehearsal, &session, out)
         .await
         .map_err(Failure::for_undetermined_result)?;
+    let compared = session.store.rehearsed_settings().await;
+    if compared
+        .map_err(Failure::for_undetermined_result)?
+        .has_writes
+    {
+        find_footprint(&mut rehearsal, &session, out)
+            .await
+            .map_err(Failure::for_undetermined_result)?;
+    }
     let mut report = Box::pin(rehearsal.build_report(&session))
         .await
         .map_err(Failure::for_undetermined_result)?;
@@ -138,6 +148,26 @@ pub async fn look_up_finished_payments(
     Ok(())
 }
 
+pub async fn find_footprint(
+    rehearsal: &mut Rehearsal,
+    session: &OperatorSession,
+    out: &mut Out<'_>,
+) -> Result<(), StoreError> {
+    let elapsed = clock::stopwatch();
+    let mut shown_at = 0;
+    let progress = |done, all| {
+        // A log gets a line every few seconds.
+        let now = elapsed().as_secs();
+        if out.is_stderr_terminal() || now >= shown_at + 3 {
+            shown_at = now;
+            out.print_progress(&format!(
+                "Rehearsing: {done} of {all} other tables looked at"
+            ));
+        }
+    };
+    Box::pin(rehearsal.find_footprint(session, progress)).await
+}
+
 pub fn print_rehearsal_report(
     report: &RehearsalReport,
     summary: &SavedRehearsalSummary,
@@ -145,7 +175,12 @@ pub fn print_rehearsal_report(
 ) {
     out.print_line(&format!("{}.", summary.headline()));
     print_rehearsal_differences(report, out);
+    let accepted = report.accepted.iter().map(|one| {
+        let column = one.column.as_deref().unwrap_or_default();
+        format!("{}.{column}: {}", one.table, one.detail)
+    });
     for (heading, lines) in [
+        ("Accepted differences:", &accepted.collect()),
         (
             "Wrong in the configuration, and corrected from your paid payments:",
             &report.corrected,

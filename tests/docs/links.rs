@@ -16,7 +16,10 @@ fn is_path(word: &str) -> bool {
     let own =
         folder.iter().any(|f| word.starts_with(f)) || ending.iter().any(|e| word.ends_with(e));
     // The user's own configuration is not in the repository.
-    plain && (own || word.starts_with("LICENSE")) && !word.ends_with("unstuck.toml")
+    plain
+        && (own || word.starts_with("LICENSE"))
+        && !word.ends_with("unstuck.toml")
+        && word != "unstuck.draft.toml"
 }
 
 /// Whether the path exists, or names a module whose file does.

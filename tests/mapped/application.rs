@@ -85,7 +85,8 @@ async fn the_step_is_named_and_the_decision_waits_for_payment_and_order() {
     let applied = first_step(&service.place.run(&apply_arguments(&plan)));
     assert_eq!(applied["result"], "waiting_for_service", "{applied}");
     let detail = applied["detail"].as_str().unwrap();
-    assert!(detail.ends_with(FILLED), "{detail}");
+    let retry = "The client's retry runs your handler again, which may charge.";
+    assert!(detail.ends_with(&format!("{FILLED} {retry}")), "{detail}");
 
     service.record_as_paid("k-1", "ch_1").await;
     let watch = [apply_arguments(&plan), vec!["--watch", "1s"]].concat();

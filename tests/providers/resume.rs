@@ -5,7 +5,7 @@ use super::{Shop, apply, assert_answer, json, plan, triage};
 use crate::support::command::Place;
 use crate::support::http::MockServer;
 
-const MAPPING: &str = r#"
+pub const MAPPING: &str = r#"
     [schemas.shop.tables.payments]
     from = "shop.payments"
     id = "id"

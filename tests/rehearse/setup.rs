@@ -26,11 +26,13 @@ async fn init_learns_everything_that_the_service_writes() {
         card_last4 = "card_last4"
         code = { sql = "details ->> 'order_number'" }
         worker_life = "30m"
+        corrections = true
         payments = { status = "succeeded", charge_id = "{ref}", lock_version = { sql = "lock_version + 1" } }
         orders = { status = "paid", paid_on = "{now}" }
         insert.outbox = { payment_id = "{payment}", event_type = "payment.succeeded" }"#,
     );
     assert_eq!(plan(&shop)["rehearsal"]["state"], "agreed");
+    assert_eq!(plan(&shop)["steps"][0]["retry"], "stored_response");
     let (code, report) = rehearse(&shop.place);
     assert_eq!(
         (code, &report["steps"]["fail"]["rows_compared"]),
@@ -125,7 +127,7 @@ async fn a_login_that_could_read_before_the_install_still_can() {
     let login = shop.database.create_login("support", &[]).await.unwrap();
     let owner = shop.database.admin_options();
     let grant = format!(
-        "GRANT SELECT ON ALL TABLES IN SCHEMA public TO {}",
+        "GRANT SELECT ON ALL TABLES IN SCHEMA public, unstuck_lab TO {0}; GRANT USAGE ON SCHEMA unstuck_lab TO {0}",
         demo::sql::quote_identifier(&login.name)
     );
     demo::sql::execute_script(&mut owner.connect().await.unwrap(), &grant)
@@ -198,11 +200,10 @@ async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
     shop.configure("");
     init_with_answers(&shop.place, &["keep", "yes", ""]);
     let (code, report) = rehearse(&shop.place);
-    assert_eq!(code, 1, "{report}");
-    assert!(
-        super::columns(&report)
-            .iter()
-            .all(|one| *one == "fingerprint")
+    assert_eq!(
+        (code, &report["accepted"][0]["column"]),
+        (0, &"fingerprint".into()),
+        "{report}"
     );
 
     shop.configure("");

@@ -9,7 +9,7 @@ use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn};
 use super::order::DiscoveredOrderTable;
 use super::proposal::{ProposedDatabaseMapping, ProposedTableMapping};
 use super::related::UnpaidOrders;
-use super::{DiscoveredDatabase, payments, roles};
+use super::{DiscoveredDatabase, payments, refunds, roles};
 use mapping::ColumnRoleSource;
 
 /// The status value that the table mapping gives to an unpaid order that has no payment row yet.
@@ -27,6 +27,7 @@ impl DiscoveredDatabase {
         let mut payments = payments.clone();
         self.map_provider_column(&mut payments, table, provider);
         self.map_currency_and_email(&mut payments, table);
+        proposal.refunds = refunds::find_refunds(&self.tables, (table, &payments));
         if let Some(order) = &self.related.order {
             proposal.orders = order.orders_table_mapping();
             map_amount_and_time_from_order(&mut payments, table, order);
@@ -38,7 +39,12 @@ impl DiscoveredDatabase {
                         Sure,
                     );
                 }
+                (Some(_), _) if let Some((id, _)) = order.derived_ids() => {
+                    payments.set_field_mapping("order_id", ColumnRoleSource::Sql(id), Sure);
+                }
                 (Some(hop), Some(unpaid)) => {
+                    // The SELECT gives the payments other ids than their refunds know.
+                    proposal.refunds = None;
                     let methods = self.related.methods.as_ref();
                     let method = methods.and_then(|methods| {
                         Some((
@@ -223,15 +229,12 @@ impl<'a> PaymentOrderSelect<'a> {
                 None => output.of_payment.clone(),
             })
             .collect();
-        let ForeignKeyJoin {
-            column,
-            table,
-            target,
-        } = self.hop;
         format!(
-            "SELECT {}\nFROM {} p LEFT JOIN {table} o ON o.{target} = p.{column}\n",
+            "SELECT {}\nFROM {} p LEFT JOIN {} o ON {}\n",
             outputs.join(",\n  "),
-            self.table.written
+            self.table.written,
+            self.hop.table,
+            self.hop.condition_sql("o", "p")
         )
     }
 
@@ -410,14 +413,11 @@ impl<'a> PaymentOrderSelect<'a> {
     }
 
     fn unpaid_order_rows_sql(&self, unpaid: &UnpaidOrders) -> String {
-        let ForeignKeyJoin {
-            column,
-            table,
-            target,
-        } = self.hop;
+        let table = &self.hop.table;
         let mut conditions = vec![format!(
-            "NOT EXISTS (SELECT 1 FROM {} p WHERE p.{column} = o.{target})",
-            self.table.written
+            "NOT EXISTS (SELECT 1 FROM {} p WHERE {})",
+            self.table.written,
+            self.hop.condition_sql("o", "p")
         )];
         conditions.extend(unpaid.total.iter().map(|total| format!("{total} > 0")));
         // An order that is paid without a payment row was free, or was settled in another way.

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::provider_ids::ProviderIdLocation;
+use super::states::MappedPaymentState;
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Table {
@@ -42,6 +43,9 @@ pub struct CatalogueColumn {
     /// The sampled values, most frequent first. Empty if the column was not sampled or has no rows.
     #[serde(skip)]
     pub seen: Vec<ObservedValue>,
+    /// The values of a status whose meaning the provider's charges have shown.
+    #[serde(skip)]
+    pub proven: Vec<(String, MappedPaymentState)>,
 }
 
 /// A value that occurs in the sampled rows of a column, with what those rows show about it.
@@ -71,6 +75,20 @@ pub struct CatalogueForeignKey {
     pub written: String,
     /// The columns of the referenced table, in the same order as the referencing `columns`.
     pub targets: Vec<String>,
+    /// The text before the id, such as `sale,`, in a reference that only the rows have shown.
+    #[serde(skip)]
+    pub prefix: Option<String>,
+}
+
+impl CatalogueForeignKey {
+    /// Returns the column that identifies the row, and its target. In a key such as `(tenant_id, order_id)` that is the
+    /// one that is not called the same in both tables.
+    pub fn main_pair(&self) -> Option<(&String, &String)> {
+        let pairs = || self.columns.iter().zip(&self.targets);
+        pairs()
+            .rfind(|(own, target)| own != target)
+            .or(pairs().next_back())
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
@@ -116,13 +134,25 @@ impl Table {
             .map(CatalogueColumn::kind)
     }
 
-    /// The column that is the primary key by itself.
+    /// The column that is the primary key, by itself or within a [scope](Self::key_scope).
     pub fn primary_key_column(&self) -> Option<&CatalogueColumn> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         match primary.columns.as_slice() {
             [Some(name)] => self.column(name),
-            _ => None,
+            _ => self.column("id").filter(|_| primary.has_column("id")),
         }
+    }
+
+    /// The other columns of a primary key such as `(tenant_id, id)`.
+    pub fn key_scope(&self) -> impl Iterator<Item = &CatalogueColumn> {
+        let primary = self
+            .indexes
+            .iter()
+            .filter(|index| index.primary && index.has_column("id"));
+        let names = primary.flat_map(|index| index.columns.iter().flatten());
+        names
+            .filter(|name| *name != "id")
+            .filter_map(|name| self.column(name))
     }
 
     /// Returns the name of the column of table `other` that `column` references through a foreign key, if there is one.
@@ -262,6 +292,15 @@ impl CatalogueColumn {
         let comment = self.comment.as_deref().unwrap_or("");
         let pairs: Vec<_> = comment.split([',', ';', '\n']).filter_map(pair).collect();
         if pairs.len() > 1 { pairs } else { Vec::new() }
+    }
+
+    /// Returns the default as the column's values read as text, if it is a text or a number.
+    pub fn default_value(&self) -> Option<String> {
+        let number = self
+            .default
+            .clone()
+            .filter(|sql| sql.parse::<i64>().is_ok());
+        number.or_else(|| self.default_string_literal())
     }
 
     pub fn default_string_literal(&self) -> Option<String> {

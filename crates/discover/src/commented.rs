@@ -24,7 +24,7 @@ const RESUME_CONFIG_COMMENT: &str = "\
 /// The help text on the forms that a value can have in `[finish]`, the configuration of what a resume writes.
 pub const RESUME_VALUE_SYNTAX_HELP: &str = "\
 A value is a constant, or a text with {ref}, {payment}, {order}, {key}, {amount}, {currency}, {now}, {uuid}, {null},
-{record.COLUMN} or {payment.COLUMN}. Anything else is SQL, such as { sql = \"{now} + interval '7 days'\" }.";
+{charge_id}, {card_brand}, {card_last4}, {record.COLUMN} or {payment.COLUMN}. Anything else is SQL, such as { sql = \"{now} + interval '7 days'\" }.";
 
 const LATE_WORKER_SETTING_HELP: &str = "\
 ## Turn on one of the next two lines: the first if a worker's last write checks the status and rolls back, hits a unique
@@ -32,6 +32,10 @@ const LATE_WORKER_SETTING_HELP: &str = "\
 ## late_worker = \"guarded\"
 ## worker_life = \"15m\"
 ";
+
+const CORRECTIONS_HELP: &str = "# With an approver, a resume may also correct a finished row, such as a failed payment that was charged.";
+
+const CORRECTIONS_LINE: &str = "corrections = true";
 
 const RESUME_INSERTS_PAYMENT_COMMENT: &str = "\
 ## No unfinished payment status was found, so resume inserts the payment row. If your service writes that row before
@@ -65,6 +69,25 @@ pub fn commented_provider_key_lines(name: &str, proposal: &ProposedDatabaseMappi
     lines
 }
 
+/// Returns a commented-out line for each required role that was not found.
+pub fn missing_role_lines(name: &str, relation: &crate::ProposedTableMapping) -> String {
+    let roles = name
+        .parse()
+        .map_or(&[][..], mapping::Relation::column_roles);
+    let missing = roles.iter().filter(|(role, _, is_required)| {
+        *is_required && relation.field_mapping_for_role(role).is_none()
+    });
+    missing
+        .flat_map(|(role, ..)| {
+            [
+                "## No column was found for this required role.\n# ",
+                role,
+                " = \"\"\n",
+            ]
+        })
+        .collect()
+}
+
 /// Returns the TOML heading of a schema's `[finish]` section, without the closing bracket.
 pub fn resume_config_heading(schema: &str) -> String {
     format!("[schemas.{}.finish", Key::new(schema).display_repr())
@@ -74,6 +97,7 @@ pub fn commented_out_resume_config(
     schema: &str,
     proposal: &ProposedDatabaseMapping,
     finish: &ProposedResumeWrites,
+    left_out: &[String],
 ) -> String {
     let heading = resume_config_heading(schema);
     let steps = [("adopt", &finish.adopt), ("fail", &finish.fail)]
@@ -97,13 +121,22 @@ pub fn commented_out_resume_config(
             ": that value differs between rows or may be a customer's data, so it was not copied.\n",
         ]);
     }
+    if !left_out.is_empty() {
+        block.extend([
+            "## Do not turn this on as it is: your service also writes ",
+            &left_out.join(", ").replace('\n', " "),
+            ".\n## Add those writes, let your application finish with `step` or `command`, or list the tables in `ignored_tables`.\n",
+        ]);
+    }
     if proposal.inserts_payment_on_completion() {
         block.push_str(RESUME_INSERTS_PAYMENT_COMMENT);
     }
     if proposal.lacks_idempotency_link() {
         block.push_str(RECORD_NOT_LINKED_TO_PAYMENT_COMMENT);
     }
-    format!("{block}# {heading}]\n{LATE_WORKER_SETTING_HELP}{steps}")
+    format!(
+        "{block}# {heading}]\n{LATE_WORKER_SETTING_HELP}#{CORRECTIONS_HELP}\n# {CORRECTIONS_LINE}\n{steps}"
+    )
 }
 
 fn commented_out_resume_step(
@@ -117,19 +150,39 @@ fn commented_out_resume_step(
     lines.extend(commented_out_assignment("idempotency_keys", &step.record));
     lines.extend(commented_out_assignment("payments", &step.payment));
     lines.extend(commented_out_assignment("orders", &step.order));
-    if proposal.outbox.is_some() {
-        lines.push_str(
-            &commented_out_assignment("insert.outbox", &step.event)
-                .unwrap_or(NO_OUTBOX_ROW_COMMENT.to_owned()),
-        );
+    lines.extend(insert_lines(step).iter().map(|line| comment_out(line)));
+    if proposal.outbox.is_some() && step.events.is_empty() {
+        lines.push_str(NO_OUTBOX_ROW_COMMENT);
     }
     lines
 }
 
 fn commented_out_assignment(key: &str, assignments: &ColumnAssignments) -> Option<String> {
-    // A name or a status word may hold a line break, which must not end the comment.
-    let line = toml_assignment_line(key, assignments)?.replace('\n', "\n# ");
-    Some(format!("# {line}\n"))
+    Some(comment_out(&toml_assignment_line(key, assignments)?))
+}
+
+/// A name or a status word may hold a line break, which must not end the comment.
+fn comment_out(line: &str) -> String {
+    format!("# {}\n", line.replace('\n', "\n# "))
+}
+
+/// Returns one line for each table that a step inserts events into.
+fn insert_lines(step: &ResumeStepWrites) -> Vec<String> {
+    let tables = step.events.chunk_by(|one, other| one.0 == other.0);
+    let line = |events: &[(String, ColumnAssignments)]| {
+        let row = |(_, event): &(String, ColumnAssignments)| {
+            inline_table(event.iter().map(|(column, value)| (column, value)))
+        };
+        let value = match events {
+            [only] => Value::from(row(only)),
+            several => Value::from(several.iter().map(row).collect::<Array>()),
+        };
+        Some(format!(
+            "insert.{} = {value}",
+            Key::new(&events.first()?.0).display_repr()
+        ))
+    };
+    tables.filter_map(line).collect()
 }
 
 fn toml_assignment_line(key: &str, assignments: &ColumnAssignments) -> Option<String> {
@@ -160,13 +213,13 @@ pub fn enabled_resume_steps_toml(
             LateWorkerBehaviour::Guarded => "late_worker = \"guarded\"".to_owned(),
             LateWorkerBehaviour::LivesFor(life) => format!("worker_life = {}", Value::from(life)),
         },
+        format!("#{CORRECTIONS_HELP}\n{CORRECTIONS_LINE}"),
     ];
     for step in steps {
         let ResumeStepWrites {
             record,
             payment,
             order,
-            event,
             ..
         } = finish.writes_for_step(*step);
         lines.push(format!("\n{heading}.{}]", step.as_str()));
@@ -174,12 +227,12 @@ pub fn enabled_resume_steps_toml(
             ("idempotency_keys", record),
             ("payments", payment),
             ("orders", order),
-            ("insert.outbox", event),
         ];
         lines.extend(
             rows.into_iter()
                 .filter_map(|(key, row)| toml_assignment_line(key, row)),
         );
+        lines.extend(insert_lines(finish.writes_for_step(*step)));
     }
     lines.join("\n") + "\n"
 }

@@ -186,7 +186,11 @@ impl DatabaseInspector<'_> {
         if found
             .proposal
             .idempotency_table_if_separate()
-            .is_some_and(|records| records.field_mapping_for_role("done").is_some())
+            .is_some_and(|records| {
+                // A document that is there from the first write says nothing by its presence.
+                let has = |role| records.field_mapping_for_role(role).is_some();
+                has("done") && (has("status") || has("response_code"))
+            })
         {
             return;
         }
@@ -207,7 +211,9 @@ impl DatabaseInspector<'_> {
                 .filter_map(|row| row::column_text(row, &key.name))
                 .collect();
             let link = self.find_idempotency_key_column(found, &keys).await;
-            if let Some((_, prefix)) = link.as_ref().filter(|(_, prefix)| !prefix.is_empty()) {
+            // A namespace is cut off. A prefix with a route differs between endpoints, and the link builds it instead.
+            let is_namespace = |prefix: &str| !prefix.is_empty() && !prefix.contains('/');
+            if let Some((_, prefix)) = link.as_ref().filter(|(_, prefix)| is_namespace(prefix)) {
                 let rest = format!("substr({}, {})", key.written, prefix.chars().count() + 1);
                 records.set_field_mapping("key", ColumnRoleSource::Sql(rest), Sure);
                 let has_prefix = format!(
@@ -263,8 +269,7 @@ fn card_last4_source(column: &CatalogueColumn) -> ColumnRoleSource {
     }
 }
 
-/// Maps a table of idempotency records whose JSON documents have a status, a stored HTTP status code and a creation
-/// time.
+/// Maps a table of idempotency records whose JSON documents have a status and a stored HTTP status code.
 fn map_json_idempotency_table(
     table: &Table,
     key: &CatalogueColumn,
@@ -288,25 +293,6 @@ fn map_json_idempotency_table(
         };
         has(key, &[S::Status, S::Code, S::ResponseCode]) && values.iter().all(is_http)
     })?;
-    let (created, times) = documents
-        .find_shallowest_key(|key, values| has(key, &[S::Created]) && values.len() == rows.len())?;
-    let created = documents.key_text_sql(created)?;
-    let created = match times.first()? {
-        Value::Number(number) if number.as_u64()? > 100_000_000_000 => {
-            format!("to_timestamp(({created})::numeric / 1000)")
-        }
-        Value::Number(_) => format!("to_timestamp(({created})::numeric)"),
-        text @ (Value::String(_)
-        | Value::Null
-        | Value::Bool(_)
-        | Value::Array(_)
-        | Value::Object(_)) => {
-            let time =
-                StoredTime::parse_from_json_value(text, payments::time::Instant::UNIX_EPOCH)?;
-            (time.form == StoredTimestampFormat::Zoned)
-                .then(|| format!("({created})::timestamptz"))?
-        }
-    };
     let mut records = ProposedTableMapping::new(table, Sure);
     records.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), Sure);
     records.set_field_mapping(
@@ -319,7 +305,12 @@ fn map_json_idempotency_table(
         ColumnRoleSource::Sql(format!("({})::integer", documents.key_text_sql(code)?)),
         Sure,
     );
-    records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Sure);
+    match creation_time_sql(&documents) {
+        Some(created) => {
+            records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Sure)
+        }
+        None => records.guess_unmapped_fields(table, &[&super::roles::CREATED_AT_COLUMN_RULES]),
+    }
     for (role, senses) in [
         ("response_body", &[S::Body, S::Response][..]),
         ("fingerprint", &[S::Hash, S::Fingerprint]),
@@ -378,4 +369,28 @@ fn map_json_idempotency_table(
         .field_mapping_for_role("done")
         .is_some()
         .then_some(records)
+}
+
+/// Returns the SQL of a creation time that every document has.
+fn creation_time_sql(documents: &SampledJsonValues<'_>) -> Option<String> {
+    let (created, times) = documents.find_shallowest_key(|key, values| {
+        name_meanings(key).contains(&Some(S::Created)) && values.len() == documents.rows
+    })?;
+    let created = documents.key_text_sql(created)?;
+    Some(match times.first()? {
+        Value::Number(number) if number.as_u64()? > 100_000_000_000 => {
+            format!("to_timestamp(({created})::numeric / 1000)")
+        }
+        Value::Number(_) => format!("to_timestamp(({created})::numeric)"),
+        text @ (Value::String(_)
+        | Value::Null
+        | Value::Bool(_)
+        | Value::Array(_)
+        | Value::Object(_)) => {
+            let time =
+                StoredTime::parse_from_json_value(text, payments::time::Instant::UNIX_EPOCH)?;
+            (time.form == StoredTimestampFormat::Zoned)
+                .then(|| format!("({created})::timestamptz"))?
+        }
+    })
 }

@@ -233,7 +233,7 @@ pub fn column_properties(table: &Table, column: &CatalogueColumn) -> Vec<ColumnP
     if let Some(link) = table
         .links
         .iter()
-        .find(|link| link.columns == [column.name.as_str()])
+        .find(|link| link.main_pair().is_some_and(|(own, _)| *own == column.name))
     {
         let other = name_meanings(&link.table);
         let persons = [

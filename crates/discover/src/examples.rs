@@ -10,12 +10,10 @@ use super::finish::{
     CompletedPaymentExample, ExamplePaymentOutcome, PaidAndFailedPaymentExamples,
     PastPaymentsWithSameOutcome,
 };
-use super::lexicon::WordMeaning as S;
 use super::link::{self, LinkedTableMapping};
-use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
 use super::request_link::{find_order_id_field_in_stored_requests, link_payments_by_order_id};
-use super::row::{self, Row};
+use super::row::Row;
 use super::{
     DiscoveredDatabase, MappingGuessCertainty, TABLE_SAMPLE_TIMEOUT, roles, sample,
     sample_or_log_error,
@@ -133,9 +131,11 @@ impl DatabaseInspector<'_> {
             .iter()
             .zip(charges.iter().copied().chain(std::iter::repeat(None)));
         let mut operations: Vec<CompletedPaymentExample> = all
-            .filter(|(operation, _)| operation.outcome == outcome.to_rehearsal_outcome())
-            .map(|(operation, charge)| {
+            .enumerate()
+            .filter(|(_, (operation, _))| operation.outcome == outcome.to_rehearsal_outcome())
+            .map(|(nth, (operation, charge))| {
                 CompletedPaymentExample::new(
+                    nth,
                     operation,
                     charge,
                     changes.estimate_payment_completion_time(history, operation),
@@ -146,63 +146,22 @@ impl DatabaseInspector<'_> {
         if operations.iter().any(CompletedPaymentExample::has_charge) {
             operations.retain(CompletedPaymentExample::has_charge);
         }
-        let mut events = Vec::new();
-        if let Some(mapped) = found.mapped_payments_table() {
-            if operations.iter().all(|one| one.payment.is_none()) {
-                let alone = self
-                    .sample_rows_in_payment_states(mapped, &[outcome.payment_state_name()])
-                    .await;
-                operations.extend(
-                    alone
-                        .into_iter()
-                        .map(CompletedPaymentExample::from_payment_row),
-                );
-            }
-            let payments: Vec<Row> = operations
-                .iter()
-                .filter_map(|one| one.payment.clone())
-                .collect();
-            events = self.read_outbox_events(found, mapped.1, &payments).await;
+        if let Some(mapped) = found.mapped_payments_table()
+            && operations.iter().all(|one| one.payment.is_none())
+        {
+            let alone = self
+                .sample_rows_in_payment_states(mapped, &[outcome.payment_state_name()])
+                .await;
+            operations.extend(
+                alone
+                    .into_iter()
+                    .map(CompletedPaymentExample::from_payment_row),
+            );
         }
         PastPaymentsWithSameOutcome {
             operations,
-            events,
             changes,
         }
-    }
-
-    /// The outbox rows about these payments, each with its payment's id.
-    async fn read_outbox_events(
-        &self,
-        found: &DiscoveredDatabase,
-        payment_roles: &ProposedTableMapping,
-        payments: &[Row],
-    ) -> Vec<(String, Row)> {
-        let Some((outbox, id)) = found.mapped_outbox_table().zip(payment_roles.column("id")) else {
-            return Vec::new();
-        };
-        let (table, roles) = outbox;
-        let subject = table.columns.iter().find(|column| {
-            let names_subject = split_name_into_words(&column.name).iter().any(|word| {
-                ["aggregate", "entity", "subject", "resource"].contains(&word.as_str())
-            });
-            roles.column("payment_id") == Some(&column.name)
-                || names_subject && name_meanings(&column.name).contains(&Some(S::Id))
-        });
-        let Some(subject) = subject else {
-            return Vec::new();
-        };
-        let ids: Vec<String> = payments
-            .iter()
-            .filter_map(|payment| row::column_text(payment, id))
-            .collect();
-        let events = self
-            .fetch_rows_where_column_in(outbox, &subject.written, &ids)
-            .await;
-        events
-            .into_iter()
-            .filter_map(|event| Some((row::column_text(&event, &subject.name)?, event)))
-            .collect()
     }
 
     async fn sample_rows_in_payment_states(

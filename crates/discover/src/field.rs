@@ -1,6 +1,6 @@
 //! Values that belong to a row and may stand in another table: its currency, e-mail address and provider account.
 
-use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
 use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
@@ -16,25 +16,50 @@ pub(super) struct OwnOrParentTableColumn {
     hop: Option<ForeignKeyJoin>,
 }
 
-/// A single-column foreign key. Its table and column names are quoted as needed for use in SQL.
+/// A reference to a row of another table. Its table and column names are quoted as needed for use in SQL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ForeignKeyJoin {
     pub(super) column: String,
     pub(super) table: String,
     pub(super) target: String,
+    /// The other columns of a composite key, such as the tenant, each with its target.
+    pub(super) scope: Vec<(String, String)>,
+    /// The pattern that finds the id in a text such as `sale,28`, and the id's type.
+    pub(super) pattern: Option<(String, String)>,
 }
 
 impl ForeignKeyJoin {
+    /// Returns the id that the row with the alias `outer` refers to.
+    pub(super) fn value_sql(&self, outer: &str) -> String {
+        match &self.pattern {
+            Some((pattern, kind)) => {
+                format!("substring({outer}.{} from {pattern})::{kind}", self.column)
+            }
+            None => format!("{outer}.{}", self.column),
+        }
+    }
+
+    /// Returns the condition that the row `outer` refers to the row `inner`.
+    pub(super) fn condition_sql(&self, inner: &str, outer: &str) -> String {
+        let scope = self
+            .scope
+            .iter()
+            .map(|(own, target)| format!("{inner}.{target} = {outer}.{own} AND "));
+        format!(
+            "{}{inner}.{} = {}",
+            scope.collect::<String>(),
+            self.target,
+            self.value_sql(outer)
+        )
+    }
+
     /// Returns a subquery that reads an expression from the referenced row, whose alias is `inner`, for the row with
     /// the alias `outer`.
     pub(super) fn subquery_sql(&self, expression: &str, inner: &str, outer: &str) -> String {
-        let Self {
-            column,
-            table,
-            target,
-        } = self;
         format!(
-            "(SELECT {expression} FROM {table} {inner} WHERE {inner}.{target} = {outer}.{column})"
+            "(SELECT {expression} FROM {} {inner} WHERE {})",
+            self.table,
+            self.condition_sql(inner, outer)
         )
     }
 }
@@ -68,6 +93,8 @@ pub(super) struct ParentTable<'t> {
     pub(super) column: &'t CatalogueColumn,
     pub(super) table: &'t Table,
     pub(super) target: &'t CatalogueColumn,
+    pub(super) scope: Vec<(&'t CatalogueColumn, &'t CatalogueColumn)>,
+    pub(super) prefix: Option<String>,
 }
 
 impl ParentTable<'_> {
@@ -76,7 +103,26 @@ impl ParentTable<'_> {
             column: self.column.written.clone(),
             table: self.table.written.clone(),
             target: self.target.written.clone(),
+            scope: self
+                .scope
+                .iter()
+                .map(|(own, target)| (own.written.clone(), target.written.clone()))
+                .collect(),
+            pattern: self.prefix.as_deref().map(|prefix| self.id_pattern(prefix)),
         }
+    }
+
+    /// A text that does not fit the pattern gives NULL, so the cast cannot fail.
+    fn id_pattern(&self, prefix: &str) -> (String, String) {
+        let (id, kind) = if self.target.kind() == ColumnTypeKind::Whole {
+            ("[0-9]+", "bigint")
+        } else if self.target.kind() == ColumnTypeKind::Uuid {
+            ("[0-9a-fA-F]+-[0-9a-fA-F-]+", "uuid")
+        } else {
+            (".+", "text")
+        };
+        let pattern = format!("^{}({id})$", prefix.replace('.', "[.]"));
+        (quote_sql_literal(&pattern), kind.to_owned())
     }
 
     pub(super) fn joined_column(&self, column: &CatalogueColumn) -> OwnOrParentTableColumn {
@@ -92,7 +138,7 @@ impl ParentTable<'_> {
     }
 }
 
-/// Returns the readable tables that a table's single-column foreign keys refer to. Tables that are referenced by a NOT
+/// Returns the readable tables that a table's foreign keys refer to. Tables that are referenced by a NOT
 /// NULL column come first.
 pub(super) fn parent_tables<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<ParentTable<'t>> {
     let mut parents: Vec<ParentTable<'t>> = table
@@ -100,11 +146,17 @@ pub(super) fn parent_tables<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<Pa
         .iter()
         .filter(|link| link.written != table.written)
         .filter_map(|link| {
-            let ([column], [target]) = (link.columns.as_slice(), link.targets.as_slice()) else {
-                return None;
-            };
+            let (column, target) = link.main_pair()?;
             let other = tables.iter().find(|other| other.written == link.written)?;
+            let pairs = link
+                .columns
+                .iter()
+                .zip(&link.targets)
+                .filter(|(own, _)| *own != column);
+            let scope = pairs.map(|(own, target)| table.column(own).zip(other.column(target)));
             Some(ParentTable {
+                scope: scope.collect::<Option<_>>()?,
+                prefix: link.prefix.clone(),
                 column: table.column(column)?,
                 table: other,
                 target: other.column(target)?,

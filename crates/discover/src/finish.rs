@@ -2,6 +2,7 @@
 //!
 //! Pure. No value of a row is copied unless it is a status word, a response code, or fixed wording (see `template`).
 
+mod events;
 mod sql;
 mod template;
 
@@ -12,6 +13,7 @@ use payments::time::Instant;
 use rehearsal::changes::{
     ColumnChangeOnCompletion, InferredColumnChanges, is_version_counter_name,
 };
+use rehearsal::footprint::Footprint;
 use rehearsal::history::{self, PaymentOperationRowKind};
 use rehearsal::value::decode_if_json_document;
 use serde_json::{Value, json};
@@ -42,8 +44,8 @@ pub struct ResumeStepWrites {
     pub record: ColumnAssignments,
     pub payment: ColumnAssignments,
     pub order: ColumnAssignments,
-    /// The columns and values of the outbox row that this resume step inserts.
-    pub event: ColumnAssignments,
+    /// The events that this step inserts, each with the name that `insert` has for its table.
+    pub events: Vec<(String, ColumnAssignments)>,
 }
 
 impl ProposedResumeWrites {
@@ -67,8 +69,9 @@ impl ProposedResumeWrites {
 
 impl ResumeStepWrites {
     fn assignments(&self) -> impl Iterator<Item = &(String, Value)> {
-        [&self.record, &self.payment, &self.order, &self.event]
+        [&self.record, &self.payment, &self.order]
             .into_iter()
+            .chain(self.events.iter().map(|(_, event)| event))
             .flatten()
     }
 
@@ -83,12 +86,11 @@ impl ResumeStepWrites {
     /// Sets the value of a column that [`Self::unknown_columns`] lists. With `None` the resume step does not write the
     /// column.
     pub fn set_undetermined_column_value(&mut self, column: &str, value: Option<&Value>) {
-        for row in [
-            &mut self.record,
-            &mut self.payment,
-            &mut self.order,
-            &mut self.event,
-        ] {
+        let events = self.events.iter_mut().map(|(_, event)| event);
+        for row in [&mut self.record, &mut self.payment, &mut self.order]
+            .into_iter()
+            .chain(events)
+        {
             row.retain_mut(|(name, own)| {
                 if name != column || !own.to_string().contains(FILL_IN_MARKER) {
                     return true;
@@ -143,6 +145,9 @@ impl ExamplePaymentOutcome {
 /// A request that the service completed: its idempotency record, its payment row, or both.
 #[derive(Default)]
 pub(super) struct CompletedPaymentExample {
+    /// The position of the operation in the rehearsal's sample.
+    nth: Option<usize>,
+    amount_minor: Option<i64>,
     pub(super) record: Option<Row>,
     pub(super) payment: Option<Row>,
     order: Option<Row>,
@@ -154,6 +159,7 @@ pub(super) struct CompletedPaymentExample {
 
 impl CompletedPaymentExample {
     pub(super) fn new(
+        nth: usize,
         operation: &history::SampledPaymentOperation,
         charge: Option<&ObservedCharge>,
         finished_at: Instant,
@@ -163,14 +169,22 @@ impl CompletedPaymentExample {
             Some(charge) => json!({
                 "ref": charge.provider_ref,
                 "reason": charge.raw,
+                "charge_id": charge.details.extras.charge_id,
+                "card_brand": charge.details.extras.card_brand,
+                "card_last4": charge.details.extras.card_last4,
                 "amount_minor": charge.money.amount,
                 "currency": charge.money().currency.code(),
                 "currency_lower": charge.money.currency.to_lowercase(),
-                "order": charge.order,
+                "order": charge.order.as_ref().or(operation.detail.record.order.as_ref()),
             }),
             None => json!(stored.map(|stored| json!({ "ref": stored }))),
         };
+        let money = operation.detail.record.money.as_ref();
         Self {
+            nth: Some(nth),
+            amount_minor: money
+                .map(|money| money.minor)
+                .or(charge.map(|charge| charge.money.amount)),
             record: operation
                 .row_as_written_for_outcome(PaymentOperationRowKind::Record)
                 .cloned(),
@@ -192,6 +206,18 @@ impl CompletedPaymentExample {
         }
     }
 
+    /// Whether a number is the payment's amount, in minor or major units.
+    fn has_amount(&self, number: f64) -> bool {
+        let minor = self
+            .amount_minor
+            .and_then(|minor| Value::from(minor).as_f64());
+        minor.is_some_and(|minor| {
+            [1.0, 100.0, 1000.0]
+                .iter()
+                .any(|factor| (number * factor - minor).abs() < 0.001)
+        })
+    }
+
     pub(super) fn has_charge(&self) -> bool {
         self.charge.is_some()
     }
@@ -201,8 +227,6 @@ impl CompletedPaymentExample {
 #[derive(Default)]
 pub(super) struct PastPaymentsWithSameOutcome {
     pub(super) operations: Vec<CompletedPaymentExample>,
-    /// Outbox rows, each with the id of its payment.
-    pub(super) events: Vec<(String, Row)>,
     pub(super) changes: InferredColumnChanges,
 }
 
@@ -215,16 +239,23 @@ pub(super) struct PaidAndFailedPaymentExamples {
 pub(super) fn propose_resume_writes(
     found: &DiscoveredDatabase,
     samples: &PaidAndFailedPaymentExamples,
+    footprint: &Footprint,
 ) -> ProposedResumeWrites {
     ProposedResumeWrites {
-        adopt: propose_resume_step_writes(found, samples, ExamplePaymentOutcome::Succeeded),
-        fail: propose_resume_step_writes(found, samples, ExamplePaymentOutcome::Failed),
+        adopt: propose_resume_step_writes(
+            found,
+            samples,
+            footprint,
+            ExamplePaymentOutcome::Succeeded,
+        ),
+        fail: propose_resume_step_writes(found, samples, footprint, ExamplePaymentOutcome::Failed),
     }
 }
 
 fn propose_resume_step_writes(
     found: &DiscoveredDatabase,
     samples: &PaidAndFailedPaymentExamples,
+    footprint: &Footprint,
     outcome: ExamplePaymentOutcome,
 ) -> ResumeStepWrites {
     let examples = match outcome {
@@ -250,16 +281,36 @@ fn propose_resume_step_writes(
         } else {
             finished.infer_payment_row_writes()
         };
-        if let Some(outbox) = found.mapped_outbox_table() {
-            let rows = operations().filter_map(|one| {
-                Some((
-                    one,
-                    find_outcome_outbox_event(one, mapped.1, examples, outcome)?,
-                ))
-            });
-            step.event =
-                CompletedExampleRows::new(&templater, outbox, rows).propose_outbox_column_values();
-        }
+    }
+    let proposal = &found.proposal;
+    let own = proposal
+        .payments
+        .iter()
+        .chain(&proposal.records)
+        .map(|one| one.from.as_str());
+    let written: Vec<&str> = own
+        .chain(
+            found
+                .related
+                .order
+                .iter()
+                .map(|one| one.table.written.as_str()),
+        )
+        .collect();
+    let parts = footprint.parts_of(outcome.to_rehearsal_outcome().expected_recovery_step());
+    for part in parts.filter(|part| !footprint.is_left_to_triggers(part, &written)) {
+        let is_mapped = proposal
+            .outbox
+            .as_ref()
+            .is_some_and(|outbox| outbox.from == part.table.name);
+        let name = if is_mapped {
+            "outbox"
+        } else {
+            &part.table.name
+        };
+        let events = events::propose_events(&templater, part, &examples.operations);
+        step.events
+            .extend(events.into_iter().map(|event| (name.to_owned(), event)));
     }
     // The order of a declined payment is left alone, because the customer may pay it in another way.
     if let Some(order) = found
@@ -281,27 +332,6 @@ fn propose_resume_step_writes(
         step.order = finished.order_assignments();
     }
     step
-}
-
-/// Finds the sampled outbox row that belongs to a completed payment and announces its outcome, paid or failed.
-fn find_outcome_outbox_event<'e>(
-    operation: &CompletedPaymentExample,
-    payments: &ProposedTableMapping,
-    examples: &'e PastPaymentsWithSameOutcome,
-    outcome: ExamplePaymentOutcome,
-) -> Option<&'e Row> {
-    let id = row::column_text(operation.payment.as_ref()?, payments.column("id")?)?;
-    let announces = |(column, value): (&String, &Value)| {
-        !name_meanings(column).contains(&Some(S::Status))
-            && value.as_str().is_some_and(|text| {
-                !text.starts_with('{') && outcome.is_implied_by_column_or_event_name(text)
-            })
-    };
-    examples
-        .events
-        .iter()
-        .find(|(payment, event)| *payment == id && event.iter().any(announces))
-        .map(|(_, event)| event)
 }
 
 /// One table's rows of completed payments, limited to those with the most common status, response code and JSON keys.
@@ -399,6 +429,10 @@ impl<'a> CompletedExampleRows<'a> {
             }
             // `{ref}` is the id of the charge, and must not replace that of its Checkout Session.
             _ if self.holds_checkout_session_ids(column) => None,
+            // A provider's id that is the row's key was there from the start.
+            Some("id") => None,
+            _ if self.table.primary_key_column() == Some(column) => None,
+            _ if self.holds_charge_ids(column) => Some("{charge_id}".into()),
             Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
             None if self
                 .table
@@ -496,31 +530,6 @@ impl<'a> CompletedExampleRows<'a> {
         })
     }
 
-    fn propose_outbox_column_values(&self) -> ColumnAssignments {
-        if self.rows.is_empty() {
-            return Vec::new();
-        }
-        self.build_column_assignments(|column, role| {
-            let must_be_named = column.required && column.default.is_none();
-            // The example has been sent since it was written, so these columns no longer show their first values.
-            let tracks_delivery = name_meanings(&column.name).iter().flatten().any(|sense| {
-                [S::Sent, S::Processed, S::Status, S::Attempt, S::Lock].contains(sense)
-            });
-            let has_content = matches!(
-                column.kind(),
-                ColumnTypeKind::Text | ColumnTypeKind::Enum | ColumnTypeKind::Json
-            );
-            match role {
-                Some("id") => must_be_named.then(|| new_id_placeholder(column)),
-                _ if tracks_delivery => must_be_named.then(|| FILL_IN_MARKER.into()),
-                _ if column.default.is_some() && !has_content => None,
-                _ => self
-                    .has_value_in_every_row(column)
-                    .then(|| self.infer_template_for_column(column)),
-            }
-        })
-    }
-
     /// Returns the value to write to a column, if the service sets that column when it completes a payment.
     fn value_written_on_completion(
         &self,
@@ -599,6 +608,28 @@ impl<'a> CompletedExampleRows<'a> {
         }
     }
 
+    /// Whether a column holds the id of the charge itself, where `{ref}` is that of its payment intent.
+    fn holds_charge_ids(&self, column: &CatalogueColumn) -> bool {
+        let is_own = |(operation, row): &(&CompletedPaymentExample, &Row)| {
+            let own = operation
+                .charge
+                .as_ref()
+                .and_then(|charge| charge.get("charge_id"));
+            own.is_some_and(|own| !own.is_null() && row.get(&column.name) == Some(own))
+        };
+        let mut with_charge = self
+            .rows
+            .iter()
+            .filter(|(operation, _)| {
+                operation
+                    .charge
+                    .as_ref()
+                    .is_some_and(|charge| charge.contains_key("charge_id"))
+            })
+            .peekable();
+        with_charge.peek().is_some() && with_charge.all(is_own)
+    }
+
     fn holds_checkout_session_ids(&self, column: &CatalogueColumn) -> bool {
         let mut places = self.table.ids.iter();
         places.any(|place| {
@@ -657,7 +688,7 @@ fn status_and_json_shape_key(roles: &ProposedTableMapping, row: &Row) -> String 
 }
 
 fn new_id_placeholder(column: &CatalogueColumn) -> Value {
-    if column.kind() == ColumnTypeKind::Uuid {
+    if matches!(column.kind(), ColumnTypeKind::Uuid | ColumnTypeKind::Text) {
         "{uuid}".into()
     } else {
         FILL_IN_MARKER.into()

@@ -204,12 +204,18 @@ impl DiscoveredDatabase {
                     sql(code),
                 )
             }));
+            // A number that several tenants use would tie a charge to another tenant's order.
+            let scoped = order
+                .derived_ids()
+                .filter(|_| order.is_numbered_per_scope());
             candidates.push((
                 ChargeLinkCandidate::Mapped(ChargeLinkColumn::Order),
-                sql(&order.key),
+                scoped.map_or_else(|| sql(&order.key), |(own, _)| own),
             ));
             let tokens = order.table.columns.iter().filter(|column| {
-                order.hop.is_some() && identity::may_be_row_identifier(&order.table, column)
+                order.hop.is_some()
+                    && **column != order.key
+                    && identity::may_be_row_identifier(&order.table, column)
             });
             candidates.extend(
                 tokens.map(|column| (ChargeLinkCandidate::OrderToken(column.clone()), sql(column))),

@@ -23,6 +23,7 @@ mod methods;
 mod names;
 mod notifications;
 mod order;
+mod order_reference;
 mod outbox;
 mod payment_table;
 mod payments;
@@ -33,8 +34,10 @@ mod provider_ids;
 mod provider_key;
 pub mod provider_section;
 mod read;
+mod record_values;
 mod records;
 mod recovery;
+mod refunds;
 mod related;
 mod request_link;
 mod roles;
@@ -42,6 +45,7 @@ mod row;
 mod sample;
 mod shards;
 mod states;
+mod status_values;
 mod stored_ids;
 mod total;
 mod values;
@@ -69,6 +73,7 @@ use ::payments::evidence::ObservedCharge;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
 use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
+use rehearsal::footprint::Footprint;
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome};
 use store::postgres::PgStore;
 
@@ -127,10 +132,6 @@ impl DiscoveredDatabase {
         self.pair_mapping_with_table(self.proposal.idempotency_table_if_separate()?)
     }
 
-    fn mapped_outbox_table(&self) -> Option<(&Table, &ProposedTableMapping)> {
-        self.pair_mapping_with_table(self.proposal.outbox.as_ref()?)
-    }
-
     fn pair_mapping_with_table<'a>(
         &'a self,
         relation: &'a ProposedTableMapping,
@@ -177,6 +178,20 @@ impl DiscoveredDatabase {
                 ColumnRoleSource::One(column),
                 MappingGuessCertainty::Sure,
             );
+        }
+    }
+
+    /// Unmaps the payments' unfinished states if the rows show that the service inserts a payment only when it finishes.
+    /// Such a state then comes from the column's default or type alone.
+    pub fn drop_unused_open_states(&mut self, history: &PaymentHistorySample) {
+        let table = history.tables.get(&PaymentOperationRowKind::Payment);
+        if let Some(payments) = &mut self.proposal.payments
+            && table.is_some_and(|table| table.unfinished.is_empty())
+            && history.are_payments_created_at_finish()
+        {
+            for state in proposal::UNFINISHED_STATES {
+                payments.remove_field_mapping(state);
+            }
         }
     }
 
@@ -251,23 +266,13 @@ impl<'s> DatabaseInspector<'s> {
             else {
                 continue;
             };
-            for role in ["status", "recovery_point"] {
-                if relation.column(role).is_some() {
-                    let looked = self.store.run_interactive_read(
-                        TABLE_SAMPLE_TIMEOUT,
-                        DISCOVERY_QUERY_LABEL,
-                        async |reading| {
-                            sample::sample_mapped_column_values(table, relation, role, reading)
-                                .await
-                        },
-                    );
-                    sample_or_log_error(looked.await);
-                }
-            }
+            self.sample_status_values(table, relation).await;
         }
         found.proposal = propose_mapping_from_tables(&found.tables, payments);
         self.unmap_always_null_key_columns(found).await;
         self.find_json_idempotency_store(found).await;
+        self.find_records_by_values(found).await;
+        self.find_key_column_by_values(found).await;
         let proposal = &mut found.proposal;
         for relation in proposal.payments.iter_mut().chain(&mut proposal.records) {
             if let Some(table) = found
@@ -285,6 +290,8 @@ impl<'s> DatabaseInspector<'s> {
             }
         }
         self.find_idempotency_link_in_rows(found).await;
+        self.find_record_times(found).await;
+        self.find_order_reference(found).await;
         self.map_card_last4_and_json_order_id(found).await;
         if let Some((table, payments)) = found.mapped_payments_table() {
             let asked = self.store.run_interactive_read(
@@ -305,6 +312,21 @@ impl<'s> DatabaseInspector<'s> {
         self.discover_linked_orders(found).await;
     }
 
+    async fn sample_status_values(&self, table: &mut Table, relation: &ProposedTableMapping) {
+        for role in ["status", "recovery_point"] {
+            if relation.column(role).is_some() {
+                let looked = self.store.run_interactive_read(
+                    TABLE_SAMPLE_TIMEOUT,
+                    DISCOVERY_QUERY_LABEL,
+                    async |reading| {
+                        sample::sample_mapped_column_values(table, relation, role, reading).await
+                    },
+                );
+                sample_or_log_error(looked.await);
+            }
+        }
+    }
+
     /// Proposes what a resume should write, based on payments that the service completed itself. `charges` holds the
     /// provider's charge, if any, for each sampled payment in `history`.
     pub async fn infer_what_resume_should_write(
@@ -312,12 +334,14 @@ impl<'s> DatabaseInspector<'s> {
         found: &DiscoveredDatabase,
         history: &PaymentHistorySample,
         charges: &[Option<&ObservedCharge>],
+        footprint: &Footprint,
     ) -> ProposedResumeWrites {
         finish::propose_resume_writes(
             found,
             &self
                 .read_paid_and_failed_examples(found, history, charges)
                 .await,
+            footprint,
         )
     }
 }
@@ -360,6 +384,7 @@ fn propose_mapping_from_tables(
         payments,
         orders: None,
         events: None,
+        refunds: None,
     };
     if !is_payment_referenced_by_integer_id(&proposal, tables)
         && let Some(payments) = &mut proposal.payments

@@ -12,6 +12,7 @@ use super::proposal::ProposedTableMapping;
 use super::provider_ids::{is_provider_id, looks_like_provider_id_sql};
 use super::values::SampledRowValues;
 use mapping::ColumnRoleSource;
+use rehearsal::value::is_uuid;
 
 /// The name of the provider Stripe, whose ids are recognised by their format.
 pub const STRIPE: &str = "stripe";
@@ -160,6 +161,12 @@ fn method_name_sql(table: &Table, column: &CatalogueColumn, tables: &[Table]) ->
 }
 
 impl PaymentMethodColumn {
+    /// Whether the sampled values are words, if there are any.
+    pub(super) fn has_names(&self) -> bool {
+        let is_id = |name: &String| name.parse::<i64>().is_ok() || is_uuid(&name.as_str().into());
+        self.names.is_empty() || !self.names.keys().all(is_id)
+    }
+
     /// Counts the sampled payment rows for each payment method. In each of `rows`, the provider's id comes first, the
     /// method's name is at index `position`, and the raw value of the method column follows the name.
     fn from_sampled_rows(

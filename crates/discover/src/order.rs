@@ -6,8 +6,8 @@ use super::DatabaseInspector;
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::evidence::MappingGuessCertainty::{self, Sure};
 use super::evidence::{ColumnProperty, best_scoring_column, column_properties};
-use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn, ParentTable};
-use super::identity::{self, is_same_word_or_plural};
+use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn};
+use super::identity;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
@@ -17,10 +17,6 @@ use super::values::SampledRowValues;
 use mapping::ColumnRoleSource;
 
 const SAMPLE_ROW_COUNT: usize = 2_000;
-
-/// The number of payments that are sampled to test whether a column refers to another table, when no foreign key says
-/// so.
-const COMPARED_PAYMENT_COUNT: usize = 50;
 
 /// An unrecognised order status counts as paid only if its paid orders outnumber its unpaid ones by more than this
 /// factor.
@@ -41,6 +37,8 @@ pub struct DiscoveredOrderTable {
     /// The column of the orders table that is mapped as `order_id`. It is the column that payments refer to, unless the
     /// provider identifies the order by another column.
     pub(super) key: CatalogueColumn,
+    /// Whether two tenants have orders with the same id, so that only both together identify an order.
+    is_numbered_per_scope: bool,
     /// The column with the order code that customers quote.
     pub code: Option<CatalogueColumn>,
     /// The SQL expression for the order number that customers quote, if that number is stored inside a JSON column.
@@ -78,13 +76,7 @@ impl DatabaseInspector<'_> {
             return Some(self.describe_payments_table_as_orders(table, id).await);
         }
         let column = table.column(payments.column("order_id")?)?;
-        let parent = match field::parent_table_of_column(table, &column.name, tables) {
-            Some(parent) => parent,
-            None => {
-                self.find_parent_without_foreign_key(table, column, tables)
-                    .await?
-            }
-        };
+        let parent = field::parent_table_of_column(table, &column.name, tables)?;
         let mut order = DiscoveredOrderTable {
             currency: field::find_currency_field(parent.table, tables),
             email: field::find_email_field(parent.table, tables),
@@ -94,62 +86,15 @@ impl DatabaseInspector<'_> {
                 Some(parent.foreign_key_join()),
             )
         };
+        order.is_numbered_per_scope = !parent.scope.is_empty()
+            && self
+                .has_repeated_values(parent.table, &parent.target.written)
+                .await;
         if order.code.is_none() {
             order.code_in_document = self.find_order_number_in_json(parent.table).await;
         }
         self.read_order_states(&mut order, table, payments).await;
         Some(order)
-    }
-
-    /// Finds the table that a column refers to without a foreign key. The table is chosen by its name and confirmed by
-    /// the rows.
-    async fn find_parent_without_foreign_key<'t>(
-        &self,
-        table: &Table,
-        column: &'t CatalogueColumn,
-        tables: &'t [Table],
-    ) -> Option<ParentTable<'t>> {
-        let name = split_name_into_words(&column.name);
-        let is_named = |other: &&Table| {
-            let last = split_name_into_words(&other.name).pop().unwrap_or_default();
-            other.written != table.written
-                && name.iter().any(|word| is_same_word_or_plural(word, &last))
-        };
-        let mut named: Vec<&Table> = tables.iter().filter(is_named).collect();
-        named.sort_by_key(|other| other.name.len());
-        for other in named.into_iter().take(3) {
-            let targets = other
-                .primary_key_column()
-                .into_iter()
-                .chain(identity::find_order_code_column(other));
-            for target in targets.filter(|target| target.kind() == column.kind()) {
-                let exists = format!(
-                    "EXISTS (SELECT 1 FROM {} o WHERE o.{} = t.{})",
-                    other.written, target.written, column.written
-                );
-                let has_value = format!("{} IS NOT NULL", column.written);
-                let rows = self
-                    .evaluate_sql_on_newest_rows(
-                        table,
-                        &[exists],
-                        &has_value,
-                        COMPARED_PAYMENT_COUNT,
-                    )
-                    .await;
-                let matched = rows.iter().filter(|row| row.is_true(0)).count();
-                let is_mostly_found =
-                    matched > 0 && matched.saturating_mul(10) >= rows.len().saturating_mul(9);
-                // A subquery that returned two orders would fail the whole query.
-                if is_mostly_found && self.is_unique_column(other, target).await {
-                    return Some(ParentTable {
-                        column,
-                        table: other,
-                        target,
-                    });
-                }
-            }
-        }
-        None
     }
 
     /// Describes orders that are their own payment rows. They are identified by their code, unless that is unique only
@@ -192,8 +137,9 @@ impl DatabaseInspector<'_> {
         };
         let has_payment = |condition: &str| {
             format!(
-                "EXISTS (SELECT 1 FROM {} p WHERE p.{} = t.{} AND ({condition}))",
-                table.written, hop.column, hop.target
+                "EXISTS (SELECT 1 FROM {} p WHERE {} AND ({condition}))",
+                table.written,
+                hop.condition_sql("t", "p")
             )
         };
         let is_paid = payments.sql_condition_for_states(table, &["succeeded"]);
@@ -227,6 +173,7 @@ impl DiscoveredOrderTable {
             key: target.clone(),
             code: identity::find_order_code_column(table).cloned(),
             code_in_document: None,
+            is_numbered_per_scope: false,
             currency: None,
             email: None,
             status: None,
@@ -242,6 +189,32 @@ impl DiscoveredOrderTable {
             Some(hop) => hop.subquery_sql(&field.value_sql_for_alias("o"), "o", "t"),
             None => field.value_sql_for_alias("t"),
         }
+    }
+
+    /// Returns the SQL of the order's id for a payment `t` and for an order `t`, if no single column of the payment
+    /// holds it.
+    pub(super) fn derived_ids(&self) -> Option<(String, String)> {
+        let hop = self
+            .hop
+            .as_ref()
+            .filter(|hop| self.is_numbered_per_scope || hop.pattern.is_some())?;
+        let scope = hop.scope.iter().filter(|_| self.is_numbered_per_scope);
+        let (own, theirs): (String, String) = scope
+            .map(|(own, target)| {
+                (
+                    format!("t.{own} || ':' || "),
+                    format!("t.{target} || ':' || "),
+                )
+            })
+            .unzip();
+        Some((
+            own + &hop.value_sql("t"),
+            format!("{theirs}t.{}", hop.target),
+        ))
+    }
+
+    pub(super) fn is_numbered_per_scope(&self) -> bool {
+        self.is_numbered_per_scope
     }
 
     /// Returns the `orders` section of the table mapping, or `None` if it would add nothing.
@@ -266,7 +239,9 @@ impl DiscoveredOrderTable {
             relation.set_field_mapping("paid", paid.clone(), Sure);
         }
         let adds_something = !relation.entries.is_empty();
-        relation.set_field_mapping("id", one(&self.key), Sure);
+        let scoped = self.derived_ids().filter(|_| self.is_numbered_per_scope);
+        let id = scoped.map_or_else(|| one(&self.key), |(_, id)| ColumnRoleSource::Sql(id));
+        relation.set_field_mapping("id", id, Sure);
         adds_something.then_some(relation)
     }
 }

@@ -77,6 +77,8 @@ pub struct ProposedDatabaseMapping {
     /// The proposed mapping of the table that stores Adyen's webhook notifications. It is `None` until the final
     /// mapping is assembled for the configuration file.
     pub events: Option<ProposedTableMapping>,
+    /// The proposed mapping of the refunds. It too is `None` until the final mapping is assembled.
+    pub refunds: Option<ProposedTableMapping>,
 }
 
 impl ProposedDatabaseMapping {

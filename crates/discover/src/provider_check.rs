@@ -35,6 +35,7 @@ pub async fn check_mapping_with_provider(
             Ok(provider) => provider,
             Err(why) => return not_asked(format!("{why}. Correct that and run init again")),
         };
+    let statuses = Box::pin(inspector.read_statuses_from_charges(found, &provider)).await;
     inspector
         .find_id_columns_via_provider(found, &provider)
         .await;
@@ -67,6 +68,7 @@ pub async fn check_mapping_with_provider(
     let mut lines = vec![format!(
         "{name} found {known} of {asked} recent paid payments."
     )];
+    lines.extend(statuses.map(|line| format!("  {line}")));
     lines.extend(describe_charge_comparison(&learned));
     ProviderCheckReport { learned, lines }
 }

@@ -9,6 +9,7 @@ use super::evidence::{
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, score_name_by_word_meanings};
 use super::proposal::ProposedTableMapping;
+use super::record_values::ResponseColumns;
 use super::recovery;
 use super::roles;
 use super::states::{MappedPaymentState, StatusValues};
@@ -157,6 +158,31 @@ fn map_separate_idempotency_table(
 ) -> ProposedTableMapping {
     let mut relation = ProposedTableMapping::new(table, certainty);
     relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
+    map_record_columns(relation, table)
+}
+
+/// Whether nothing in a table's name says that it holds something else, such as webhooks.
+pub(super) fn may_hold_records(table: &Table) -> bool {
+    score_name_by_word_meanings(TABLE_NAME_SCORES, &name_meanings(&table.name)) >= 0
+}
+
+/// Maps a table whose rows have shown its key and its response.
+pub(super) fn map_stored_responses(
+    table: &Table,
+    columns: &ResponseColumns<'_>,
+) -> ProposedTableMapping {
+    let mut relation = ProposedTableMapping::new(table, Sure);
+    for (role, column) in [
+        ("key", columns.key),
+        ("response_code", columns.code),
+        ("response_body", columns.body),
+    ] {
+        relation.set_field_mapping(role, ColumnRoleSource::One(column.name.clone()), Sure);
+    }
+    map_record_columns(relation, table)
+}
+
+fn map_record_columns(mut relation: ProposedTableMapping, table: &Table) -> ProposedTableMapping {
     map_idempotency_key_scope(&mut relation, table);
     relation.guess_unmapped_fields(
         table,
@@ -192,13 +218,21 @@ fn map_separate_idempotency_table(
             ],
         );
     }
+    map_record_states(&mut relation, table);
+    relation
+}
+
+pub(super) fn map_record_states(relation: &mut ProposedTableMapping, table: &Table) {
+    for state in ["in_progress", "done", "failed"] {
+        relation.remove_field_mapping(state);
+    }
     let column = |name: Option<&str>| table.column(name?);
     // A table that only remembers requests may keep a failed one to try it again.
     let remembers = name_meanings(&table.name).contains(&Some(S::Idempotency))
         || relation.column("fingerprint").is_some();
     if let Some(status) = column(relation.column("status")) {
         map_idempotency_statuses(
-            &mut relation,
+            relation,
             status,
             if remembers {
                 PaymentStatesCountedAsDone::Succeeded
@@ -224,7 +258,6 @@ fn map_separate_idempotency_table(
             Sure,
         );
     }
-    relation
 }
 
 /// Maps the columns that are unique together with the idempotency key as that key's scope.

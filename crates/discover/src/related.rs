@@ -133,6 +133,8 @@ impl DatabaseInspector<'_> {
         let methods = self
             .find_payment_method_column(table, payments, &found.tables, has_stripe_ids)
             .await;
+        // A number or a UUID that leads to no name, such as the key of a gateway's account, names no provider.
+        let methods = methods.filter(PaymentMethodColumn::has_names);
         if let Some(payments) = &mut found.proposal.payments {
             match &methods {
                 Some(methods)
@@ -159,6 +161,10 @@ impl DatabaseInspector<'_> {
     /// Follows the payments' `order_id` to the orders table. Call it again after a person has corrected the proposed
     /// mapping.
     pub async fn discover_linked_orders(&self, found: &mut DiscoveredDatabase) {
+        let payments = found.proposal.payments.as_ref();
+        if payments.is_some_and(|payments| payments.column("order_id").is_some()) {
+            self.find_order_reference(found).await;
+        }
         let Some(payments) = found.mapped_payments_table() else {
             found.related = DiscoveredPaymentRelations::default();
             return;
@@ -242,10 +248,9 @@ fn newest_provider_id_sql(
         .map(|column| format!(" ORDER BY c.{} DESC", column.written))
         .unwrap_or_default();
     Some(format!(
-        "(SELECT {id} FROM {} c WHERE c.{} = t.{} AND {}{newest} LIMIT 1)",
+        "(SELECT {id} FROM {} c WHERE {} AND {}{newest} LIMIT 1)",
         child.written,
-        hop.column,
-        hop.target,
+        hop.condition_sql("t", "c"),
         provider_ids::looks_like_provider_id_sql(&format!("({id})"))
     ))
 }

@@ -146,6 +146,10 @@ impl StatusValues {
                 *state = Some(MappedPaymentState::Succeeded);
             }
         }
+        for (word, state) in reported.iter().zip(&mut states) {
+            let proven = column.proven.iter().find(|(known, _)| known == word);
+            *state = proven.map(|(_, state)| *state).or(*state);
+        }
         // A word that could be anything may belong to any of the states.
         let certainty = if states.contains(&None) { Unsure } else { Sure };
         let passing = |word: &String| {
@@ -238,6 +242,14 @@ pub fn state_implied_by_name(name: &str) -> Option<MappedPaymentState> {
         Held => Some(MappedPaymentState::Open),
         Reversed => Some(MappedPaymentState::Refunded),
     }
+}
+
+/// Whether a status that reads as a failure may as well say that the money was given back.
+pub fn may_mean_refunded(status: &str) -> bool {
+    let words = split_name_into_words(status);
+    words
+        .iter()
+        .any(|word| word.starts_with("return") || word.starts_with("revers"))
 }
 
 /// Whether a status says that money is held, as `Authorized` does.

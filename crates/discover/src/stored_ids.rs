@@ -127,6 +127,8 @@ fn provider_id_candidates<'t>(
         let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
         let is_ours = column.kind() == ColumnTypeKind::Whole && !has(&[S::Provider, S::Movement]);
         match payments.field_mapped_to_column(&column.name) {
+            // A service may store the provider's id as its own.
+            Some("id") => column.kind() == ColumnTypeKind::Text,
             Some(role) => role == "provider_ref",
             None => {
                 has(&[S::Id, S::Reference, S::ProviderRef, S::ProviderId])

@@ -90,6 +90,16 @@ impl DatabaseInspector<'_> {
         self.query_json_values(sql).await == [Value::Bool(true)]
     }
 
+    /// Whether the table has rows, and two of them have the same value in the column.
+    pub(super) async fn has_repeated_values(&self, table: &Table, column: &str) -> bool {
+        let any = [column.to_owned()];
+        !self
+            .evaluate_sql_on_newest_rows(table, &any, "true", 1)
+            .await
+            .is_empty()
+            && !self.has_unique_values(table, column).await
+    }
+
     async fn query_json_values(&self, sql: String) -> Vec<Value> {
         let statement = sample::sampling_statement("recent values", sql, 0);
         let read = self.store.run_interactive_read(

@@ -64,6 +64,8 @@ pub struct ResumeConfigText<'a> {
     pub commented: &'a str,
     /// The TOML text of the enabled `[finish]` sections, which replaces their commented-out version.
     pub active: Option<&'a str>,
+    /// The columns, as `TABLE.COLUMN`, that the user has chosen to leave as they are.
+    pub accepted: &'a [String],
 }
 
 /// The text of a configuration after the proposed table mapping was added to it.
@@ -106,7 +108,7 @@ pub fn merge_into_config(
     for (name, relation) in table_mappings_to_write(proposal) {
         let (mut table, mut unconfirmed) = table_mapping_to_toml(name, relation, proposal);
         // The orders' id has to be what the payments' `order_id` holds, and a person may have left them out on purpose.
-        if name == "orders" && !is_new {
+        if ["orders", "refunds"].contains(&name) && !is_new {
             continue;
         }
         if let Some(existing) = tables.get_mut(name) {
@@ -124,10 +126,11 @@ pub fn merge_into_config(
         if !is_new && table.remove("record").is_some() {
             unconfirmed.retain(|role| role != "payments.record");
         }
-        append_comments(
-            &mut table,
-            &commented::commented_provider_key_lines(name, proposal),
-        );
+        let mut comments = commented::commented_provider_key_lines(name, proposal);
+        if !(name == "idempotency_keys" && proposal.is_idempotency_key_on_payment_row()) {
+            comments.insert_str(0, &commented::missing_role_lines(name, relation));
+        }
+        append_comments(&mut table, &comments);
         tables.insert(name, Item::Table(table));
         unsure.extend(unconfirmed);
     }
@@ -138,6 +141,14 @@ pub fn merge_into_config(
         list.as_array_mut()
             .ok_or("not_confirmed must be a list")?
             .extend(unsure);
+    }
+    if !finish.accepted.is_empty() && !has_finish {
+        let list = described
+            .entry("accepted_differences")
+            .or_insert(value(Array::new()));
+        list.as_array_mut()
+            .ok_or("accepted_differences must be a list")?
+            .extend(finish.accepted);
     }
     if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
         provider_section::add_charge_links_setting(&mut document, provider, links);
@@ -293,7 +304,11 @@ fn table_mappings_to_write(
         .events
         .as_ref()
         .map(|relation| ("webhook_events", relation));
-    [payments, orders, records, outbox, events]
+    let refunds = proposal
+        .refunds
+        .as_ref()
+        .map(|relation| ("refunds", relation));
+    [payments, orders, records, refunds, outbox, events]
         .into_iter()
         .flatten()
 }

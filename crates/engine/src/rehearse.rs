@@ -8,6 +8,7 @@ use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::evidence::{Evidence, ObservedCharge};
 use payments::ids::{ProviderName, RecordId};
 use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
+use rehearsal::footprint::{Footprint, FootprintSearch};
 use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep, SampledPaymentOperation};
 use rehearsal::look_up::{
     RehearsalLookUpProblem, RehearsalVerdict, RehearsedLookUpResult, judge_rehearsed_look_up,
@@ -34,6 +35,8 @@ pub struct Rehearsal {
     pub history: PaymentHistorySample,
     /// One result for each sampled payment that has been looked up at the provider.
     pub results: Vec<RehearsedLookUpResult>,
+    /// The other tables that the service writes. It is `None` until they have been looked at.
+    pub footprint: Option<Footprint>,
     /// The indexes of the sampled payments whose provider look-up failed its calibration (a test with payments that are
     /// known to be paid), grouped by the reason.
     uncalibrated: BTreeMap<String, Vec<usize>>,
@@ -46,6 +49,7 @@ impl Rehearsal {
         Ok(Self {
             history: Box::pin(session.store.sample_service_history()).await?,
             results: Vec::new(),
+            footprint: None,
             uncalibrated: BTreeMap::new(),
         })
     }
@@ -61,6 +65,7 @@ impl Rehearsal {
                 ..PaymentHistorySample::default()
             },
             results: Vec::new(),
+            footprint: None,
             uncalibrated: BTreeMap::new(),
         }
     }
@@ -131,6 +136,32 @@ impl Rehearsal {
         Ok(())
     }
 
+    /// Looks at the newest rows of every table for what the service writes when it finishes a payment. `progress` gets
+    /// the number of tables that are done, and of all tables.
+    pub async fn find_footprint(
+        &mut self,
+        session: &OperatorSession,
+        mut progress: impl FnMut(usize, usize),
+    ) -> Result<(), StoreError> {
+        let store = &session.store;
+        let settings = store.rehearsed_settings().await?;
+        let mut search = FootprintSearch::new(&self.history, store.list_tables().await?);
+        let tables = search.tables_to_read(&settings.ignored_tables);
+        for (done, table) in tables.iter().enumerate() {
+            progress(done, tables.len());
+            if !search.check_access(table) {
+                continue;
+            }
+            match Box::pin(store.read_traces(table, &search)).await {
+                Ok(rows) => search.judge(table, &rows),
+                Err(why @ StoreError::Unreachable { .. }) => return Err(why),
+                Err(why) => search.give_up(table, format!("it could not be read ({why})")),
+            }
+        }
+        self.footprint = Some(search.finish());
+        Ok(())
+    }
+
     /// Tests each provider that found a charge in the rehearsal against payments that are known to be paid
     /// (calibration), and returns the reports by provider.
     pub async fn calibration_reports(
@@ -158,12 +189,16 @@ impl Rehearsal {
         &self,
         session: &OperatorSession,
     ) -> Result<RehearsalReport, StoreError> {
-        let mut tally = RehearsalReportBuilder::new(&self.history);
+        let settings = session.store.rehearsed_settings().await?;
+        let mut tally = RehearsalReportBuilder::new(&self.history, &settings.accepted_differences);
         tally.add_look_ups(&self.results, &session.context, clock::now().0);
         for (why, operations) in &self.uncalibrated {
             tally.add_failed_provider_settings_check(operations, why);
         }
-        let mistake = session.store.finish_section_error().await?;
+        let table = self.history.payments_or_idempotency_table();
+        let table = table.map(|table| table.name.clone()).unwrap_or_default();
+        let footprint = self.footprint.as_ref().filter(|_| settings.has_writes);
+        let footprint = footprint.map(|all| all.without(&settings.ignored_tables));
         let charges: Vec<Option<&ObservedCharge>> =
             self.results.iter().map(|one| one.charge.as_ref()).collect();
         for step in RehearsedRecoveryStep::ALL {
@@ -173,17 +208,29 @@ impl Rehearsal {
                 .preview_recovery_step_writes(step, &scene.resume_sql_function_inputs())
                 .await?
             {
-                Some(planned) => scene.compare_planned_writes(&planned, &mut tally),
+                Some(planned) => {
+                    if step == RehearsedRecoveryStep::Adopt && self.history.makes_order_last {
+                        tally.add_order_made_last(planned.line);
+                    } else {
+                        scene.compare_planned_writes(&planned, &mut tally);
+                    }
+                    if let Some(footprint) = &footprint {
+                        scene.compare_footprint(&planned, footprint, &mut tally);
+                    }
+                }
+                None if settings.obstacle.is_some() => {}
                 None => scene.note_recovery_step_not_enabled(&mut tally),
             }
         }
-        if let Some(mistake) = mistake {
+        if let Some(footprint) = &footprint {
+            tally.add_limits_of_footprint(footprint);
+        }
+        if let Some(why) = settings.obstacle {
+            tally.add_uncompared_table(&table, why);
+        }
+        if let Some(mistake) = settings.mistake {
             let difference = RehearsalDifference {
-                table: self
-                    .history
-                    .payments_or_idempotency_table()
-                    .map(|table| table.name.clone())
-                    .unwrap_or_default(),
+                table,
                 column: Some("*".to_owned()),
                 detail: "[finish] cannot be installed, so no payment would be finished.".to_owned(),
                 fix: format!("{mistake}."),

@@ -29,6 +29,16 @@ fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapp
         .read_string_list("ignored_tables")
         .map(toml::Spanned::into_inner)
         .unwrap_or_default();
+    let accepted_differences = section.parse_string_list("accepted_differences", |name| {
+        let parts = name.rsplit_once('.');
+        match parts.filter(|(table, column)| !table.is_empty() && !["", "*"].contains(column)) {
+            Some(_) => Ok(name.to_owned()),
+            None => Err(
+                "must list columns as TABLE.COLUMN. A whole table belongs in `ignored_tables`"
+                    .to_owned(),
+            ),
+        }
+    });
     let plans = section.parse_string("plans", |word| match word {
         "kept" => Ok(PlanCacheMode::Kept),
         "as_needed" => Ok(PlanCacheMode::AsNeeded),
@@ -63,6 +73,7 @@ fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapp
         plans,
         not_confirmed,
         ignored_tables,
+        accepted_differences,
     };
     for (line, what) in table::find_missing_column_role_errors(&mapping) {
         section.report_error_on_line(line, what);

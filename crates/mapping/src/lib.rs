@@ -59,6 +59,8 @@ pub struct Mapping {
     pub not_confirmed: Vec<String>,
     /// The tables to ignore, because they look like idempotency key tables but have nothing to do with payments.
     pub ignored_tables: Vec<String>,
+    /// The columns, as `TABLE.COLUMN`, in which a resume may differ from the service.
+    pub accepted_differences: Vec<String>,
 }
 
 /// Whether PostgreSQL may plan the polling queries once and reuse the query plans.

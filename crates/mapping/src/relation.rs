@@ -403,7 +403,7 @@ impl<'s> MappedRelation<'s> {
         ]
     }
 
-    fn has_xmin(&self) -> bool {
+    pub(super) fn has_xmin(&self) -> bool {
         self.schema
             .catalog_entry_for_relation(self.relation)
             .is_some_and(|table| table.is_table && !table.is_remote && !table.is_replicated)

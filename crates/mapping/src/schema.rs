@@ -45,6 +45,8 @@ pub struct Schema {
     /// Whether the generated SQL is for the database functions that `unstuck install` creates, whose search path has
     /// only `pg_catalog`.
     pub(super) is_for_functions: bool,
+    /// Whether the tables' rows are taken from the JSON document in `$1`, as in a rehearsal.
+    pub(super) has_stand_in_rows: bool,
     pub(super) writes: DatabaseTopology,
     /// The SQL script that creates the indexes for a built-in table mapping. The mapping's performance was measured
     /// with these indexes.
@@ -78,6 +80,7 @@ pub async fn resolve_schema(
     names.extend(finish::tables_that_resume_inserts_into(&mapping));
     let mut catalog = catalog::read_catalog(names, writes, reading).await?;
     qualify_table_names(&mut mapping, &mut catalog);
+    link_orders_that_are_payments(&mut mapping, &catalog);
     finish::map_columns_of_finish_instruction(&mut mapping);
     let mut schema = Schema::new(mapping, catalog, writes);
     for (relation, table) in schema.mapping.tables.clone() {
@@ -88,6 +91,26 @@ pub async fn resolve_schema(
     finish::fetch_expression_types(&mut schema, reading).await?;
     schema.finish_mistake = finish::validate_resume_writes_config(&schema).err();
     Ok(schema)
+}
+
+/// Where one table is mapped as both orders and payments, each row is its own order.
+fn link_orders_that_are_payments(mapping: &mut Mapping, catalog: &Catalog) {
+    let Some(orders) = mapping.tables.get(&Relation::Orders).cloned() else {
+        return;
+    };
+    if let Some((payments, id)) = mapping
+        .tables
+        .get_mut(&Relation::Payments)
+        .zip(orders.roles.get("id"))
+        && catalog
+            .get(&orders.from)
+            .is_some_and(|table| catalog.get(&payments.from) == Some(table))
+    {
+        payments
+            .roles
+            .entry("order_id".to_owned())
+            .or_insert(id.clone());
+    }
 }
 
 /// Names the schema of every table in the mapping's own SQL, because the installed functions have a search path of their own.
@@ -150,6 +173,7 @@ impl Schema {
             expression_types: BTreeMap::new(),
             finish_mistake: None,
             is_for_functions: false,
+            has_stand_in_rows: false,
             writes,
             shipped_indexes: None,
         }
@@ -450,6 +474,11 @@ impl Schema {
     /// Returns the SQL that follows FROM for a mapped table. Its alias is always `t`.
     pub(super) fn aliased_table_sql(&self, table: &RelationMapping) -> String {
         match self.catalog.get(&table.from) {
+            Some(found) if self.has_stand_in_rows => format!(
+                "jsonb_populate_recordset(NULL::{}, $1::jsonb -> {}) AS t",
+                found.qualified_name(),
+                super::sql::quote_literal(&table.from)
+            ),
             Some(found) => format!("{} AS t", found.qualified_name()),
             None => format!("({}) AS t", table.from.trim()),
         }

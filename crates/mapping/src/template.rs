@@ -284,7 +284,7 @@ impl Schema {
             (Relation::Orders, "written") => {
                 (self.updates_relation(relation), "[finish]".to_owned())
             }
-            (Relation::Orders, "finished_here") => (
+            (_, "finished_here") => (
                 [DirectWriteAction::Adopt, DirectWriteAction::Fail]
                     .iter()
                     .any(|step| !finish::direct_write_statements(self, *step).is_empty()),

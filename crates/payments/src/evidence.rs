@@ -23,8 +23,8 @@ mod unknown_id;
 
 pub use attribution::LinkedRowIds;
 pub use details::{
-    ChargeDetails, ChargeMatchBasis, DisputeState, Refund, RefundState, RefundVisibility,
-    RowStoringChargeId,
+    ChargeDetails, ChargeExtras, ChargeMatchBasis, DisputeState, Refund, RefundState,
+    RefundVisibility, RowStoringChargeId,
 };
 pub use owner::ChargeOwner;
 pub(crate) use proof::AbsenceProofSource;

@@ -169,6 +169,17 @@ impl RecordDetail {
         Some(self.terms.worker_life.map_or(last, |life| life.after(last)))
     }
 
+    /// Like [`Self::latest_possible_charge_request_time`], for a payment that the provider has declined. An open record
+    /// without a lease turns retries away, so only its own worker can send, and `worker_life` says for how long.
+    pub fn latest_request_after_decline(&self, policy: &Policy) -> Option<Instant> {
+        self.latest_possible_charge_request_time(policy)
+            .or_else(|| {
+                let is_guarded = self.terms.rows.is_record_open && self.provider_key.is_some();
+                let life = self.terms.worker_life.filter(|_| is_guarded)?;
+                Some(life.after(self.record.changed_at))
+            })
+    }
+
     /// Returns the time at which the lease in the service's own rows ends. An operator's advisory hold does not extend
     /// that time.
     fn worker_lease_end(&self) -> Option<Instant> {

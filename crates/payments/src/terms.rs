@@ -4,6 +4,7 @@
 //! The defaults describe a service with a record, an attempt counter and a payment row that is
 //! written first.
 
+mod client_retry;
 mod corrections;
 mod order_effect;
 mod rows;
@@ -14,6 +15,7 @@ use super::application::{ApplicationInstructionValues, FinishViaApplicationConfi
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
 
+pub use client_retry::ClientRetry;
 pub use corrections::{CorrectionTerms, Corrections, FinalPaymentFacts};
 pub use order_effect::ResumeEffectOnOrder;
 pub use rows::{

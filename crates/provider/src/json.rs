@@ -218,6 +218,16 @@ impl JsonPointer {
         self.0.first().is_some_and(|first| first == name)
     }
 
+    /// Returns the pointer to another member of the same object.
+    pub fn sibling(&self, name: &str) -> Self {
+        let parents = self
+            .0
+            .split_last()
+            .map(|(_, parents)| parents)
+            .unwrap_or_default();
+        Self([parents, &[name.to_owned()]].concat())
+    }
+
     pub fn dotted_path(&self) -> String {
         self.0.join(".")
     }

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
 
 use payments::evidence::{
-    ChargeAmounts, ChargeDetails, ChargeStatusClass, DisputeState, LiveOrTestMode, ObservedCharge,
-    Refund, RefundState,
+    ChargeAmounts, ChargeDetails, ChargeExtras, ChargeStatusClass, DisputeState, LiveOrTestMode,
+    ObservedCharge, Refund, RefundState,
 };
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::links::ChargeMetadataFields;
@@ -27,6 +27,13 @@ use super::object::{
 use super::refund_list;
 use super::template::LookUpIdKind;
 use release::ReleasedHoldInRefundedAmount;
+
+/// The prefixes of Stripe's charges, which are aliases of their payment intent.
+const CHARGE_ID_PREFIXES: &[&str] = &["ch_", "py_"];
+
+/// The names that providers give a card's brand and last digits, beside its fingerprint.
+const CARD_BRAND_NAMES: &[&str] = &["brand", "card_brand", "scheme", "cardLabel"];
+const CARD_DIGITS_NAMES: &[&str] = &["last4", "last_4", "cardNumber"];
 
 /// The maximum length of an id or a status.
 const MAX_ID_OR_STATUS_CHARS: usize = 512;
@@ -196,9 +203,28 @@ fn parse_observed_charge(
         .or_else(|| by_life().filter(|_| class == ChargeStatusClass::Authorised));
     let dashboard = object.dashboard.as_ref();
     let dashboard = dashboard.and_then(|one| one.charge_url(&provider_ref, json, mode));
+    let aliases: Vec<ProviderRef> = refs.collect();
+    let beside_card = |names: &[&str]| {
+        let mut pointers = names
+            .iter()
+            .map(|name| fields.card.as_ref().map(|card| card.sibling(name)));
+        pointers.find_map(|at| optional(&at))
+    };
+    let is_charge_id = |id: &&ProviderRef| {
+        CHARGE_ID_PREFIXES
+            .iter()
+            .any(|prefix| id.as_str().starts_with(prefix))
+    };
+    let extras = ChargeExtras {
+        charge_id: optional(&fields.refund_by)
+            .map(ProviderRef::new)
+            .or_else(|| aliases.iter().find(is_charge_id).cloned()),
+        card_brand: beside_card(CARD_BRAND_NAMES),
+        card_last4: beside_card(CARD_DIGITS_NAMES).filter(|digits| digits.len() == 4),
+    };
     let whole = ObservedCharge {
         provider_ref,
-        aliases: refs.collect(),
+        aliases,
         reference: read_id_or_status(json, fields.reference.as_ref(), "reference")?
             .map(PaymentId::new),
         order: read_id_or_status(json, fields.order.as_ref(), "order")?.map(OrderId::new),
@@ -211,6 +237,7 @@ fn parse_observed_charge(
         details: ChargeDetails {
             customer: optional(&fields.customer),
             card: optional(&fields.card),
+            extras,
             paid_at: timestamp_at_pointer(adapter, json, fields.paid_at.as_ref()),
             hold_expires_at: hold_expires_at.filter(|_| !class.has_ever_moved_money()),
             declined_because: reason

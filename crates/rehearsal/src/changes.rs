@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chrono::TimeDelta;
 use payments::time::Instant;
 use serde_json::Value;
 
@@ -31,6 +32,12 @@ const DEADLINE_COLUMN_NAME_HINTS: &[&str] = &["expir", "until", "ttl", "valid", 
 
 /// The maximum nesting depth to which the keys of JSON documents are compared.
 const MAX_COMPARED_JSON_DEPTH: usize = 8;
+
+/// Two times of a row that are closer than this come from one INSERT.
+const SAME_WRITE: TimeDelta = TimeDelta::milliseconds(20);
+
+/// A change that comes this long after a payment's finish is not part of it.
+const LATER_CHANGE: TimeDelta = TimeDelta::minutes(1);
 
 /// How one column, or one key of a JSON document, changes when the service completes a payment.
 #[derive(Debug, Clone, PartialEq)]
@@ -153,6 +160,140 @@ impl InferredColumnChanges {
             });
         times.min().unwrap_or(created_at)
     }
+
+    /// Returns the exact times that the service wrote into a payment's rows when it finished. The list is empty if the
+    /// rows have no such time.
+    pub(crate) fn finish_moments(
+        &self,
+        history: &PaymentHistorySample,
+        operation: &SampledPaymentOperation,
+    ) -> Vec<Instant> {
+        let started = operation.detail.record.created_at;
+        let mut moments = Vec::new();
+        for (part, table) in &history.tables {
+            let time = |column: &TableColumn| time_in_row(operation, *part, &column.name);
+            let has_role = |column: &TableColumn, role| column.role.as_deref() == Some(role);
+            let created = table.columns.iter().find(|one| has_role(one, "created_at"));
+            let is_inserted = *part == PaymentOperationRowKind::Payment
+                && history.inserts_payment_row_on_completion();
+            let inserted_at = created.and_then(time).filter(|_| !is_inserted);
+            let written = table
+                .columns
+                .iter()
+                .filter(|column| match column.role.as_deref() {
+                    Some("updated_at") => true,
+                    Some("created_at") => is_inserted,
+                    Some(_) => false,
+                    None => {
+                        !is_expiry_or_deadline_column_name(&column.name)
+                            && self
+                                .for_column(*part, &column.name)
+                                .is_known_to_be_written()
+                    }
+                });
+            let earliest = inserted_at.unwrap_or(started).max(started) + SAME_WRITE;
+            moments.extend(written.filter_map(time).filter(|at| *at > earliest));
+        }
+        let first = moments.iter().min().copied();
+        moments.retain(|at| first.is_some_and(|first| *at - first <= LATER_CHANGE));
+        moments
+    }
+}
+
+fn time_in_row(
+    operation: &SampledPaymentOperation,
+    part: PaymentOperationRowKind,
+    column: &str,
+) -> Option<Instant> {
+    let value = operation.rows.get(&part)?.get(column)?;
+    let time = StoredTime::parse_from_json_value(value, operation.detail.record.created_at)?;
+    Some(time.utc_instant(operation.utc_offset))
+}
+
+impl PaymentHistorySample {
+    /// Whether most paid payments were created when their record was finished, and not when it began.
+    pub fn are_payments_created_at_finish(&self) -> bool {
+        let time = |operation, part, role: &str| {
+            let mut columns = self.tables.get(&part)?.columns.iter();
+            time_in_row(
+                operation,
+                part,
+                &columns.find(|one| one.role.as_deref() == Some(role))?.name,
+            )
+        };
+        let is_late = |operation| {
+            let began = time(operation, PaymentOperationRowKind::Record, "created_at")?;
+            let ended = time(operation, PaymentOperationRowKind::Record, "updated_at")?;
+            let created = time(operation, PaymentOperationRowKind::Payment, "created_at")?;
+            Some(ended - began > SAME_WRITE * 10 && (ended - created).abs() * 10 < ended - began)
+        };
+        let paid = self.operations_with_outcome(SampledOperationOutcome::Paid);
+        let all: Vec<bool> = paid.filter_map(is_late).collect();
+        all.iter().filter(|late| **late).count() * 2 > all.len()
+    }
+
+    /// Whether most paid orders were created at the time when their payment was finished.
+    pub fn are_orders_created_at_finish(&self) -> bool {
+        let paid = SampledOperationOutcome::Paid;
+        let changes = InferredColumnChanges::infer_from_past_payments(self, paid);
+        let part = PaymentOperationRowKind::Order;
+        let mut columns = self
+            .tables
+            .get(&part)
+            .into_iter()
+            .flat_map(|table| &table.columns);
+        let Some(created) =
+            columns.find(|column| column.name.to_lowercase().starts_with("created"))
+        else {
+            return false;
+        };
+        let is_late = |operation: &SampledPaymentOperation| {
+            let started = operation.detail.record.created_at;
+            let finished = changes.finish_moments(self, operation).into_iter().min()?;
+            let at = time_in_row(operation, part, &created.name)?;
+            Some(at - started > (finished - started) / 2 && at - finished < LATER_CHANGE)
+        };
+        let all: Vec<bool> = self
+            .operations_with_outcome(paid)
+            .filter_map(is_late)
+            .collect();
+        all.iter().filter(|late| **late).count() * 2 > all.len()
+    }
+
+    /// Marks the paid orders that have changed since their payment was finished, so that a shipment is not taken for a
+    /// part of the finish. Nothing is marked if no order is left to compare with.
+    pub fn set_aside_orders_that_moved_on(&mut self) {
+        let paid = SampledOperationOutcome::Paid;
+        let changes = InferredColumnChanges::infer_from_past_payments(self, paid);
+        let part = PaymentOperationRowKind::Order;
+        let mut columns = self
+            .tables
+            .get(&part)
+            .into_iter()
+            .flat_map(|table| &table.columns);
+        let Some(changed) = columns.find(|column| is_last_change_name(&column.name)) else {
+            return;
+        };
+        let has_moved_on = |operation: &SampledPaymentOperation| {
+            let finished = changes.finish_moments(self, operation).into_iter().min()?;
+            Some(time_in_row(operation, part, &changed.name)? - finished > LATER_CHANGE)
+        };
+        let all = self.operations.iter();
+        let moved: Vec<Option<bool>> = all
+            .map(|one| has_moved_on(one).filter(|_| one.outcome == paid))
+            .collect();
+        if moved.iter().filter(|one| **one == Some(false)).count() >= 2 {
+            for (operation, moved) in self.operations.iter_mut().zip(moved) {
+                operation.has_order_moved_on = moved == Some(true);
+            }
+        }
+    }
+}
+
+/// Whether a name is that of the time of a row's last change.
+pub(crate) fn is_last_change_name(name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.contains("updated") || name.contains("modified")
 }
 
 impl ColumnChangeOnCompletion {

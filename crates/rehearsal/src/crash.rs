@@ -3,7 +3,7 @@
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, RecordStatus, RecoveryPoint};
 use payments::terms::{OperatorHoldKind, OrderStatusCategory};
-use payments::time::Instant;
+use payments::time::{Instant, Seconds};
 
 /// Describes which data of a payment operation would survive if the service crashed after calling the provider.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -77,11 +77,13 @@ impl CrashModel {
         detail.response_code = None;
         detail.ref_owner = None;
         let terms = &mut detail.terms;
-        terms.worker_life = None;
+        terms.rows.is_record_open |= terms.rows.is_record_done;
+        terms.worker_life = terms.rows.is_record_open.then_some(Seconds(0));
         if let Some(is_paid) = &mut terms.step_facts.is_order_paid {
             *is_paid = false;
         }
         terms.rows.is_record_done = false;
+        terms.rows.possible_record = None;
         terms.rows.expires_at = None;
         if let Some(order) = &mut terms.rows.order
             && order.standing != OrderStatusCategory::Missing

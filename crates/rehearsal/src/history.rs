@@ -50,6 +50,19 @@ pub struct SampledPaymentOperation {
     /// The UTC offset, in seconds ahead of UTC, of this payment operation's timestamps that are stored without a time
     /// zone.
     pub utc_offset: i64,
+    /// The transaction that last wrote each row, where the server tells it.
+    pub xmins: BTreeMap<PaymentOperationRowKind, String>,
+    /// Whether the order has changed since it was paid, as when it was shipped.
+    pub has_order_moved_on: bool,
+}
+
+/// A payment or an idempotency record that the service has not finished.
+#[derive(Debug, Clone, Deserialize)]
+pub struct UnfinishedOperation {
+    pub payment_id: Option<String>,
+    pub order_id: Option<String>,
+    pub key: Option<String>,
+    pub created_at: Instant,
 }
 
 /// A database row of a payment that the service has not completed.
@@ -92,12 +105,17 @@ pub struct PaymentHistorySample {
     /// The configuration file, as messages name it.
     pub file: String,
     pub operations: Vec<SampledPaymentOperation>,
+    pub unfinished: Vec<UnfinishedOperation>,
     pub tables: BTreeMap<PaymentOperationRowKind, MappedTable>,
     pub crash: CrashModel,
-    /// The problem and its fix, if no paid payment can be joined to its idempotency record.
+    /// The problem and its fix, if a payment cannot be joined to its idempotency record, or could not be after a crash.
     pub broken_link: Option<(String, String)>,
+    /// Whether the service makes the order only when it finishes the payment.
+    pub makes_order_last: bool,
     /// A sentence for each part of the sampled payment history that could not be read.
     pub gaps: Vec<String>,
+    /// The tables of the mapping whose rows could not be read, so that no write can be compared.
+    pub unread: Vec<String>,
 }
 
 impl PaymentOperationRowKind {
@@ -144,11 +162,11 @@ impl RehearsedRecoveryStep {
 
 impl SampledPaymentOperation {
     /// Returns the sampled row of the given kind, as an example of what the service writes for this payment's outcome.
-    /// The order row is returned only if no other payment has paid the order or still may.
+    /// The order row is returned only if it has not moved on, and no other payment has paid it or still may.
     pub fn row_as_written_for_outcome(&self, part: PaymentOperationRowKind) -> Option<&SampledRow> {
         let mut others = self.detail.siblings.iter();
         let is_own = part != PaymentOperationRowKind::Order
-            || others.all(|one| one.status == PaymentStatus::Failed);
+            || (!self.has_order_moved_on && others.all(|one| one.status == PaymentStatus::Failed));
         self.rows.get(&part).filter(|_| is_own)
     }
 
@@ -176,6 +194,19 @@ impl PaymentHistorySample {
     ) -> impl Iterator<Item = &SampledPaymentOperation> {
         let all = self.operations.iter();
         all.filter(move |operation| operation.outcome == outcome)
+    }
+
+    /// Returns the transaction that last wrote a row, unless it wrote that row of another operation too. In a restored
+    /// copy one transaction wrote them all.
+    pub fn own_xmin<'o>(
+        &self,
+        operation: &'o SampledPaymentOperation,
+        part: PaymentOperationRowKind,
+    ) -> Option<&'o str> {
+        let xmin = operation.xmins.get(&part)?;
+        let all = self.operations.iter();
+        let sharers = all.filter(|other| other.xmins.get(&part) == Some(xmin));
+        (sharers.count() == 1 && self.operations.len() > 1).then_some(xmin)
     }
 
     /// Whether the service inserts its payment row only when it completes the payment.

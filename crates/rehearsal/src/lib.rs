@@ -5,11 +5,13 @@
 //!
 //! - [`crash`] hides what a crash would have lost, and [`look_up`] judges the look-up and the recovery table;
 //! - [`changes`] finds the columns that the service sets when it finishes, and [`writes`] compares `[finish]` with them;
+//! - [`footprint`] finds the other tables that the service writes, which [`writes`] compares too;
 //! - [`report`] counts the results, and [`summary`] is what is kept of them.
 
 pub mod changes;
 pub mod crash;
 mod example;
+pub mod footprint;
 pub mod history;
 pub mod look_up;
 pub mod report;

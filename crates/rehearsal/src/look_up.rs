@@ -17,6 +17,8 @@ const MISMATCHED_CHARGE_RULE_NUMBER: u8 = 7;
 /// The numbers of the rows in the recovery decision table that refuse to resume because the order has another charge.
 const RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE: [u8; 3] = [4, 8, 9];
 
+const STRIPE_STATUS_AFTER_DECLINE: &str = "requires_payment_method";
+
 #[derive(Debug, Clone)]
 pub struct RehearsedLookUpResult {
     pub verdict: RehearsalVerdict,
@@ -49,6 +51,8 @@ pub enum RehearsalLookUpProblem {
     },
     /// The recovery logic would refuse to resume the payment, for the given reason.
     Refused(String),
+    /// The recovery logic would refuse, because the order has another charge that no row records.
+    OtherCharge(String),
     /// The provider reports the charge in this state, which contradicts the status of the payment row.
     Contradicted(ChargeStatusClass),
 }
@@ -66,6 +70,10 @@ pub enum RehearsalInconclusiveReason {
     /// The payment is one of a few whose rows disagree with the provider. That points to a fault in those rows, not in
     /// the configuration.
     Contradicted,
+    /// The payment is one of a few whose order was charged twice.
+    ChargedTwice,
+    /// The payment is one of a few that are paid and never had a charge, as with cash on delivery.
+    PaidElsewhere,
 }
 
 impl RehearsalInconclusiveReason {
@@ -82,6 +90,10 @@ impl RehearsalInconclusiveReason {
             }
             Self::SharedOrder => "cannot be told apart from other payments of the same order",
             Self::Contradicted => "disagreed with the provider, which unstuck check reports",
+            Self::ChargedTwice => {
+                "had a second charge for the same order, which unstuck triage explains"
+            }
+            Self::PaidElsewhere => "had no charge at the provider, as with cash on delivery",
         }
     }
 }
@@ -255,11 +267,17 @@ fn rehearsal_verdict_for_charge(
             RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::SharedOrder, refused.why)
         }
         RecoveryStep::Refuse(refused)
+            if !is_declined && RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE.contains(&decision.row) =>
+        {
+            RehearsalVerdict::Differs(RehearsalLookUpProblem::OtherCharge(refused.why))
+        }
+        RecoveryStep::Refuse(refused)
             if is_declined && decision.row != MISMATCHED_CHARGE_RULE_NUMBER =>
         {
             RehearsalVerdict::NotJudged(
                 RehearsalInconclusiveReason::DeclineNotFinal,
-                refused.to_string(),
+                settings_for_decline(&detail, charge, context)
+                    .unwrap_or_else(|| refused.to_string()),
             )
         }
         RecoveryStep::Refuse(refused)
@@ -288,6 +306,42 @@ fn rehearsal_verdict_for_charge(
             )))
         }
     }
+}
+
+/// Names every setting that is missing before a decline can be finished. The recovery table stops at the first.
+fn settings_for_decline(
+    detail: &RecordDetail,
+    charge: &ObservedCharge,
+    context: &OperatorContext,
+) -> Option<String> {
+    let has_no_last_attempt = detail
+        .latest_request_after_decline(&context.policy)
+        .is_none();
+    let settings = [
+        (
+            charge.raw == STRIPE_STATUS_AFTER_DECLINE && charge.details.declined_because.is_some(),
+            "confirms = \"server\" in the provider's section, if nobody confirms a declined intent again",
+        ),
+        (
+            has_no_last_attempt && detail.provider_key.is_none(),
+            "`provider_key` in the mapping",
+        ),
+        (
+            has_no_last_attempt && context.policy.last_send_after.is_none(),
+            "last_send_after in [policy]",
+        ),
+    ];
+    let missing: Vec<&str> = settings
+        .iter()
+        .filter(|(is_missing, _)| *is_missing)
+        .map(|(_, name)| *name)
+        .collect();
+    (!missing.is_empty()).then(|| {
+        format!(
+            "a decline needs {}; and [finish.fail], which init then offers",
+            missing.join("; ")
+        )
+    })
 }
 
 fn decide_recovery_step(

@@ -8,8 +8,11 @@ use payments::recovery::StepRefusal;
 use payments::time::{Instant, age};
 use serde::Serialize;
 
+use crate::footprint::Footprint;
+use crate::footprint::table::names_table;
 use crate::history::{
-    PaymentHistorySample, RehearsedRecoveryStep, SampledOperationOutcome, SampledPaymentOperation,
+    PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledOperationOutcome,
+    SampledPaymentOperation,
 };
 use crate::look_up::{
     RehearsalInconclusiveReason, RehearsalLookUpProblem, RehearsalVerdict, RehearsedLookUpResult,
@@ -18,6 +21,9 @@ use crate::look_up::{
 /// The label that a rehearsal reports in place of a column name when the join from payments to idempotency records
 /// matches no row.
 pub const COLUMN_LABEL_FOR_UNMATCHED_JOIN: &str = "record";
+
+/// The maximum number of tables that one sentence names.
+const MAX_TABLES_NAMED: usize = 12;
 
 /// One difference that a rehearsal found between what a resume would do and what the payment service really did.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -55,34 +61,20 @@ pub struct RehearsalReport {
     pub not_judged: Vec<String>,
     /// One sentence for each provider setting that the look-ups had to correct, based on known paid payments.
     pub corrected: Vec<String>,
+    /// The differences that `accepted_differences` names. They count as agreement.
+    pub accepted: Vec<RehearsalDifference>,
+    /// The tables that the service writes when it finishes a payment, and `[finish]` does not.
+    pub left_out: Vec<String>,
+    /// The tables whose rows could not be compared with `[finish]`.
+    pub not_compared: Vec<String>,
 }
 
 impl RehearsalReport {
     /// Whether a recovery step was rehearsed including its row writes, and nothing differed from what the service did.
     pub fn validates_recovery_step(&self, step: RehearsedRecoveryStep) -> bool {
         let count = self.steps.get(&step);
-        count.is_some_and(|count| count.rows_compared > 0 && count.agreed == count.tried)
-    }
-
-    /// Like [`Self::validates_recovery_step`], but ignores the differences in `columns`, which the user has agreed to
-    /// leave at their old values.
-    pub fn is_step_valid_except_for_columns(
-        &self,
-        step: RehearsedRecoveryStep,
-        columns: &[String],
-    ) -> bool {
-        let is_accepted = |one: &RehearsalDifference| {
-            one.step == Some(step)
-                && one
-                    .column
-                    .as_ref()
-                    .is_some_and(|name| columns.contains(name))
-        };
-        let own = || {
-            let all = self.differences.iter();
-            all.filter(|one| one.step.is_none_or(|own| own == step))
-        };
-        self.validates_recovery_step(step) || (own().any(is_accepted) && own().all(is_accepted))
+        self.not_compared.is_empty()
+            && count.is_some_and(|count| count.rows_compared > 0 && count.agreed == count.tried)
     }
 
     /// Whether the provider look-up of any rehearsed payment missed its charge, or found a charge that a resume would
@@ -96,6 +88,8 @@ impl RehearsalReport {
 /// sample.
 pub struct RehearsalReportBuilder<'h> {
     history: &'h PaymentHistorySample,
+    /// The columns, as `TABLE.COLUMN`, whose differences the team accepts.
+    accepted: &'h [String],
     looked_up: BTreeSet<usize>,
     compared: BTreeSet<usize>,
     differing: BTreeSet<usize>,
@@ -105,9 +99,10 @@ pub struct RehearsalReportBuilder<'h> {
 }
 
 impl<'h> RehearsalReportBuilder<'h> {
-    pub fn new(history: &'h PaymentHistorySample) -> Self {
+    pub fn new(history: &'h PaymentHistorySample, accepted: &'h [String]) -> Self {
         let mut tally = Self {
             history,
+            accepted,
             looked_up: BTreeSet::new(),
             compared: BTreeSet::new(),
             differing: BTreeSet::new(),
@@ -141,12 +136,105 @@ impl<'h> RehearsalReportBuilder<'h> {
         difference: RehearsalDifference,
     ) {
         let operations: Vec<usize> = operations.collect();
-        self.report.differences.push(RehearsalDifference {
+        let difference = RehearsalDifference {
             payments: operations.len(),
             detail: self.masks.mask_text(&difference.detail).into_owned(),
             ..difference
-        });
-        self.differing.extend(operations);
+        };
+        if self.is_accepted(&difference) {
+            self.report.accepted.push(difference);
+        } else {
+            self.report.differences.push(difference);
+            self.differing.extend(operations);
+        }
+    }
+
+    /// Only a column's value can be accepted: not a missing row, a look-up or a link.
+    fn is_accepted(&self, difference: &RehearsalDifference) -> bool {
+        let column = difference.column.as_deref().filter(|column| *column != "*");
+        let mut entries = self.accepted.iter().filter_map(|one| one.rsplit_once('.'));
+        difference.step.is_some()
+            && entries
+                .any(|(table, own)| Some(own) == column && names_table(table, &difference.table))
+    }
+
+    pub(crate) fn add_omitted_table(
+        &mut self,
+        operations: impl Iterator<Item = usize>,
+        difference: RehearsalDifference,
+    ) {
+        if !self.report.left_out.contains(&difference.table) {
+            self.report.left_out.push(difference.table.clone());
+        }
+        self.add_difference(operations, difference);
+    }
+
+    /// Records that the writes to a table cannot be compared. `why` follows "because".
+    pub fn add_uncompared_table(&mut self, table: &str, why: &str) {
+        self.report.not_compared.push(table.to_owned());
+        self.add_inconclusive_note(format!(
+            "what a resume would write to {table}, because {why}"
+        ));
+    }
+
+    /// Adds what the pass over the other tables could not see.
+    pub fn add_limits_of_footprint(&mut self, footprint: &Footprint) {
+        self.report
+            .not_compared
+            .extend(self.history.unread.iter().cloned());
+        let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for table in &footprint.unjudged {
+            self.report.not_compared.push(table.name.clone());
+            by_reason.entry(&table.why).or_default().push(&table.name);
+        }
+        for (why, tables) in by_reason {
+            let more = match tables.len().saturating_sub(MAX_TABLES_NAMED) {
+                0 => String::new(),
+                more => format!(" and {more} more tables"),
+            };
+            let named: Vec<&str> = tables.into_iter().take(MAX_TABLES_NAMED).collect();
+            self.add_inconclusive_note(format!(
+                "whether your service writes {}{more} when it finishes, because {why}. If it does not, list the table in \
+                 `ignored_tables`; \"SCHEMA.*\" lists a whole schema",
+                named.join(", ")
+            ));
+        }
+        self.add_inconclusive_note(
+            "e-mails and calls to other services, which leave no row. A resume sends none"
+                .to_owned(),
+        );
+    }
+
+    /// Adds the difference of a service that makes the order only after the payment. No `[finish.adopt]` can do that.
+    pub fn add_order_made_last(&mut self, line: usize) {
+        let history = self.history;
+        let all = history.operations.iter().enumerate();
+        let paid: Vec<(usize, &SampledPaymentOperation)> = all
+            .filter(|(_, one)| {
+                one.outcome == SampledOperationOutcome::Paid && one.detail.record.order.is_some()
+            })
+            .collect();
+        let orders = history.tables.get(&PaymentOperationRowKind::Order);
+        let Some((_, example)) = paid.first() else {
+            return;
+        };
+        let table = orders.map_or("orders", |table| &table.name);
+        let difference = RehearsalDifference {
+            table: table.to_owned(),
+            column: Some("*".to_owned()),
+            detail: format!(
+                "Your service gave {} its row of {table} only when it finished, and unfinished payments have no order. A resume \
+                 would mark them as paid without one.",
+                example.label()
+            ),
+            fix: format!(
+                "{}: let your application finish payments, with `step` or `command` in place of `adopt`.",
+                history.config_location(line)
+            ),
+            step: Some(RehearsedRecoveryStep::Adopt),
+            ..RehearsalDifference::default()
+        };
+        self.add_omitted_table(paid.iter().map(|(nth, _)| *nth), difference);
     }
 
     pub(crate) fn mark_writes_compared(&mut self, operation: usize) {
@@ -328,7 +416,34 @@ fn reason_mismatch_is_inconclusive(
         let all = history.operations.iter().zip(results);
         all.filter(|(other, _)| other.detail.record.provider == record.provider)
     };
+    let agreed = |(_, result): &(&SampledPaymentOperation, &RehearsedLookUpResult)| {
+        result.verdict == RehearsalVerdict::Agreed
+    };
+    let alike = peers().filter(|(_, result)| {
+        matches!(&result.verdict, RehearsalVerdict::Differs(other) if is_same_problem_kind(problem, other))
+    });
+    let is_rare = alike.count() * 2 <= peers().filter(agreed).count();
+    // A paid row without a charge's id proves nothing where other rows store that id.
+    let mut with_charge = peers().filter(agreed);
+    if *problem == RehearsalLookUpProblem::NotFound
+        && record.provider_ref.is_none()
+        && with_charge.any(|(other, _)| other.detail.record.provider_ref.is_some())
+    {
+        return Some(RehearsalInconclusiveReason::PaidElsewhere);
+    }
     match problem {
+        RehearsalLookUpProblem::OtherCharge(_) => {
+            is_rare.then_some(RehearsalInconclusiveReason::ChargedTwice)
+        }
+        // A wrong unit concerns every payment in a currency, and a tip or a partial capture only a few.
+        RehearsalLookUpProblem::Refused(why) if is_about_amount(why) => {
+            let currency = |one: &SampledPaymentOperation| {
+                Some(one.detail.record.money.as_ref()?.currency.code().to_owned())
+            };
+            let mut others = peers().filter(agreed);
+            (is_rare && others.any(|(other, _)| currency(other) == currency(operation)))
+                .then_some(RehearsalInconclusiveReason::Contradicted)
+        }
         RehearsalLookUpProblem::Contradicted(_) => {
             let is_declined =
                 |one: &SampledPaymentOperation| one.outcome == SampledOperationOutcome::Declined;
@@ -358,6 +473,10 @@ fn reason_mismatch_is_inconclusive(
         }
         RehearsalLookUpProblem::OtherKey { .. } | RehearsalLookUpProblem::Refused(_) => None,
     }
+}
+
+fn is_about_amount(refusal: &str) -> bool {
+    refusal.contains("our payment is for") || refusal.contains("amount")
 }
 
 /// Returns an example of a problem with a rehearsed provider look-up, and its fix.
@@ -396,8 +515,8 @@ fn describe_problem_and_fix(
                 history.config_location_of_column_role("provider_key")
             ),
         ),
-        RehearsalLookUpProblem::Refused(why) => {
-            let fix = if why.contains("our payment is for") || why.contains("amount") {
+        RehearsalLookUpProblem::Refused(why) | RehearsalLookUpProblem::OtherCharge(why) => {
+            let fix = if is_about_amount(why) {
                 format!(
                     "{}: check `amount`, `amount_unit` and `currency`.",
                     history.config_location_of_column_role("amount")

@@ -8,6 +8,8 @@ use crate::report::RehearsalReport;
 /// The format version of a saved rehearsal summary.
 const SUMMARY_FORMAT_VERSION: u32 = 1;
 
+const MAX_TABLES_NAMED: usize = 4;
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedRehearsalSummary {
     version: u32,
@@ -19,6 +21,16 @@ pub struct SavedRehearsalSummary {
     /// Whether the rehearsal also compared the writes of the `[finish]` section, and did not only make provider
     /// look-ups.
     pub has_writes: bool,
+    /// What the pass over the whole database found. Results that 0.3.0 saved do not have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tables: Option<TableFindings>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableFindings {
+    /// The tables that the service writes when it finishes a payment, and `[finish]` does not.
+    pub left_out: Vec<String>,
+    pub not_compared: Vec<String>,
 }
 
 /// The result of the last rehearsal, as far as it applies to the current configuration.
@@ -28,6 +40,8 @@ pub enum LastRehearsalStatus {
     Agreed,
     Differs,
     NothingTried,
+    /// Nothing differed, but some tables could not be compared.
+    Incomplete,
     Outdated,
     NeverRun,
 }
@@ -42,6 +56,10 @@ impl SavedRehearsalSummary {
             agreed: report.agreed,
             has_writes: report.steps.values().any(|count| count.rows_compared > 0)
                 || report.differences.iter().any(|one| one.step.is_some()),
+            tables: Some(TableFindings {
+                left_out: report.left_out.clone(),
+                not_compared: report.not_compared.clone(),
+            }),
         }
     }
 
@@ -50,17 +68,41 @@ impl SavedRehearsalSummary {
             LastRehearsalStatus::Outdated
         } else if self.tried == 0 {
             LastRehearsalStatus::NothingTried
-        } else if self.agreed == self.tried {
-            LastRehearsalStatus::Agreed
-        } else {
+        } else if self.agreed != self.tried {
             LastRehearsalStatus::Differs
+        } else if self
+            .tables
+            .as_ref()
+            .is_some_and(|one| !one.not_compared.is_empty())
+        {
+            LastRehearsalStatus::Incomplete
+        } else {
+            LastRehearsalStatus::Agreed
+        }
+    }
+
+    /// Returns what limits the result, as a clause that follows it.
+    fn limits(&self) -> String {
+        match &self.tables {
+            None if self.has_writes => "; only the mapped tables were compared".to_owned(),
+            Some(tables) if !tables.left_out.is_empty() => format!(
+                "; [finish] leaves out {}, which your service writes",
+                list_tables(&tables.left_out)
+            ),
+            Some(tables) if !tables.not_compared.is_empty() => {
+                format!(
+                    "; {} could not be compared",
+                    list_tables(&tables.not_compared)
+                )
+            }
+            Some(_) | None => String::new(),
         }
     }
 
     /// Returns the rehearsal's result as a sentence without its full stop.
     pub fn headline(&self) -> String {
         let Self { tried, agreed, .. } = self;
-        match (tried, self.has_writes) {
+        let result = match (tried, self.has_writes) {
             (0, _) => "Nothing was proven, because no finished payment could be tried".to_owned(),
             (_, true) => format!(
                 "{agreed} of {tried} of your own payments would have been finished as your service finished them"
@@ -69,7 +111,17 @@ impl SavedRehearsalSummary {
                 "{agreed} of {tried} of your own payments would have been found at the provider and judged as your \
                  service judged them"
             ),
+        };
+        result + &self.limits()
+    }
+}
+
+fn list_tables(tables: &[String]) -> String {
+    match tables.split_at_checked(MAX_TABLES_NAMED) {
+        Some((first, rest)) if !rest.is_empty() => {
+            format!("{} and {} more", first.join(", "), rest.len())
         }
+        Some(_) | None => tables.join(", "),
     }
 }
 
@@ -95,6 +147,7 @@ pub fn describe_last_rehearsal(
         }
         LastRehearsalStatus::Agreed
         | LastRehearsalStatus::Differs
+        | LastRehearsalStatus::Incomplete
         | LastRehearsalStatus::NeverRun => {
             format!("{} ({ago} ago)", last.headline())
         }

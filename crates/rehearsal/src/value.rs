@@ -61,6 +61,13 @@ pub fn is_empty(value: &Value) -> bool {
     }
 }
 
+/// Whether a key is an HTTP header that a server computes from the body. A stored response is replayed without it.
+pub fn is_derived_header(key: &str) -> bool {
+    ["etag", "content-length"]
+        .iter()
+        .any(|name| key.eq_ignore_ascii_case(name))
+}
+
 pub fn is_uuid(value: &Value) -> bool {
     value.as_str().is_some_and(|text| {
         let groups = text.split('-');
@@ -211,8 +218,10 @@ impl WrittenValueComparer {
         };
         match (ours, theirs) {
             (Value::Object(ours), Value::Object(theirs))
-                if ours.len() == theirs.len()
-                    && ours.keys().all(|key| theirs.contains_key(key)) =>
+                if ours.keys().all(|key| theirs.contains_key(key))
+                    && theirs
+                        .keys()
+                        .all(|key| ours.contains_key(key) || is_derived_header(key)) =>
             {
                 let mut fields = ours.iter();
                 fields.find_map(|(key, ours)| below(key.clone(), ours, theirs.get(key)?))

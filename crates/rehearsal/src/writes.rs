@@ -1,6 +1,7 @@
 //! Compares the rows that one step of `[finish]` would leave with those that the service left.
 
 mod left_alone;
+mod other_tables;
 mod planned;
 
 use payments::evidence::ObservedCharge;
@@ -8,12 +9,12 @@ use payments::time::Instant;
 use serde_json::{Value, json};
 
 use crate::changes::{
-    ColumnChangeOnCompletion, InferredColumnChanges, is_status_column_name, is_version_counter_name,
+    ColumnChangeOnCompletion, InferredColumnChanges, is_last_change_name, is_status_column_name,
+    is_version_counter_name,
 };
 use crate::example::{StoredValueOrigin, describe_masked_value};
 use crate::history::{
     PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledPaymentOperation,
-    SampledRow,
 };
 use crate::report::{RehearsalDifference, RehearsalReportBuilder};
 use crate::value::{StoredTime, ValueMismatch, WrittenValueComparer, decode_if_json_document};
@@ -119,6 +120,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 "p_values": {
                     "now": StoredTime::from_zoned_timestamp(case.finished_at).to_json_value(),
                     "ref": charge_id.or(record.provider_ref.as_ref()),
+                    "charge": case.charge.map(|charge| &charge.details.extras),
                     "reason": case.charge.filter(|_| self.step == RehearsedRecoveryStep::Fail).map(|charge| &charge.raw),
                     "record": self.changes.row_before_payment_completed(PaymentOperationRowKind::Record, case.operation),
                     "payment_row": payment_row,
@@ -149,22 +151,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 PlannedWriteTarget::InsertPayment => {
                     self.compare_written_columns(row, PaymentOperationRowKind::Payment, tally);
                 }
-                PlannedWriteTarget::Insert(Ok(theirs)) => {
-                    self.compare_inserted_row(row, theirs, tally);
-                }
-                PlannedWriteTarget::Insert(Err(why)) => {
-                    self.add_inconclusive_note(
-                        &format!("the new row of {}: {why}", row.table),
-                        tally,
-                    );
-                }
+                PlannedWriteTarget::Insert => {}
             }
         }
         for (part, table) in &self.history.tables {
             self.compare_unwritten_columns(planned, *part, table, tally);
-        }
-        for (table, was_written) in &planned.omitted {
-            self.report_insert_missing_from_resume(planned, table, was_written, tally);
         }
     }
 
@@ -257,9 +248,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
     ) -> bool {
         let time = |value| StoredTime::parse_from_json_value(value, case.finished_at);
         if let Some((ours, theirs)) = time(&mismatch.ours).zip(time(&mismatch.theirs)) {
-            let name = column.to_lowercase();
-            let is_last_change =
-                role == Some("updated_at") || name.contains("updated") || name.contains("modified");
+            let is_last_change = role == Some("updated_at") || is_last_change_name(column);
             let offset = ours.utc_instant(case.operation.utc_offset) - case.finished_at;
             return is_last_change && offset.num_seconds().abs() <= 1 && theirs.form == ours.form;
         }
@@ -310,48 +299,6 @@ impl<'h> RecoveryStepRehearsal<'h> {
         };
         let raised = before.as_i64().and_then(|before| before.checked_add(1));
         is_version_counter_name(column) && raised.is_some() && ours.as_i64() == raised
-    }
-
-    fn compare_inserted_row(
-        &self,
-        row: &PlannedRow,
-        theirs: &[Vec<SampledRow>],
-        tally: &mut RehearsalReportBuilder<'_>,
-    ) {
-        if theirs.iter().all(Vec::is_empty) {
-            let why = format!(
-                "the new row of {0}, because {0} has no row about these payments any more",
-                row.table
-            );
-            return self.add_inconclusive_note(&why, tally);
-        }
-        let columns: Vec<(&ColumnValuesToWrite, &[Value])> = row
-            .columns
-            .iter()
-            .filter_map(|column| Some((column, self.comparable_column_values(row, column, tally)?)))
-            .collect();
-        let mut by_column: Vec<ColumnMismatches<'_, '_>> = vec![Vec::new(); columns.len()];
-        for (position, (case, candidates)) in self.cases.iter().zip(theirs).enumerate() {
-            let compare = |candidate: &SampledRow| -> Vec<Option<ValueMismatch>> {
-                let of_column = |(column, values): &(&ColumnValuesToWrite, &[Value])| {
-                    let theirs = candidate.get(&column.name)?;
-                    let mismatch =
-                        case.compare_column_values(column, values.get(position)?, theirs);
-                    mismatch.filter(|_| !is_outbox_delivery_column(&column.name))
-                };
-                columns.iter().map(of_column).collect()
-            };
-            let closest = candidates
-                .iter()
-                .map(compare)
-                .min_by_key(|all| all.iter().flatten().count());
-            for (all, mismatch) in by_column.iter_mut().zip(closest.unwrap_or_default()) {
-                all.extend(mismatch.map(|mismatch| (case, mismatch)));
-            }
-        }
-        for ((column, _), mismatches) in columns.iter().zip(&by_column) {
-            self.report_written_value_mismatches(row, &column.name, mismatches, tally);
-        }
     }
 
     fn report_written_value_mismatches(
@@ -433,25 +380,6 @@ fn creation_time(
         .row_as_written_for_outcome(part)?
         .get(&column.name)?;
     StoredTime::parse_from_json_value(value, operation.detail.record.created_at)
-}
-
-/// Whether a column of an outbox row changes when the row is sent.
-fn is_outbox_delivery_column(column: &str) -> bool {
-    const DELIVERY_COLUMN_NAMES: &[&str] =
-        &["status", "state", "attempts", "retries", "retry_count"];
-    const DELIVERY_COLUMN_PREFIXES: &[&str] = &[
-        "published",
-        "processed",
-        "sent",
-        "delivered",
-        "dispatched",
-        "locked",
-    ];
-    let name = column.to_lowercase();
-    DELIVERY_COLUMN_NAMES.contains(&name.as_str())
-        || DELIVERY_COLUMN_PREFIXES
-            .iter()
-            .any(|prefix| name.starts_with(prefix))
 }
 
 /// Returns the first payment operation for which a resume would write another value than the service did. It comes with

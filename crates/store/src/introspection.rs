@@ -36,6 +36,12 @@ impl PgStore {
             .await
     }
 
+    /// Whether `[finish]` uses a value that saved lists of charges do not keep. It may, if the database cannot be asked.
+    pub async fn finish_needs_whole_charge(&self) -> bool {
+        let bound = self.get_or_inspect_database().await;
+        bound.map_or(true, |bound| bound.schema.finish_needs_whole_charge())
+    }
+
     /// Returns the suffix that `install` appends to the names of this database's roles.
     pub async fn database_role_name_suffix(&self) -> Result<String, StoreError> {
         crate::install::read_database_role_name_suffix(&self.options).await

@@ -2,6 +2,7 @@
 
 use super::connect::DatabaseInspection;
 use super::reading::{ReadOnlyConnection, SqlParameter, StatementRequest};
+use rehearsal::footprint::table::names_table;
 
 const FIND_IDEMPOTENCY_TABLES_SQL: &str = include_str!("key_stores.sql");
 
@@ -31,17 +32,8 @@ impl DatabaseInspection {
             return Vec::new();
         };
         let mut found: Vec<String> = reading.fetch(&request).await.unwrap_or_default();
-        let plain = |name: &str| name.replace('"', "");
-        found.retain(|name| {
-            let whole = plain(name);
-            let mut ignored = self
-                .schema
-                .mapping()
-                .ignored_tables
-                .iter()
-                .map(|ignored| plain(ignored));
-            !ignored.any(|ignored| whole == ignored || whole.ends_with(&format!(".{ignored}")))
-        });
+        let ignored = &self.schema.mapping().ignored_tables;
+        found.retain(|table| !ignored.iter().any(|name| names_table(name, table)));
         found
     }
 }

@@ -1,5 +1,7 @@
 //! Reads a service's history for a rehearsal.
 
+mod crash;
+mod footprint;
 mod planned;
 
 use std::collections::BTreeMap;
@@ -9,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::{SqlParameter, expect_single_row};
+use super::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 use guard::record_facts::RecordWithHistory;
 use mapping::statement::Checked;
 use mapping::{ColumnRoleSource, Relation, Schema};
@@ -18,10 +20,9 @@ use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time::Instant;
-use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::history::{
     MappedTable, PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome,
-    SampledPaymentOperation, SampledRow, TableColumn, UnfinishedRow,
+    SampledPaymentOperation, SampledRow, TableColumn, UnfinishedOperation, UnfinishedRow,
 };
 
 /// The number of finished payment operations that a rehearsal samples.
@@ -30,6 +31,13 @@ const FINISHED_OPERATION_SAMPLE_SIZE: usize = 48;
 /// The number of unfinished rows that are sampled from each table, to show which columns change when a payment
 /// finishes.
 const UNFINISHED_ROW_SAMPLE_SIZE: usize = 40;
+
+/// The keys and payments of the newest decisions. A login that may not read them gets an error.
+const DECIDED_SQL: &str = "SELECT x.id FROM (SELECT d.key, d.payment_id FROM unstuck.decision d WHERE d.action <> 'hand_back' \
+    ORDER BY d.id DESC LIMIT 10000) d, LATERAL (VALUES ('key ' || d.key), ('payment ' || d.payment_id)) AS x (id) WHERE x.id IS NOT NULL";
+
+const IS_INSTALLED_SQL: &str = "SELECT c.relname::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
+    WHERE n.nspname = 'unstuck' AND c.relname = 'decision'";
 
 #[derive(Deserialize)]
 struct FinishedOperationSample {
@@ -48,9 +56,22 @@ struct UnfinishedRowSample {
     ids: SampledRow,
 }
 
+impl UnfinishedRowSample {
+    fn operation(&self) -> UnfinishedOperation {
+        let id = |name: &str| Some(self.ids.get(name)?.as_str()?.to_owned());
+        UnfinishedOperation {
+            payment_id: id("payment_id"),
+            order_id: id("order_id"),
+            key: id("key"),
+            created_at: self.created_at,
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct SampledTableRow {
     row: Option<SampledRow>,
+    xmin: Option<String>,
     utc_offset: Option<i64>,
 }
 
@@ -68,8 +89,13 @@ impl PgStore {
     pub async fn sample_service_history(&self) -> Result<PaymentHistorySample, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let schema = &bound.schema;
+        let decided = self.decided_operations().await;
+        let given = [
+            SqlParameter::int(FINISHED_OPERATION_SAMPLE_SIZE),
+            SqlParameter::Texts(decided.clone().unwrap_or_default()),
+        ];
         let sampled: Vec<FinishedOperationSample> = self
-            .run_history_sample_query(schema, "finished", FINISHED_OPERATION_SAMPLE_SIZE)
+            .run_history_sample_query(schema, "finished", &given)
             .await?;
         let ids: Vec<RecordId> = sampled.iter().map(|one| one.id.clone()).collect();
         let facts = self.load_records_with_history(&ids).await?;
@@ -81,8 +107,14 @@ impl PgStore {
                 .collect(),
             ..PaymentHistorySample::default()
         };
+        if let Err(why) = decided {
+            history.gaps.push(format!(
+                "whether unstuck finished some of these payments itself, because its decisions could not be read: {why}"
+            ));
+        }
+        let given = [SqlParameter::int(UNFINISHED_ROW_SAMPLE_SIZE)];
         let unfinished: Vec<UnfinishedRowSample> = match self
-            .run_history_sample_query(schema, "unfinished", UNFINISHED_ROW_SAMPLE_SIZE)
+            .run_history_sample_query(schema, "unfinished", &given)
             .await
         {
             Ok(unfinished) => unfinished,
@@ -111,6 +143,7 @@ impl PgStore {
                     "the rows of {}, which could not be read: {why}",
                     table.name
                 ));
+                history.unread.push(table.name.clone());
             }
             history.tables.insert(part, table);
         }
@@ -122,8 +155,33 @@ impl PgStore {
                 "the link between payments and records, which could not be checked: {why}"
             )),
         }
-        history.crash = infer_data_lost_in_crash(schema, &history, &unfinished);
+        history.crash = crash::infer_data_lost_in_crash(schema, &history, &unfinished);
+        let first = if history.inserts_payment_row_on_completion() {
+            PaymentOperationRowKind::Record
+        } else {
+            PaymentOperationRowKind::Payment
+        };
+        let own = unfinished.iter().filter(|one| one.part == first);
+        history.unfinished = own.map(UnfinishedRowSample::operation).collect();
+        history.set_aside_orders_that_moved_on();
+        if let Err(why) = self.find_links_lost_in_crash(schema, &mut history).await {
+            history.gaps.push(format!(
+                "whether a crash loses a payment's order or record, which could not be checked: {why}"
+            ));
+        }
         Ok(history)
+    }
+
+    async fn decided_operations(&self) -> Result<Vec<String>, StoreError> {
+        let work = async |reading: &mut ReadOnlyConnection| {
+            let installed: Vec<String> = reading.query_catalogue(IS_INSTALLED_SQL, &[]).await?;
+            if installed.is_empty() {
+                return Ok(installed);
+            }
+            reading.query_catalogue(DECIDED_SQL, &[]).await
+        };
+        self.run_interactive_read(self.options.read_within, "reading the decisions", work)
+            .await
     }
 
     /// Adds the payment to each operation whose idempotency record is not linked to one, by matching the stored charge
@@ -178,13 +236,12 @@ impl PgStore {
         &self,
         schema: &Schema,
         name: &str,
-        most: usize,
+        given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
         let query = schema.render_dry_run_query(name);
         let query = query.map_err(|why| StoreError::CannotAnswer { why })?;
         parse_sampled_json(Value::Array(
-            self.fetch_rehearsal_rows(&query, &[SqlParameter::int(most)])
-                .await?,
+            self.fetch_rehearsal_rows(&query, given).await?,
         ))
     }
 
@@ -265,6 +322,7 @@ impl PgStore {
             .await?;
         for (operation, stored) in operations.into_iter().zip(rows) {
             operation.rows.extend(stored.row.map(|row| (part, row)));
+            operation.xmins.extend(stored.xmin.map(|xmin| (part, xmin)));
             if part != PaymentOperationRowKind::Order && operation.utc_offset == 0 {
                 operation.utc_offset = stored.utc_offset.unwrap_or_default();
             }
@@ -318,6 +376,8 @@ fn operation_from_sample(
         detail: facts.detail,
         rows: BTreeMap::new(),
         utc_offset: 0,
+        xmins: BTreeMap::new(),
+        has_order_moved_on: false,
     })
 }
 
@@ -389,45 +449,4 @@ fn mapped_role_of_column(
                 .contains(&column.name)
         });
     Some(if is_charge { "provider_ref" } else { role }.to_owned())
-}
-
-/// Infers which data the payment service would lose in a crash. The charge's id is lost unless the service stores it
-/// beforehand, as it does with a checkout session.
-fn infer_data_lost_in_crash(
-    schema: &Schema,
-    history: &PaymentHistorySample,
-    unfinished: &[UnfinishedRowSample],
-) -> CrashModel {
-    let is_payment_first = schema.meets_mapping_condition("payments.unfinished")
-        || !schema.meets_mapping_condition("idempotency_keys");
-    let stores_id_first = |part: PaymentOperationRowKind| {
-        let own = unfinished.iter().filter(|one| one.part == part);
-        let columns = history
-            .tables
-            .get(&part)
-            .into_iter()
-            .flat_map(|table| &table.columns);
-        let is_required = |column: &TableColumn| {
-            column.role.as_deref() == Some("provider_ref") && !column.is_nullable
-        };
-        match own.clone().count() {
-            0 => { columns }.any(is_required),
-            all => own.filter(|one| one.has_charge).count() * 2 > all,
-        }
-    };
-    let is_kept = |role: &str| {
-        KeptOrLostInCrash::kept_if(
-            is_payment_first || schema.meets_mapping_condition(&format!("idempotency_keys.{role}")),
-        )
-    };
-    CrashModel {
-        provider_id: KeptOrLostInCrash::kept_if(
-            stores_id_first(PaymentOperationRowKind::Record)
-                || (is_payment_first && stores_id_first(PaymentOperationRowKind::Payment)),
-        ),
-        payment_row: KeptOrLostInCrash::kept_if(is_payment_first),
-        order: is_kept("order_id"),
-        amount: is_kept("amount"),
-        has_lease: schema.has_lease(),
-    }
 }

@@ -209,6 +209,20 @@ impl SearchTermQueue {
         {
             found.retain(|one| !one.is_found_by_row_id(term));
         }
+        // Where payments have no order, a customer's number is that of a table that we do not see.
+        let is_number = |term: &String| {
+            term.trim_start_matches('#')
+                .bytes()
+                .all(|byte| byte.is_ascii_digit())
+        };
+        for one in found
+            .iter_mut()
+            .filter(|_| self.searched.as_ref().is_some_and(is_number))
+        {
+            if one.matched == SearchMatchKind::Id && one.why == "payment" && one.order.is_none() {
+                one.matched = SearchMatchKind::Word;
+            }
+        }
         let found = self.mark_uncertain_matches(found);
         if !found.is_empty() {
             let (is_whole, searched) = (self.tried == 0, self.searched.as_ref());

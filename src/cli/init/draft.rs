@@ -76,6 +76,26 @@ impl ConfigDraft<'_> {
             .map_err(|why| self.setup.config_left_unchanged_failure(&why))
     }
 
+    /// Writes a draft that cannot be used beside the configuration, so that a person can complete it. Returns `failure`
+    /// with what to do.
+    pub fn save_unusable(&self, failure: Failure) -> Failure {
+        let place = self.setup.place.with_extension("draft.toml");
+        let text = self.merged_config_text(ResumeConfigText::default());
+        let saved = text
+            .ok()
+            .filter(|_| !self.setup.args.print)
+            .map(|merged| write::save_config_atomically(&place, &merged.text));
+        match saved {
+            Some(Ok(())) => Failure::problem_or_refusal(format!(
+                "{}\nThe draft was written to {}. Correct it, rename it to {} and run unstuck init again.",
+                failure.why,
+                place.display(),
+                self.setup.place.display()
+            )),
+            Some(Err(_)) | None => failure,
+        }
+    }
+
     /// Opens a session for a dry run of resumes with the draft configuration. It fails if the draft cannot be parsed or
     /// does not fit the database.
     pub async fn open_rehearsal_session(

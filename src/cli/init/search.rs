@@ -1,5 +1,7 @@
 //! Completes the draft by rehearsing it, and keeps only what passes.
 
+use std::collections::BTreeSet;
+
 use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use crate::cli::out::{Failure, Out};
@@ -31,6 +33,9 @@ const REFERENCE_COLUMN_CANDIDATES: [ChargeLinkColumn; 4] = [
 /// its key.
 const COMMON_PROVIDER_KEY_TEMPLATES: [&str; 4] = ["{key}", "{scope}:{key}", "{payment}", "{order}"];
 
+/// The optional roles of the payments with which a wrong guess makes every look-up fail.
+const DROPPABLE_GUESSES: [&str; 4] = ["provider", "provider_key", "provider_account", "reference"];
+
 /// How long a worker is assumed to keep running after its lease has ended, unless the user says otherwise.
 pub const DEFAULT_WORKER_LIFETIME: &str = "30m";
 
@@ -48,6 +53,8 @@ pub struct ResumeStepsPassingRehearsal {
     pub report: RehearsalReport,
     /// The rehearsal report of a resume step that was left out of the configuration.
     pub left_out: Option<RehearsalReport>,
+    /// The columns, as `TABLE.COLUMN`, in which the passing steps differ by the user's choice.
+    pub accepted: Vec<String>,
 }
 
 impl DraftConfigTestLookups {
@@ -124,6 +131,9 @@ pub async fn infer_provider_lookup_settings(
     draft
         .found
         .map_expiry_column_as_lease_end(&first.rehearsal.history);
+    draft
+        .found
+        .drop_unused_open_states(&first.rehearsal.history);
     if !draft.providers.is_empty() {
         let mut by_id = first.shrink_sample_to_few_paid_payments();
         let crash = &mut by_id.rehearsal.history.crash;
@@ -142,7 +152,9 @@ pub async fn infer_provider_lookup_settings(
         .await?
         .look_up_payments(out)
         .await?;
-    if look_ups.has_look_up_problems()
+    if !draft.providers.is_empty()
+        && !look_ups.rehearsal.results.is_empty()
+        && !look_ups.found_charges_without_differences()
         && let Some(better) = Box::pin(find_draft_that_finds_paid_payments(draft, out)).await
     {
         *draft = better;
@@ -178,6 +190,19 @@ async fn find_draft_that_finds_paid_payments<'a>(
             guess,
             format!("The provider finds your payments with reference = \"{column}\"."),
         ));
+    }
+    for role in DROPPABLE_GUESSES {
+        let mut guess = draft.clone();
+        let payments = guess.found.proposal.payments.as_mut();
+        if payments
+            .and_then(|payments| payments.remove_field_mapping(role))
+            .is_some()
+        {
+            let finding = format!(
+                "The guess for `{role}` was dropped, because the provider finds your payments only without it."
+            );
+            guesses.push((guess, finding));
+        }
     }
     let proposal = &draft.found.proposal;
     let placeholders = proposal.provider_key_placeholders();
@@ -234,24 +259,32 @@ pub async fn rehearse_resume_steps(
         })
         .collect();
     let mut left_out = None;
+    if steps.is_empty() && finish.adopt.has_example {
+        left_out = Box::pin(find_tables_in_the_way(draft, finish, look_ups)).await?;
+    }
     while !steps.is_empty() {
-        let late_worker = LateWorkerBehaviour::LivesFor(DEFAULT_WORKER_LIFETIME.to_owned());
-        let sections =
-            commented::enabled_resume_steps_toml(&draft.schema, finish, &steps, &late_worker);
-        let text = ResumeConfigText {
-            active: Some(&sections),
-            ..ResumeConfigText::default()
-        };
-        if let Ok(session) = draft.open_rehearsal_session(text).await {
-            let report = Box::pin(look_ups.rehearsal.build_report(&session)).await?;
+        let mut report = rehearse_steps(draft, finish, &steps, &[], look_ups).await?;
+        let differences = report.iter().flat_map(|report| &report.differences);
+        let accepted: BTreeSet<String> = differences
+            .filter_map(|one| {
+                let column = one.column.as_ref().filter(|column| kept.contains(column))?;
+                Some(format!("{}.{column}", one.table))
+            })
+            .collect();
+        let accepted = Vec::from_iter(accepted);
+        if !accepted.is_empty() {
+            report = rehearse_steps(draft, finish, &steps, &accepted, look_ups).await?;
+        }
+        if let Some(report) = report {
             if steps
                 .iter()
-                .all(|step| report.is_step_valid_except_for_columns(*step, kept))
+                .all(|step| report.validates_recovery_step(*step))
             {
                 return Ok(ResumeStepsPassingRehearsal {
                     steps,
                     report,
                     left_out,
+                    accepted,
                 });
             }
             left_out.get_or_insert(report);
@@ -263,5 +296,49 @@ pub async fn rehearse_resume_steps(
         steps,
         report,
         left_out,
+        accepted: Vec::new(),
     })
+}
+
+/// Rehearses the known part of an incomplete `adopt`, and keeps what no answer about a column could mend.
+async fn find_tables_in_the_way(
+    draft: &ConfigDraft<'_>,
+    finish: &ProposedResumeWrites,
+    look_ups: &DraftConfigTestLookups,
+) -> Result<Option<RehearsalReport>, Failure> {
+    let mut known = finish.clone();
+    for column in finish.adopt.unknown_columns() {
+        known.adopt.set_undetermined_column_value(column, None);
+    }
+    let steps = [RehearsedRecoveryStep::Adopt];
+    let mut report = rehearse_steps(draft, &known, &steps, &[], look_ups).await?;
+    if let Some(report) = &mut report {
+        report.differences.retain(|one| {
+            report.left_out.contains(&one.table) && one.column.as_deref() == Some("*")
+        });
+    }
+    Ok(report)
+}
+
+/// Returns `None` if the configuration with these steps cannot be read.
+async fn rehearse_steps(
+    draft: &ConfigDraft<'_>,
+    finish: &ProposedResumeWrites,
+    steps: &[RehearsedRecoveryStep],
+    accepted: &[String],
+    look_ups: &DraftConfigTestLookups,
+) -> Result<Option<RehearsalReport>, Failure> {
+    let late_worker = LateWorkerBehaviour::LivesFor(DEFAULT_WORKER_LIFETIME.to_owned());
+    let sections = commented::enabled_resume_steps_toml(&draft.schema, finish, steps, &late_worker);
+    let text = ResumeConfigText {
+        active: Some(&sections),
+        accepted,
+        ..ResumeConfigText::default()
+    };
+    match draft.open_rehearsal_session(text).await {
+        Ok(session) => Ok(Some(
+            Box::pin(look_ups.rehearsal.build_report(&session)).await?,
+        )),
+        Err(_) => Ok(None),
+    }
 }

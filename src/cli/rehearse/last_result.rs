@@ -34,11 +34,13 @@ impl LastRehearsalResult {
         let saved = rehearsal_result_path(settings, variable).and_then(|file| fs::read(file).ok());
         let summary: Option<SavedRehearsalSummary> =
             saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let (standing, text) = summary::describe_last_rehearsal(
-            summary.as_ref(),
-            &configuration_hash(settings),
-            clock::now().0,
-        );
+        // The hash that 0.3.0 saved does not cover what the configuration dismisses.
+        let setup = match &summary {
+            Some(saved) if saved.tables.is_none() => configuration_hash(settings),
+            Some(_) | None => hash_with_dismissals(settings),
+        };
+        let (standing, text) =
+            summary::describe_last_rehearsal(summary.as_ref(), &setup, clock::now().0);
         Some(Self {
             standing,
             text,
@@ -73,12 +75,13 @@ impl LastRehearsalResult {
             "at": summary.map(|one| one.at),
             "tried": summary.map(|one| one.tried),
             "agreed": summary.map(|one| one.agreed),
+            "left_out": summary.and_then(|one| Some(&one.tables.as_ref()?.left_out)),
         })
     }
 }
 
 pub fn summarise_rehearsal(report: &RehearsalReport, settings: &Settings) -> SavedRehearsalSummary {
-    SavedRehearsalSummary::new(report, configuration_hash(settings), clock::now().0)
+    SavedRehearsalSummary::new(report, hash_with_dismissals(settings), clock::now().0)
 }
 
 /// Saves the result of a rehearsal and returns it. If it cannot be saved, this only prints a warning, because the
@@ -131,7 +134,22 @@ fn write_rehearsal_result_file(file: &Path, summary: &SavedRehearsalSummary) -> 
     Ok(new.persist(file).map(drop)?)
 }
 
-/// Returns a hash of all settings that a rehearsal's result depends on. Comments and layout in the configuration file
+fn hash_with_dismissals(settings: &Settings) -> String {
+    let setup = configuration_hash(settings);
+    let mapping = settings.mapping.as_ref();
+    let lists = mapping.map(|one| [&one.ignored_tables, &one.accepted_differences]);
+    match lists.filter(|lists| lists.iter().any(|list| !list.is_empty())) {
+        Some([tables, columns]) => hash_plan_parts(&[
+            &setup,
+            &join_length_prefixed(tables),
+            &join_length_prefixed(columns),
+        ])
+        .to_string(),
+        None => setup,
+    }
+}
+
+/// Returns a hash of the mapping, `[finish]` and the providers' settings. Comments and layout in the configuration file
 /// do not affect it.
 fn configuration_hash(settings: &Settings) -> String {
     let mapping = settings.mapping.as_ref();

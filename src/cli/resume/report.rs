@@ -75,6 +75,7 @@ pub fn plan_json(
             "amount_minor": money.map(|money| money.minor),
             "currency": money.map(|money| money.currency.code()),
             "detail": proposal.why,
+            "retry": proposal.retry,
             "application_step": proposal.instruction.as_ref().map(application_instruction_json),
             "recorded": watched.get(&record.id).map(|agreement| agreement.is_recorded_as_paid()),
         })
@@ -194,8 +195,16 @@ pub fn print_plan(
         PlanSaveOutcome::Plan { id, expires_at } => {
             out.print_line(&format!("Plan {id} for {}:", settings.environment_name()));
             print_totals(&summary.planned, out);
+            for retry in &summary.retries {
+                out.print_line(&format!("Afterwards, the client's retry {retry}."));
+            }
             if is_large {
                 print_corrections(&summary.corrections, out);
+                if let Some(step) = &summary.application_step {
+                    out.print_line(&format!(
+                        "Each payment needs your application's step, as for {step}"
+                    ));
+                }
                 if let Some(command) = &summary.command {
                     out.print_line(&format!(
                         "Your command runs for each payment, starting with: {command}"

@@ -30,8 +30,14 @@ pub(super) fn mapping_section_keys() -> Vec<TomlKeySpec> {
         describe_key(
             "ignored_tables",
             Texts,
-            "Tables that look like stores of idempotency keys and have nothing to do with your \
-             payments. `init`, `doctor` and plans name any other such table until it is mapped.",
+            "Tables that a resume need not write, although your service writes them when it finishes a payment, or although \
+             they look like stores of idempotency keys. `SCHEMA.*` names all tables of a schema.",
+        ),
+        describe_key(
+            "accepted_differences",
+            Texts,
+            "Columns, as `TABLE.COLUMN`, in which a resume may differ from your service. A rehearsal lists them, and counts \
+             their payments as agreeing.",
         ),
         describe_key(
             "plans",

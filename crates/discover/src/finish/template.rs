@@ -6,11 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
+use rehearsal::changes::{
+    ColumnChangeOnCompletion, InferredColumnChanges, is_version_counter_name,
+};
 use rehearsal::history::PaymentOperationRowKind;
 use rehearsal::value::{
-    DocumentEncoding, StoredTime, decode_if_json_document, decode_json_document, is_uuid,
-    timestamp_tolerance_seconds,
+    DocumentEncoding, StoredTime, decode_if_json_document, decode_json_document, is_derived_header,
+    is_uuid, timestamp_tolerance_seconds,
 };
 use serde_json::{Map, Value};
 
@@ -300,7 +302,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             .or_else(|| self.decline_reason_placeholder(path, samples))
             .or_else(|| template_for_time_offset(samples))
             .or_else(|| self.shared_value_if_safe_to_copy(path, samples))
-            .or_else(|| self.template_for_url_path(path, samples))
+            .or_else(|| self.template_around_id(path, samples))
             .or_else(|| new_uuid_placeholder(path, samples))
             .unwrap_or(FILL_IN_MARKER.into())
     }
@@ -344,7 +346,8 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             let path = [path, &[key.as_str()]].concat();
             (key.clone(), self.template_for_value(&path, &inner))
         };
-        Value::Object(fields.keys().map(field).collect())
+        let kept = fields.keys().filter(|key| !is_derived_header(key));
+        Value::Object(kept.map(field).collect())
     }
 
     /// Returns the placeholder whose value equals the sampled value in every example.
@@ -354,7 +357,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         samples: &[ExampleValue<'_>],
     ) -> Option<Value> {
         let name = path.last()?;
-        // Inside a document a placeholder keeps its column's type, so it cannot stand for "12" where the column has 12.
+        // Inside a document a placeholder keeps its column's type, so it needs a cast to stand for "12" where the column has 12.
         let has_type = |fact: &PlaceholderSource, sample: &ExampleValue<'_>| {
             path.len() == 1
                 || fact
@@ -362,20 +365,35 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
                     .map(Value::is_string)
                     == Some(sample.value.is_string())
         };
-        let equal: Vec<&PlaceholderSource> = self
+        let mut equal: Vec<(&PlaceholderSource, bool)> = self
             .facts
             .iter()
-            .filter(|fact| {
-                samples
-                    .iter()
-                    .all(|sample| fact.matches_sample(sample) && has_type(fact, sample))
+            .filter(|fact| samples.iter().all(|sample| fact.matches_sample(sample)))
+            .map(|fact| (fact, samples.iter().all(|sample| has_type(fact, sample))))
+            .filter(|(_, has_type)| {
+                *has_type || samples.iter().all(|sample| sample.value.is_string())
             })
             .collect();
-        let by_name = equal.iter().find(|fact| fact.matches_field_name(name));
+        equal.sort_by_key(|(_, has_type)| !has_type);
+        let by_name = equal.iter().find(|(fact, _)| fact.matches_field_name(name));
         let by_value = equal.first().filter(|_| has_distinctive_values(samples));
-        by_name
-            .or(by_value)
-            .map(|fact| fact.placeholder.as_str().into())
+        let (fact, has_type) = by_name.or(by_value)?;
+        // The charge's copy of the order's id is always a text, while the placeholder has the column's type.
+        let is_cast = !has_type
+            || (path.len() > 1
+                && fact.owner == PlaceholderOrigin::Charge
+                && fact.column == "order"
+                && self.has_numeric_order_ids());
+        Some(if is_cast {
+            sql::sql_expression_value(&format!("{}::text", fact.placeholder))
+        } else {
+            fact.placeholder.as_str().into()
+        })
+    }
+
+    fn has_numeric_order_ids(&self) -> bool {
+        let order = self.found.related.order.as_ref();
+        order.is_some_and(|order| order.key.kind() == ColumnTypeKind::Whole)
     }
 
     /// Returns the placeholder `{reason}` if the sampled values are decline codes. Such a code differs from one failure
@@ -425,7 +443,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             Value::String(text) => {
                 is_boilerplate_text(text)
                     || is_media_type_or_safe_header(path, text)
-                    || (samples.len() >= 3 && is_identifier(text))
+                    || (samples.len() >= 3 && is_word_from_code(text))
             }
             Value::Number(number) => {
                 let names_status = path.last().is_some_and(|name| {
@@ -435,36 +453,57 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
                         .any(|sense| [S::Status, S::Code, S::ResponseCode].contains(sense))
                 });
                 let is_status_code = names_status && number.as_u64().is_some_and(|code| code < 600);
-                first.value == 0 || is_status_code || Some(&first.value) == response_code
+                let is_version = samples.len() >= 3
+                    && path
+                        .last()
+                        .is_some_and(|name| is_version_counter_name(name));
+                first.value == 0
+                    || is_status_code
+                    || is_version
+                    || Some(&first.value) == response_code
             }
             Value::Null | Value::Array(_) | Value::Object(_) => false,
         };
         may_be_copied.then(|| first.value.clone())
     }
 
-    /// Returns the template for a URL path that ends with an id, such as `/payments/{payment}`.
-    fn template_for_url_path(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
-        let ids = ["{ref}", "{payment}", "{order}"];
-        let mut facts = self
-            .facts
-            .iter()
-            .filter(|fact| ids.contains(&fact.placeholder.as_str()));
+    /// Returns the template for a fixed text around an id, such as `/payments/{payment}` or `order:{order}`.
+    fn template_around_id(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
+        let ids = ["{ref}", "{payment}", "{order}", "{key}"];
+        let mut facts = self.facts.iter().filter(|fact| {
+            ids.contains(&fact.placeholder.as_str())
+                || (samples.len() >= 3 && fact.senses.is_empty())
+        });
         facts.find_map(|fact| {
-            let prefix = |sample: &ExampleValue<'_>| {
+            let around = |sample: &ExampleValue<'_>| {
                 let id = row::scalar_text(fact.value_in_sample_payment(sample.operation)?)?;
-                let prefix = sample.value.as_str()?.strip_suffix(&id)?;
-                Some(prefix.to_owned())
+                let (before, after) = sample.value.as_str()?.rsplit_once(&id)?;
+                let is_apart = !before.ends_with(char::is_alphanumeric)
+                    && !after.starts_with(char::is_alphanumeric);
+                is_apart.then(|| (before.to_owned(), after.to_owned()))
             };
-            let first = prefix(samples.first()?)?;
-            let is_fixed = first.ends_with('/')
-                && !is_personal_data_path(path)
-                && is_boilerplate_text(&first.replace("/v1/", "/"))
-                && samples
-                    .iter()
-                    .all(|sample| prefix(sample).as_ref() == Some(&first));
-            is_fixed.then(|| [first.as_str(), &fact.placeholder].concat().into())
+            let (before, after) = around(samples.first()?)?;
+            let fixed = format!("{before}{after}").replace("/v1/", "/");
+            let is_wording = (is_boilerplate_text(&fixed.replace(':', "/"))
+                && !is_personal_data_path(path))
+                || (samples.len() >= 2
+                    && has_distinct_values(samples)
+                    && is_word_from_code(fixed.trim_matches(|c: char| !c.is_alphanumeric())));
+            let is_fixed = samples
+                .iter()
+                .all(|sample| around(sample).is_some_and(|own| own.0 == before && own.1 == after));
+            (is_wording && is_fixed && !fixed.is_empty())
+                .then(|| [before.as_str(), &fact.placeholder, &after].concat().into())
         })
     }
+}
+
+fn has_distinct_values(samples: &[ExampleValue<'_>]) -> bool {
+    samples.iter().any(|one| {
+        samples
+            .first()
+            .is_some_and(|first| first.value != one.value)
+    })
 }
 
 impl PlaceholderSource {
@@ -508,7 +547,9 @@ impl PlaceholderSource {
 
     fn matches_field_name(&self, name: &str) -> bool {
         let mut meanings = name_meanings(name).into_iter().flatten();
-        split_name_into_words(name) == split_name_into_words(&self.column)
+        // A sample may well have one card only, and its brand must not become a constant.
+        (self.owner == PlaceholderOrigin::Charge && self.column.starts_with("card_"))
+            || split_name_into_words(name) == split_name_into_words(&self.column)
             || meanings.any(|sense| self.senses.contains(&sense))
     }
 }
@@ -543,8 +584,11 @@ fn common_json_encoding(samples: &[ExampleValue<'_>]) -> Option<DocumentEncoding
 
 /// Returns the placeholders whose values come from the provider's charge, for a service whose rows lack those values.
 fn placeholders_from_provider_charge() -> impl Iterator<Item = PlaceholderSource> {
-    let names: [(&str, &[S]); 5] = [
+    let names: [(&str, &[S]); 8] = [
         ("ref", CHARGE_ID_COLUMN_NAME_HINTS),
+        ("charge_id", CHARGE_ID_COLUMN_NAME_HINTS),
+        ("card_brand", &[S::Card]),
+        ("card_last4", &[S::Card]),
         ("amount_minor", AMOUNT_MEANINGS),
         ("currency", &[S::Currency]),
         ("currency_lower", &[S::Currency]),
@@ -571,6 +615,15 @@ fn mapped_field_placeholders(found: &DiscoveredDatabase) -> Vec<PlaceholderSourc
         let Some((roles, [column])) = roles.map(|roles| (roles, roles.mapped_values(role))) else {
             continue;
         };
+        if *role == "order_id"
+            && found
+                .related
+                .order
+                .as_ref()
+                .is_some_and(|order| order.derived_ids().is_some())
+        {
+            continue;
+        }
         let owner = if found.proposal.is_idempotency_key_on_payment_row() {
             PlaceholderOrigin::Payment
         } else {
@@ -706,10 +759,14 @@ fn is_media_type_or_safe_header(path: &[&str], text: &str) -> bool {
             .all(|c| c.is_ascii_alphanumeric() || " -/;=,.+*".contains(c))
 }
 
-/// Whether a text is one word from source code, such as `payment_intent` or `CAPTURED`.
-fn is_identifier(text: &str) -> bool {
-    let is_all = |test: fn(&char) -> bool| text.chars().all(|c| c == '_' || test(&c));
-    text.len() <= 40 && (is_all(char::is_ascii_lowercase) || is_all(char::is_ascii_uppercase))
+/// Whether a text is a name from source code, such as `payment_intent`, `OrderPaid` or `shop.order.paid.v1`.
+pub(super) fn is_word_from_code(text: &str) -> bool {
+    text.len() <= 80
+        && text.starts_with(|c: char| c.is_ascii_alphabetic())
+        && text
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "_.:-/\\".contains(c))
+        && text.chars().filter(char::is_ascii_digit).count() <= 2
 }
 
 /// Whether the column name, or any JSON key in the path to a value, suggests personal data.

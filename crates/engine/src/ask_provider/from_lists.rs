@@ -51,7 +51,8 @@ impl BatchLookUp<'_> {
             && subjects.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
             && self.calibration == LookUpCalibrationResult::Confirmed
             && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
-            && !self.account.provider().look_ups_warn_about_paid_charges();
+            && !self.account.provider().look_ups_warn_about_paid_charges()
+            && !self.store.finish_needs_whole_charge().await;
         if !is_possible || !self.list_charges_in_uncovered_periods(subjects).await {
             return vec![None; subjects.len()];
         }

@@ -5,6 +5,7 @@ use crate::plan_line::{PlanEffectVerification, PlanLine};
 use crate::record_facts::RecordWithHistory;
 use payments::application::RecordedPaidState;
 use payments::record::RecordStatus;
+use payments::terms::ClientRetry;
 use payments::time;
 
 /// The result of verifying a plan step's effects after the database reported the step as done.
@@ -21,6 +22,26 @@ pub enum VerifiedPlanStepOutcome {
 
 impl VerifiedPlanStepOutcome {
     pub fn from_planned_effects(promises: &[PlanLine], after: &RecordWithHistory) -> Self {
+        // The read-back of a finished record says what it replays.
+        let says_retry = promises
+            .iter()
+            .any(|line| matches!(line, PlanLine::RecordDone { .. }));
+        let retry = ClientRetry::at(&after.detail, after.at);
+        match Self::verify(promises, after) {
+            Self::Done(text) if !says_retry => {
+                Self::Done(format!("{text}; the client's retry {}", retry.phrase()))
+            }
+            Self::WaitingForService(text) => {
+                Self::WaitingForService(format!("{text} {}", retry.sentence()))
+            }
+            outcome @ (Self::Done(_)
+            | Self::CommandFailed(_)
+            | Self::Contradicted(_)
+            | Self::NotKnown(_)) => outcome,
+        }
+    }
+
+    fn verify(promises: &[PlanLine], after: &RecordWithHistory) -> Self {
         let mut confirmed = Vec::new();
         let mut contradicted = Vec::new();
         let mut not_known = Vec::new();

@@ -15,7 +15,7 @@ use payments::ids::{EvidenceId, OrderId, ProviderRef};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{Correction, Decision, RecoveryStep};
-use payments::terms::ResumeExecutor;
+use payments::terms::{ClientRetry, ResumeExecutor};
 use payments::time::{self, Instant, Now};
 
 /// The id given to a provider look-up that is not stored. A plan's hash does not cover this id, and no row has it.
@@ -46,6 +46,8 @@ pub struct ProposedRecoveryStep {
     pub instruction: Option<FinishViaAppInstruction>,
     /// Whether the provider has charged the customer, and the payment service has not recorded that yet.
     pub awaits_payment: bool,
+    /// What the client's retry gets after the step, if it is planned.
+    pub retry: Option<ClientRetry>,
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
     batch: BulkPlanEligibility,
@@ -97,6 +99,7 @@ impl ProposedRecoveryStep {
                 return Self {
                     instruction: facts.instruction_for_application(&next),
                     awaits_payment,
+                    retry: ClientRetry::after(&next, &facts.detail, facts.at),
                     ..Self::from_plan(&plan, facts.at)
                 };
             }
@@ -190,6 +193,7 @@ impl ProposedRecoveryStep {
             state: None,
             instruction: None,
             awaits_payment: false,
+            retry: None,
             planned: None,
             batch: BulkPlanEligibility::Alone,
         }
@@ -222,6 +226,7 @@ impl ProposedRecoveryStep {
             state: None,
             instruction: None,
             awaits_payment: false,
+            retry: None,
             planned: Some(SavedPlanStep {
                 id: record.id.clone(),
                 step: change.as_str().to_owned(),

@@ -10,6 +10,7 @@ use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
 use crate::plan_line::{PlanLine, planned_correction};
 use payments::money::{Money, Totals};
+use payments::terms::ClientRetry;
 
 /// The maximum number of example payments that a plan summary lists for each group of excluded payments.
 const MAX_EXAMPLES_PER_GROUP: usize = 3;
@@ -48,6 +49,12 @@ pub struct PlanSummary {
     pub corrections: Vec<String>,
     /// The configured external command that runs for each payment, shown with the values of the plan's first payment.
     pub command: Option<String>,
+    /// The step that the team's application needs, with the values of the first payment that has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub application_step: Option<String>,
+    /// What the clients' retries get after the planned steps, as phrases that follow "the client's retry".
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub retries: Vec<String>,
 }
 
 impl Subtotal {
@@ -112,6 +119,18 @@ impl PlanSummary {
         let steps = proposals.iter().filter_map(|one| one.planned.as_ref());
         let mut summary = Self {
             corrections: describe_corrections(steps.map(|step| step.promises.as_slice())),
+            application_step: planned.clone().find_map(|one| {
+                let step = one
+                    .instruction
+                    .as_ref()
+                    .filter(|step| !step.sentences.is_empty())?;
+                Some(format!(
+                    "{}: {}",
+                    one.payment_label(),
+                    step.sentences.join(" ")
+                ))
+            }),
+            retries: describe_retries(planned.clone().filter_map(|one| one.retry)),
             reasons_for_approval: distinct_approval_reasons(planned.map(|one| &one.approval)),
             ..Self::default()
         };
@@ -157,6 +176,18 @@ impl PlanSummary {
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)
     }
+}
+
+fn describe_retries(retries: impl Iterator<Item = ClientRetry>) -> Vec<String> {
+    let mut counts: BTreeMap<ClientRetry, usize> = BTreeMap::new();
+    for retry in retries {
+        *counts.entry(retry).or_default() += 1;
+    }
+    let describe = |(retry, count): (&ClientRetry, &usize)| match counts.len() {
+        1 => retry.phrase().to_owned(),
+        _ => format!("{} ({count} of them)", retry.phrase()),
+    };
+    counts.iter().map(describe).collect()
 }
 
 /// Describes the corrections among these plans. Those with the same description are counted together, and the rarest come first,

@@ -2,13 +2,13 @@
 //! SELECTs with the SQL that the installed function uses.
 
 use super::function::target_row_condition;
-use super::render::{PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
+use super::render::{CHARGE_PLACEHOLDERS, PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
 use super::statement::{
     WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease_columns,
 };
 use super::{ConfiguredValue, DirectWriteAction, Placeholder};
 use crate::profile::SchemaInstallLevel;
-use crate::sql::{quote_identifier, quote_literal};
+use crate::sql::quote_literal;
 use crate::statement::Checked;
 use crate::template::QueryTemplates;
 use crate::{Relation, Schema, zone};
@@ -21,9 +21,6 @@ const OPERATIONS_FROM_JSON_SQL: &str = "jsonb_to_recordset($1::jsonb) AS p_targe
 /// The name under which errors report the queries of a rehearsal, which is a dry run of `[finish]`.
 const DRY_RUN_QUERY_NAME: &str = "the rehearsal";
 
-/// The maximum number of the service's own rows that a dry run compares with one row that `[finish]` would insert.
-const MAX_CANDIDATE_ROWS: usize = 20;
-
 /// The `[finish]` placeholders that describe the resume itself, such as who ran it. Rows that the service wrote have no
 /// values to compare with these.
 const PLACEHOLDERS_DESCRIBING_RESUME: &[&str] = &["actor", "outcome", "until", "attempt"];
@@ -35,9 +32,6 @@ pub struct DryRunStatementQueries {
     pub table: String,
     pub line: usize,
     pub columns: Vec<DryRunColumnQuery>,
-    /// The query that returns, for each payment operation, the rows that the service itself wrote. It is set only for
-    /// an INSERT whose row holds an id of the operation.
-    pub service_rows: Option<Checked>,
 }
 
 pub struct DryRunColumnQuery {
@@ -57,6 +51,22 @@ impl Schema {
             .render_file(&format!("rehearsal/{name}.sql"))
     }
 
+    /// Renders a query of `queries/rehearsal` over rows that stand in for those of the mapped tables. `$1` holds a list of
+    /// rows under the name that the mapping gives each table.
+    pub fn render_query_over_stand_ins(&self, name: &str) -> Result<Checked, String> {
+        let mut schema = self.clone();
+        schema.has_stand_in_rows = true;
+        schema.render_dry_run_query(name)
+    }
+
+    /// Says why the writes that `[finish]` names are not made on this server, and so cannot be rehearsed.
+    pub fn why_writes_cannot_be_rehearsed(&self) -> Option<&'static str> {
+        let finish = self.mapping.finish.as_ref()?;
+        let has_writes = finish.steps.keys().any(|step| step.marks_paid_or_failed());
+        let why = self.direct_writes_disabled_reason().filter(|_| has_writes);
+        why.map(|_| "its rows are on other servers, where unstuck neither compares nor writes them")
+    }
+
     /// Whether the table mapping provides what a query template's condition names, such as `payments.unfinished`. The
     /// conditions are described in `queries/README.md`.
     pub fn meets_mapping_condition(&self, condition: &str) -> bool {
@@ -72,9 +82,15 @@ impl Schema {
     pub fn operation_rows_query(&self, relation: Relation) -> Option<Checked> {
         let table = self.catalog_entry_for_relation(relation)?.qualified_name();
         let zone = zone::table_time_zone_sql(self, &self.table(relation)?.from);
+        let xmin = if self.mapped_relation(relation).has_xmin() && !self.is_citus_coordinator() {
+            "t.xmin::text"
+        } else {
+            "NULL"
+        };
         Some(json_array_per_operation_query(
             &format!(
-                "jsonb_build_object('row', (SELECT to_jsonb(t.*) FROM {table} AS t WHERE {} LIMIT 1), 'utc_offset', \
+                "coalesce((SELECT jsonb_build_object('row', to_jsonb(t.*), 'xmin', {xmin}) FROM {table} AS t WHERE {} LIMIT 1), '{{}}') \
+                 || jsonb_build_object('utc_offset', \
                  extract(epoch FROM (p_target.created_at AT TIME ZONE {zone}) - (p_target.created_at AT TIME ZONE 'UTC'))::bigint)",
                 target_row_condition(self, relation)
             ),
@@ -153,7 +169,7 @@ impl Schema {
                 name: column.column.clone(),
                 is_about_resume: *value == ConfiguredValue::Increment
                     || uses(PLACEHOLDERS_DESCRIBING_RESUME),
-                needs_charge: uses(&["reason"]),
+                needs_charge: uses(&["reason"]) || uses(CHARGE_PLACEHOLDERS),
                 has_generated_id: column.sql.contains("gen_random_uuid"),
                 values: json_array_per_operation_query(
                     &typed,
@@ -163,22 +179,6 @@ impl Schema {
             })
         });
         let columns = columns.collect();
-        let identity = statement.operation_id_column_conditions(self).map(|matches| {
-            let (named, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
-            let condition = conditions.join(" AND ");
-            let values = computed.iter().filter(|column| named.contains(&column.column));
-            let values: Vec<String> = values
-                .map(|column| format!("({})::{} AS {}", column.sql, column.declared_type, quote_identifier(&column.column)))
-                .collect();
-            json_array_per_operation_query(
-                &format!(
-                    "(SELECT coalesce(jsonb_agg(r.document), '[]') FROM (SELECT to_jsonb(t.*) AS document FROM {table} AS t \
-                     WHERE {condition} LIMIT {MAX_CANDIDATE_ROWS}) r)"
-                ),
-                "unstuck_operation.n",
-                &format!("{operations} CROSS JOIN LATERAL (SELECT {}) AS unstuck_new", values.join(", ")),
-            )
-        });
         if matches!(statement.target, WriteTarget::Insert(_))
             && statement.is_row_never_written_by_service(self, step)
         {
@@ -189,7 +189,6 @@ impl Schema {
             table: statement.table,
             line: statement.row.line,
             columns,
-            service_rows: identity,
         })
     }
 }

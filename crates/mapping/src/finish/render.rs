@@ -20,6 +20,9 @@ pub const PLACEHOLDER_VALUES_VARIABLE: &str = "unstuck_values";
 /// be taken in order to expire at `until`.
 const TIMESTAMP_PLACEHOLDERS: &[&str] = &["now", "until", "locked_at"];
 
+/// The placeholders whose values only a look-up of the charge itself has.
+pub(super) const CHARGE_PLACEHOLDERS: &[&str] = &["charge_id", "card_brand", "card_last4"];
+
 /// The value that a step of `[finish]` writes to one column, as SQL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ColumnValue {
@@ -37,7 +40,7 @@ pub struct ColumnValue {
 /// Returns the SQL of [`PLACEHOLDER_VALUES_VARIABLE`], without the keys `record` and `payment_row`, which hold `to_jsonb` of those rows.
 ///
 /// It reads `scope`, `key`, `amount` (minor units), `currency`, `provider`, `order_id`, `payment_id` and `attempt` from a row
-/// `p_target`, and adds them to the `jsonb` document `p_values`, which has `now`, `ref`, `reason`, `outcome`, `actor` and `until`.
+/// `p_target`, and adds them to the `jsonb` document `p_values`, which has `now`, `ref`, `charge`, `reason`, `outcome`, `actor` and `until`.
 pub fn placeholder_values_sql(schema: &Schema) -> String {
     let amount = if find_table_with_column_role(schema, "amount").uses_major_units() {
         format!(
@@ -147,6 +150,12 @@ fn placeholder_json_sql(placeholder: &Placeholder) -> String {
     match placeholder {
         Placeholder::Named("uuid") => "to_jsonb(gen_random_uuid())".to_owned(),
         Placeholder::Named("null") => "'null'::jsonb".to_owned(),
+        Placeholder::Named("charge_id") => format!(
+            "coalesce(nullif({PLACEHOLDER_VALUES_VARIABLE} -> 'charge' -> 'charge_id', 'null'), {PLACEHOLDER_VALUES_VARIABLE} -> 'ref')"
+        ),
+        Placeholder::Named(name) if CHARGE_PLACEHOLDERS.contains(name) => {
+            format!("({PLACEHOLDER_VALUES_VARIABLE} -> 'charge' -> '{name}')")
+        }
         Placeholder::Named(name) => format!("({PLACEHOLDER_VALUES_VARIABLE} -> '{name}')"),
         Placeholder::Record(column) => format!(
             "({PLACEHOLDER_VALUES_VARIABLE} -> 'record' -> {})",

@@ -82,10 +82,7 @@ impl WriteStatement {
 
     /// Returns the columns in which the written row stores the most specific id of its payment operation. Each column
     /// comes with the SQL condition that matches rows with that id.
-    pub(super) fn operation_id_column_conditions(
-        &self,
-        schema: &Schema,
-    ) -> Option<Vec<(String, String)>> {
+    fn operation_id_column_conditions(&self, schema: &Schema) -> Option<Vec<(String, String)>> {
         let ids = [&["payment"][..], &["ref"], &["key", "scope"], &["order"]];
         ids.into_iter().find_map(|names| {
             let mut found = names

@@ -306,6 +306,14 @@ fn add_default_payment_columns(
 }
 
 impl Schema {
+    /// Whether `[finish.adopt]` uses a value that saved lists of charges do not keep, such as the card's brand.
+    pub fn finish_needs_whole_charge(&self) -> bool {
+        let is_of_charge = |used: &Placeholder| matches!(used, Placeholder::Named(name) if super::render::CHARGE_PLACEHOLDERS.contains(name));
+        let all = direct_write_statements(self, DirectWriteAction::Adopt);
+        all.iter()
+            .any(|statement| statement.uses_placeholder(is_of_charge))
+    }
+
     /// Returns true if any step of `[finish]` updates this mapped table.
     pub(crate) fn updates_relation(&self, relation: Relation) -> bool {
         DirectWriteAction::VARIANTS

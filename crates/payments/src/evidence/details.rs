@@ -18,6 +18,8 @@ pub struct ChargeDetails {
     /// The provider's fingerprint of the card. It is not a card number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub card: Option<String>,
+    #[serde(skip_serializing_if = "ChargeExtras::is_empty")]
+    pub extras: ChargeExtras,
     /// The time of payment, where that can be later than the creation of the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub paid_at: Option<Instant>,
@@ -54,6 +56,22 @@ pub struct ChargeDetails {
     /// The address of the charge in the provider's dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dashboard: Option<String>,
+}
+
+/// The values of a charge that only `[finish]` uses. The fields have the names of their placeholders.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ChargeExtras {
+    /// The id of the charge or capture itself, where the main id is that of an intent or an order.
+    pub charge_id: Option<ProviderRef>,
+    pub card_brand: Option<String>,
+    pub card_last4: Option<String>,
+}
+
+impl ChargeExtras {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// Whether a look-up would show that a charge was refunded.

@@ -231,7 +231,7 @@ impl<'a> LookupWithCharges<'a> {
     /// known.
     fn last_attempt_visible_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
-        let mut last_attempt = detail.latest_possible_charge_request_time(self.case.policy)?;
+        let mut last_attempt = detail.latest_request_after_decline(self.case.policy)?;
         if detail.is_lease_held_by_operator() {
             // An operator sends no charges, and the previous lease had expired when the hold began.
             last_attempt = last_attempt.min(

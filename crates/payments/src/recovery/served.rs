@@ -23,12 +23,17 @@ impl RecoveryInputs<'_> {
             RecoveryStep::Adopt { charge } => self
                 .refuse_if_final_status_differs(&PaymentStatus::Succeeded)
                 .or_else(|| self.refuse_if_order_cannot_be_paid(charge))
+                .or_else(|| {
+                    self.refuse_if_record_may_stay_open()
+                        .filter(|_| terms.adopt != ResumeExecutor::Service)
+                })
                 .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt"))
                 .or_else(|| self.refuse_if_app_action_had_no_effect(charge)),
             RecoveryStep::FinishAsFailed { .. }
             | RecoveryStep::FinishAsReversed { .. }
             | RecoveryStep::FinishAsNotCharged => self
                 .refuse_if_final_status_differs(&PaymentStatus::Failed)
+                .or_else(|| self.refuse_if_record_may_stay_open())
                 .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
             RecoveryStep::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
             RecoveryStep::Correct { correction, charge } if correction.marks_paid() => self
@@ -65,8 +70,30 @@ impl RecoveryInputs<'_> {
         })
     }
 
+    fn refuse_if_record_may_stay_open(&self) -> Option<StepRefusal> {
+        let key = self.detail.terms.rows.possible_record.as_ref()?;
+        Some(StepRefusal::new(
+            format!(
+                "The open record {key} began with this payment and may be its own. A resume would leave it open, so the \
+                 client's retry could charge again."
+            ),
+            "Map `record` by a value that exists before the charge, or let your application finish the payment.",
+        ))
+    }
+
     fn refuse_if_order_cannot_be_paid(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
         let terms = &self.detail.terms;
+        if terms.rows.lacks_order && terms.adopt != ResumeExecutor::Service {
+            return Some(StepRefusal::new(
+                format!(
+                    "{} charged {}, but the payment has no order, and paid payments have one. Once it is marked as paid, your \
+                     application may no longer make the order.",
+                    charge.provider_ref,
+                    charge.money()
+                ),
+                "Let your application finish it: replace [finish.adopt] with `step` or `command`, and run unstuck install --apply.",
+            ));
+        }
         let (id, order) = self
             .detail
             .record

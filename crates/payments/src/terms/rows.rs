@@ -14,12 +14,21 @@ use crate::time::Instant;
 /// of the query `get_record`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "one row of a query")]
 pub struct RowDataForResumeChecks {
     /// The state of the payment's order row. It is `None` if the payment has no order, or the orders table is not
     /// mapped.
     pub order: Option<OrderRowState>,
     /// Whether the idempotency record's own row is finished. A payment with the same idempotency key may still be open.
     pub is_record_done: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_record_open: bool,
+    /// Whether the payment has no order, although paid payments have one. It is read only where `[finish]` writes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_order: bool,
+    /// The key of an open record that began with this payment, which has none. It is read only where `[finish]` writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub possible_record: Option<String>,
     /// The time at which the idempotency record expires, after which its stored response is no longer replayed.
     pub expires_at: Option<Instant>,
     /// Whether the payment operation's charge is recorded only in an operator's resume decision, and in none of the

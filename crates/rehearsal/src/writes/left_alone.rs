@@ -30,20 +30,10 @@ impl RecoveryStepRehearsal<'_> {
         let row = planned.rows.iter().find(|row| match row.target {
             PlannedWriteTarget::Update(own) => own == part,
             PlannedWriteTarget::InsertPayment => part == PaymentOperationRowKind::Payment,
-            PlannedWriteTarget::Insert(_) => false,
+            PlannedWriteTarget::Insert => false,
         });
         if is_inserted && row.is_none() {
-            let was_written: Vec<bool> = self
-                .cases
-                .iter()
-                .map(|case| case.operation.row_as_written_for_outcome(part).is_some())
-                .collect();
-            return self.report_insert_missing_from_resume(
-                planned,
-                &table.name,
-                &was_written,
-                tally,
-            );
+            return self.report_missing_payment_row(planned, &table.name, tally);
         }
         let written: BTreeSet<&str> = row
             .iter()
@@ -168,19 +158,18 @@ impl RecoveryStepRehearsal<'_> {
         tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
 
-    pub(super) fn report_insert_missing_from_resume(
+    fn report_missing_payment_row(
         &self,
         planned: &PlannedRecoveryWrites,
         table: &str,
-        was_written: &[bool],
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
-        let with_row = self
-            .cases
-            .iter()
-            .zip(was_written)
-            .filter(|(_, was_written)| **was_written);
-        let with_row: Vec<&RehearsedOperation<'_>> = with_row.map(|(case, _)| case).collect();
+        let has_row = |case: &&RehearsedOperation<'_>| {
+            case.operation
+                .rows
+                .contains_key(&PaymentOperationRowKind::Payment)
+        };
+        let with_row: Vec<&RehearsedOperation<'_>> = self.cases.iter().filter(has_row).collect();
         let Some(first) = with_row
             .first()
             .filter(|_| with_row.len() * 2 > self.cases.len())
@@ -205,7 +194,7 @@ impl RecoveryStepRehearsal<'_> {
 impl RehearsedOperation<'_> {
     /// Compares the value that the service wrote to a column with the default that the column would get in a row
     /// inserted by a resume. A default that the database server computes matches any value.
-    fn default_value_mismatch(
+    pub(super) fn default_value_mismatch(
         &self,
         column: &TableColumn,
         theirs: &Value,

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::history::{PaymentOperationRowKind, SampledRow};
+use crate::history::PaymentOperationRowKind;
 
 /// The values that one recovery step of the `[finish]` configuration would write for each rehearsed payment operation,
 /// in the order of those operations.
@@ -11,9 +11,8 @@ pub struct PlannedRecoveryWrites {
     /// The line number of the recovery step's section in the configuration.
     pub line: usize,
     pub rows: Vec<PlannedRow>,
-    /// The mapped tables, such as the outbox, into which this recovery step inserts no row. Each comes with one flag
-    /// per rehearsed payment, which is true if the service itself inserted a row about that payment's outcome.
-    pub omitted: Vec<(String, Vec<bool>)>,
+    /// The tables that the step also updates, and whose values cannot be rehearsed, such as the attempts.
+    pub also_updated: Vec<String>,
 }
 
 #[derive(Debug, Clone)]
@@ -24,13 +23,11 @@ pub struct PlannedRow {
     pub columns: Vec<ColumnValuesToWrite>,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PlannedWriteTarget {
     Update(PaymentOperationRowKind),
     InsertPayment,
-    /// The resume inserts a new row. The variant holds, for comparison, the rows that the service itself wrote for each
-    /// payment operation, or the reason why they were not read.
-    Insert(Result<Vec<Vec<SampledRow>>, String>),
+    Insert,
 }
 
 #[derive(Debug, Clone)]
@@ -46,7 +43,7 @@ pub struct ColumnValuesToWrite {
 pub enum PlannedValueKind {
     Exact,
     HasGeneratedId,
-    /// The column's value depends on the charge's id or on the failure reason that the provider gives.
+    /// The column's value depends on what only the provider knows, such as the failure reason or the card.
     NeedsCharge,
     /// The value describes the resume itself, such as its operator or an incremented attempt count.
     AboutResume,

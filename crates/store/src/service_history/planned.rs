@@ -1,18 +1,29 @@
 //! Computes what a step of `[finish]` would write, in read-only queries.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
 
 use crate::postgres::PgStore;
 use crate::reading::SqlParameter;
+use mapping::Relation;
 use mapping::finish::{self, DryRunColumnQuery, DryRunStatementQueries};
-use mapping::{Relation, Schema};
 use monitor::store_error::StoreError;
 use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
 use rehearsal::writes::{
     ColumnValuesToWrite, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
 };
+
+/// What the configuration says about the writes that a rehearsal compares.
+#[derive(Debug, Clone)]
+pub struct RehearsedSettings {
+    /// The first mistake in `[finish]`, with its line number.
+    pub mistake: Option<String>,
+    /// Why this server allows no comparison, as a phrase that follows "because".
+    pub obstacle: Option<&'static str>,
+    /// Whether the installed function would write the service's rows.
+    pub has_writes: bool,
+    pub ignored_tables: Vec<String>,
+    pub accepted_differences: Vec<String>,
+}
 
 impl PgStore {
     /// Evaluates a step for these operations, as `RecoveryStepRehearsal::resume_sql_function_inputs` describes them. Returns `None` if
@@ -38,11 +49,11 @@ impl PgStore {
             line,
             ..PlannedRecoveryWrites::default()
         };
-        if step == RehearsedRecoveryStep::Adopt {
-            planned.omitted = self
-                .event_tables_skipped_by_mark_as_paid(&bound.schema, inputs)
-                .await;
-        }
+        let all = finish::direct_write_statements(&bound.schema, written).into_iter();
+        planned.also_updated = all
+            .map(|statement| statement.table)
+            .filter(|table| statements.iter().all(|rehearsed| rehearsed.table != *table))
+            .collect();
         for statement in statements {
             planned
                 .rows
@@ -51,14 +62,21 @@ impl PgStore {
         Ok(Some(planned))
     }
 
-    /// Returns the first mistake in the table mapping's `[finish]` section, with its line number.
-    pub async fn finish_section_error(&self) -> Result<Option<String>, StoreError> {
-        Ok(self
-            .get_or_inspect_database()
-            .await?
-            .schema
-            .direct_write_config_error()
-            .map(str::to_owned))
+    pub async fn rehearsed_settings(&self) -> Result<RehearsedSettings, StoreError> {
+        let schema = &self.get_or_inspect_database().await?.schema;
+        let mapping = schema.mapping();
+        Ok(RehearsedSettings {
+            mistake: schema.direct_write_config_error().map(str::to_owned),
+            obstacle: schema.why_writes_cannot_be_rehearsed(),
+            has_writes: [
+                finish::DirectWriteAction::Adopt,
+                finish::DirectWriteAction::Fail,
+            ]
+            .iter()
+            .any(|step| !finish::direct_write_statements(schema, *step).is_empty()),
+            ignored_tables: mapping.ignored_tables.clone(),
+            accepted_differences: mapping.accepted_differences.clone(),
+        })
     }
 
     async fn dry_run_write_statement(
@@ -67,20 +85,17 @@ impl PgStore {
         given: &[SqlParameter],
     ) -> Result<PlannedRow, StoreError> {
         let target = match statement.target {
-            finish::WriteTarget::Update(Relation::IdempotencyKeys) => PlannedWriteTarget::Update(PaymentOperationRowKind::Record),
-            finish::WriteTarget::Update(Relation::Orders) => PlannedWriteTarget::Update(PaymentOperationRowKind::Order),
-            finish::WriteTarget::Update(_) => PlannedWriteTarget::Update(PaymentOperationRowKind::Payment),
+            finish::WriteTarget::Update(Relation::IdempotencyKeys) => {
+                PlannedWriteTarget::Update(PaymentOperationRowKind::Record)
+            }
+            finish::WriteTarget::Update(Relation::Orders) => {
+                PlannedWriteTarget::Update(PaymentOperationRowKind::Order)
+            }
+            finish::WriteTarget::Update(_) => {
+                PlannedWriteTarget::Update(PaymentOperationRowKind::Payment)
+            }
             finish::WriteTarget::InsertPayment => PlannedWriteTarget::InsertPayment,
-            finish::WriteTarget::Insert(_) => PlannedWriteTarget::Insert(match &statement.service_rows {
-                Some(query) => self
-                    .fetch_json_document(query, given)
-                    .await
-                    .map_err(|why| why.to_string()),
-                None => Err(
-                    "none of its columns names the payment, so your service's row cannot be found"
-                        .to_owned(),
-                ),
-            }),
+            finish::WriteTarget::Insert(_) => PlannedWriteTarget::Insert,
         };
         let mut columns = Vec::new();
         for column in statement.columns {
@@ -101,38 +116,6 @@ impl PgStore {
             line: statement.line,
             columns,
         })
-    }
-
-    /// Returns the mapped event tables into which `[finish.adopt]` inserts no row. Each table comes with one flag per
-    /// payment, which says whether the service itself inserted a row for that payment.
-    async fn event_tables_skipped_by_mark_as_paid(
-        &self,
-        schema: &Schema,
-        inputs: &[Value],
-    ) -> Vec<(String, Vec<bool>)> {
-        let payment = |input: &Value| Some(input.get("payment_id")?.as_str()?.to_owned());
-        let given = [SqlParameter::Texts(
-            inputs.iter().filter_map(payment).collect(),
-        )];
-        let statements = finish::direct_write_statements(schema, finish::DirectWriteAction::Adopt);
-        let mut omitted = Vec::new();
-        for relation in [Relation::Outbox, Relation::Transitions] {
-            let table = schema.mapping().tables.get(&relation);
-            let table = table.filter(|table| statements.iter().all(|one| one.table != table.from));
-            let Some((table, query)) =
-                table.zip(schema.render_dry_run_query(relation.as_str()).ok())
-            else {
-                continue;
-            };
-            let found: Vec<String> = self
-                .fetch_rehearsal_rows(&query, &given)
-                .await
-                .unwrap_or_default();
-            let found: BTreeSet<String> = found.into_iter().collect();
-            let has_row = |input| payment(input).is_some_and(|id| found.contains(&id));
-            omitted.push((table.from.clone(), inputs.iter().map(has_row).collect()));
-        }
-        omitted
     }
 }
 

@@ -364,6 +364,28 @@ fn a_quantity_or_somebody_elses_number_is_no_id() {
 }
 
 #[test]
+fn a_bare_number_is_only_a_candidate_for_a_payment_without_an_order() {
+    let matched = |text: &str, order: Option<&str>| {
+        let mut terms = SearchTermQueue::from_text(text, now());
+        terms.next(0);
+        let found = PaymentSearchMatch {
+            id: RecordId::new("payment", text),
+            order: order.map(OrderId::new),
+            payment: None,
+            why: "payment".to_owned(),
+            money: None,
+            at: None,
+            matched: SearchMatchKind::Id,
+            names: PaymentDisplayInfo::default(),
+        };
+        terms.filter_and_flag_uncertain_matches(vec![found])[0].matched
+    };
+    assert_eq!(matched("12", None), SearchMatchKind::Word);
+    assert_eq!(matched("pay_12", None), SearchMatchKind::Id);
+    assert_eq!(matched("12", Some("A-7")), SearchMatchKind::Id);
+}
+
+#[test]
 fn a_number_names_only_what_the_sentence_calls_it() {
     let matched = |text: &str, role: &str| {
         let mut terms = SearchTermQueue::from_text(text, now());

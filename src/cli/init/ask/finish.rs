@@ -113,7 +113,7 @@ pub fn ask_to_enable_resume_writes(
         .map_or(sections, |(_, steps)| steps);
     out.print_lines(steps);
     out.print_line("");
-    let question = "Turn [finish] on, so that unstuck resume can write these values?";
+    let question = "Turn [finish] on, so that unstuck resume can write these values, also in corrections that an approver allows?";
     let answer = answers.ask_choice(question, "no", &["yes", "y", "no", "n"], out);
     answer.is_some_and(|answer| answer.starts_with('y'))
 }

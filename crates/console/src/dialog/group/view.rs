@@ -428,6 +428,14 @@ fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line
                 format!("runs for each, starting with: {command}"),
             )
         }));
+        let steps = summary.application_step.iter();
+        lines.extend(
+            steps.map(|step| {
+                labelled_row("YOUR STEP", format!("is needed for each, as for {step}"))
+            }),
+        );
+        let retries = summary.retries.iter();
+        lines.extend(retries.map(|retry| labelled_row("THE CLIENT'S RETRY", retry)));
         lines.extend([
             labelled_row(
                 "EACH PAYMENT",

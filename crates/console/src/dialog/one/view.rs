@@ -90,6 +90,7 @@ impl SingleRecordDialog {
                         Vec::new()
                     };
                 if plan.request() == RequestedAction::Resume {
+                    own_step.extend(setup_notes::client_retry_line(world, plan, now));
                     own_step.extend(setup_notes::configuration_caveat_lines(world));
                 }
                 let mut lines = plan_lines(plan, progress, own_step, now);

@@ -1,0 +1,81 @@
+//! What a client gets if it sends its request again with the same idempotency key.
+
+use serde::Serialize;
+
+use super::{IdempotencyRecordWriteOnResume, OperatorHoldKind, ResumeExecutor};
+use crate::record::RecordDetail;
+use crate::recovery::RecoveryStep;
+use crate::time::Instant;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClientRetry {
+    StoredResponse,
+    /// The record is open, and nothing in the mapping lets a retry take it over.
+    Conflict,
+    /// The record has expired or its lease is over.
+    RunsAgain,
+    /// No record is mapped, or linked to this payment.
+    NotKnown,
+}
+
+impl ClientRetry {
+    /// What a retry gets while the rows stay as they are.
+    pub fn at(detail: &RecordDetail, now: Instant) -> Self {
+        let rows = &detail.terms.rows;
+        let lease = match detail.terms.hold {
+            OperatorHoldKind::Lease => detail.record.lease.until,
+            OperatorHoldKind::Advisory { worker_lease } => worker_lease,
+        };
+        let is_over = |end: Option<Instant>| end.is_some_and(|end| end <= now);
+        if is_over(rows.expires_at) || (rows.is_record_open && is_over(lease)) {
+            Self::RunsAgain
+        } else if rows.is_record_open {
+            Self::Conflict
+        } else if rows.is_record_done {
+            Self::StoredResponse
+        } else {
+            Self::NotKnown
+        }
+    }
+
+    /// What a retry gets right after a step, before the service has acted on a decision. Returns `None` if the step
+    /// changes nothing.
+    pub fn after(step: &RecoveryStep, detail: &RecordDetail, now: Instant) -> Option<Self> {
+        let executor = match step {
+            RecoveryStep::LetRetry => ResumeExecutor::Service,
+            _ if step.marks_paid() => detail.terms.adopt,
+            RecoveryStep::Adopt { .. }
+            | RecoveryStep::Correct { .. }
+            | RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => detail.terms.fail,
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. } => return None,
+        };
+        Some(match executor {
+            ResumeExecutor::Function(writes)
+                if writes.record != IdempotencyRecordWriteOnResume::None =>
+            {
+                Self::StoredResponse
+            }
+            ResumeExecutor::Function(_) | ResumeExecutor::Service => Self::at(detail, now),
+        })
+    }
+
+    /// A phrase that follows "the client's retry".
+    pub fn phrase(self) -> &'static str {
+        match self {
+            Self::StoredResponse => "gets the stored response",
+            Self::Conflict => "still gets 409, until your service finishes the record",
+            Self::RunsAgain => "runs your handler again, which may charge",
+            Self::NotKnown => "gets an answer that is NOT KNOWN: no record is linked",
+        }
+    }
+
+    pub fn sentence(self) -> String {
+        format!("The client's retry {}.", self.phrase())
+    }
+}

@@ -1,0 +1,112 @@
+//! A sampled payment as other tables may know it: by its ids, its times and its transaction.
+
+use chrono::TimeDelta;
+use payments::time::Instant;
+
+use super::names::{Name, names_of_finished, names_of_unfinished};
+use super::table::Table;
+use crate::changes::InferredColumnChanges;
+use crate::history::{
+    PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledOperationOutcome,
+};
+
+/// How far apart the transactions of one finish may be.
+pub(super) const FINISH_SPREAD: TimeDelta = TimeDelta::seconds(10);
+
+/// How long a payment is assumed to take if its rows do not say when it was finished.
+const LONGEST_PAYMENT: TimeDelta = TimeDelta::minutes(15);
+
+pub(super) struct Witness {
+    pub role: Role,
+    pub names: Vec<Name>,
+    pub started: Instant,
+    /// The times that the service wrote into the payment's own rows when it finished.
+    pub moments: Vec<Instant>,
+    /// The period in which the service finished the payment, or would have.
+    pub window: (Instant, Instant),
+    /// The transaction that finished the payment, if its row still shows that.
+    pub xmin: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Finished {
+        step: RehearsedRecoveryStep,
+        /// The position of the operation in the sample.
+        nth: usize,
+    },
+    Unfinished,
+}
+
+impl Witness {
+    pub fn covers(&self, time: Instant) -> bool {
+        (self.window.0..=self.window.1).contains(&time)
+    }
+
+    pub fn is_finished_by(&self, wanted: RehearsedRecoveryStep) -> bool {
+        matches!(self.role, Role::Finished { step, .. } if step == wanted)
+    }
+}
+
+/// Returns the paid and declined payments of the sample, and then the unfinished ones. A refund has overwritten the
+/// traces of its payment's finish, so refunded payments are left out.
+pub(super) fn witnesses(history: &PaymentHistorySample, tables: &[Table]) -> Vec<Witness> {
+    let mut all = Vec::new();
+    for step in RehearsedRecoveryStep::ALL {
+        let outcome = step.resulting_payment_outcome();
+        let changes = InferredColumnChanges::infer_from_past_payments(history, outcome);
+        let operations = history.operations.iter().enumerate();
+        for (nth, operation) in operations.filter(|(_, one)| one.outcome == outcome) {
+            let started = operation.detail.record.created_at;
+            let moments = changes.finish_moments(history, operation);
+            let main = [
+                PaymentOperationRowKind::Payment,
+                PaymentOperationRowKind::Record,
+            ];
+            all.push(Witness {
+                role: Role::Finished { step, nth },
+                names: names_of_finished(history, operation, tables),
+                started,
+                window: window(started, &moments),
+                moments,
+                xmin: main
+                    .iter()
+                    .find_map(|part| history.own_xmin(operation, *part))
+                    .map(str::to_owned),
+            });
+        }
+    }
+    let paid = || {
+        let step = SampledOperationOutcome::Paid.expected_recovery_step();
+        all.iter().filter(move |one| one.is_finished_by(step))
+    };
+    let opens = median(paid().map(|one| one.window.0 - one.started));
+    let closes = median(paid().map(|one| one.window.1 - one.started));
+    let unfinished = history.unfinished.iter().map(|one| Witness {
+        role: Role::Unfinished,
+        names: names_of_unfinished(history, one, tables),
+        started: one.created_at,
+        moments: Vec::new(),
+        window: (one.created_at + opens, one.created_at + closes),
+        xmin: None,
+    });
+    all.extend(unfinished);
+    all
+}
+
+/// A time that is nearer to the payment's start than to its finish belongs to the checkout.
+fn window(started: Instant, moments: &[Instant]) -> (Instant, Instant) {
+    match moments.iter().min().zip(moments.iter().max()) {
+        Some((first, last)) => (
+            *first - ((*first - started) / 2).min(FINISH_SPREAD),
+            *last + FINISH_SPREAD,
+        ),
+        None => (started - TimeDelta::seconds(1), started + LONGEST_PAYMENT),
+    }
+}
+
+fn median(durations: impl Iterator<Item = TimeDelta>) -> TimeDelta {
+    let mut all: Vec<TimeDelta> = durations.collect();
+    all.sort_unstable();
+    all.get(all.len() / 2).copied().unwrap_or_default()
+}

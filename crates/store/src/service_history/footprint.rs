@@ -1,0 +1,198 @@
+//! Reads the rows of any table that may belong to a payment's finish, in one short transaction for each table.
+
+use serde_json::Value;
+
+use super::parse_sampled_json;
+use crate::postgres::PgStore;
+use crate::reading::{
+    PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
+    expect_single_row,
+};
+use mapping::statement::Checked;
+use monitor::store_error::StoreError;
+use rehearsal::footprint::FootprintSearch;
+use rehearsal::footprint::table::{Column, Kind, Rows, Storage, Table};
+
+const TABLES_SQL: &str = include_str!("tables.sql");
+
+/// The number of pages at the end of a table that are looked at. A smaller table is read whole.
+const LAST_PAGES: i64 = 256;
+
+/// The number of a large table's newest rows that are looked at through an index.
+const NEWEST_ROWS: usize = 20_000;
+
+/// The maximum number of rows that each way of looking returns.
+const MAX_ROWS: usize = 1_000;
+
+/// The maximum number of indexes of one table in which the sampled ids are looked up.
+const MAX_ID_INDEXES: usize = 6;
+
+/// A value that takes more bytes than this in its row is read as NULL.
+const MAX_VALUE_BYTES: usize = 8_192;
+
+impl PgStore {
+    pub async fn list_tables(&self) -> Result<Vec<Table>, StoreError> {
+        let work = async |reading: &mut ReadOnlyConnection| {
+            reading.query_catalogue::<Value>(TABLES_SQL, &[]).await
+        };
+        let tables = self
+            .run_interactive_read(self.options.audit_within, "listing the tables", work)
+            .await?;
+        parse_sampled_json(Value::Array(tables))
+    }
+
+    /// Reads the rows that have the transaction or the time of a sampled payment, or the newest rows of a table that
+    /// has no times.
+    pub async fn read_traces(
+        &self,
+        table: &Table,
+        search: &FootprintSearch,
+    ) -> Result<Rows, StoreError> {
+        let periods = search.periods().into_iter();
+        let periods: Vec<String> = periods
+            .map(|(from, to)| format!("[{},{}]", from.to_rfc3339(), to.to_rfc3339()))
+            .collect();
+        let given = [
+            SqlParameter::Text(format!("{{{}}}", periods.join(","))),
+            SqlParameter::Texts(search.transactions()),
+            SqlParameter::Texts(search.ids()),
+            SqlParameter::Text(table.name.clone()),
+        ];
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "the query holds only names that the server quoted"
+        )]
+        let query = Checked::sampling("the footprint", traces_sql(table), given.len());
+        let request = StatementRequest::fetch_rows(&query, &given);
+        let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit);
+        let work = async |reading: &mut ReadOnlyConnection| reading.fetch::<Value>(&request).await;
+        let time = self.options.read_within;
+        let read =
+            self.read_interactive_with_prefetch(time, "reading its newest rows", ahead, work);
+        parse_sampled_json(expect_single_row(read.await?)?)
+    }
+}
+
+/// `$1` holds the periods, `$2` the transactions, `$3` the ids and `$4` the table's name.
+fn traces_sql(table: &Table) -> String {
+    let name = &table.name;
+    let scans = scans(table);
+    let newest_first = table.clock().map_or_else(
+        || "t.unstuck_place".to_owned(),
+        |clock| format!("t.{}", clock.written),
+    );
+    let filter = filter_sql(table);
+    let matching: Vec<String> = scans
+        .iter()
+        .map(|scan| {
+            format!(
+                "(SELECT t.* FROM (SELECT t.*, t.xmin::text AS unstuck_xmin, t.tableoid AS unstuck_part, t.ctid AS unstuck_place \
+                 FROM {name} t {scan}) t, given WHERE {filter} ORDER BY {newest_first} DESC LIMIT {MAX_ROWS})"
+            )
+        })
+        .collect();
+    // The last pages of a table whose free space is used again need not hold its newest rows, so an index is preferred.
+    let since = table.clock().zip(scans.first()).map_or_else(
+        || "NULL".to_owned(),
+        |(clock, scan)| {
+            format!(
+                "(SELECT CASE WHEN (SELECT pages FROM given) > {LAST_PAGES} AND count(*) > 0 AND isfinite(min({0})) THEN min({0}) END \
+                 FROM (SELECT t.* FROM {name} t {scan}) t)",
+                instant_sql(clock)
+            )
+        },
+    );
+    let values: Vec<String> = table.columns.iter().map(bounded_value_sql).collect();
+    format!(
+        "WITH given AS MATERIALIZED (SELECT $1::text::tstzmultirange AS periods, $2::text[] AS transactions, $3::text[] AS ids, \
+         pg_relation_size($4::text::regclass) / current_setting('block_size')::bigint AS pages) \
+         SELECT jsonb_build_object('since', {since}, 'is_empty', NOT EXISTS (SELECT 1 FROM {name}), 'rows', (\
+         SELECT coalesce(jsonb_agg(jsonb_build_object('xmin', t.unstuck_xmin, 'values', (SELECT to_jsonb(v.*) FROM (SELECT {}) v))), '[]') \
+         FROM (SELECT DISTINCT ON (t.unstuck_part, t.unstuck_place) t.* FROM ({}) t) t)) AS document",
+        values.join(", "),
+        matching.join(" UNION ALL ")
+    )
+}
+
+/// Returns the clauses that each select a bounded part of the table `t`. The first has its newest rows.
+fn scans(table: &Table) -> Vec<String> {
+    let last_pages = format!(
+        "WHERE t.ctid >= (SELECT format('(%s,0)', greatest(pages - {LAST_PAGES}, 0))::tid FROM given)"
+    );
+    if table.pages <= LAST_PAGES / 2 {
+        return vec![last_pages];
+    }
+    let is_serial = |column: &&Column| {
+        column.kind == Kind::Integer && column.is_key && column.definition.default.is_some()
+    };
+    let indexed = || table.columns.iter().filter(|column| column.is_indexed);
+    let in_order = table.clock().filter(|clock| clock.is_indexed);
+    let newest = in_order
+        .or_else(|| indexed().find(is_serial))
+        .map(|column| {
+            format!(
+                "WHERE t.{0} IS NOT NULL ORDER BY t.{0} DESC LIMIT {NEWEST_ROWS}",
+                column.written
+            )
+        });
+    let at_end = match (table.storage, table.clock()) {
+        (Storage::Plain, _) => Some(last_pages),
+        (Storage::Partitioned, _) if newest.is_some() => None,
+        // Such a table is usually partitioned by its time, so only the newest partitions are read.
+        (Storage::Partitioned, Some(clock)) => Some(format!(
+            "WHERE t.{} >= (SELECT upper(periods) - interval '1 day' FROM given)",
+            clock.written
+        )),
+        (Storage::Partitioned, None) => Some(format!("LIMIT {NEWEST_ROWS}")),
+    };
+    let by_id = indexed().filter_map(by_id_sql).take(MAX_ID_INDEXES);
+    newest.into_iter().chain(at_end).chain(by_id).collect()
+}
+
+fn by_id_sql(column: &Column) -> Option<String> {
+    let ids = match column.kind {
+        _ if !column.may_hold_ids() => return None,
+        Kind::Integer => "id::bigint FROM given, unnest(ids) id WHERE id ~ '^[0-9]{1,18}$'",
+        Kind::Uuid => {
+            "id::uuid FROM given, unnest(ids) id WHERE id ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$'"
+        }
+        Kind::Text
+        | Kind::Instant
+        | Kind::LocalTime
+        | Kind::Decimal
+        | Kind::Json
+        | Kind::Bool
+        | Kind::Other => "id FROM given, unnest(ids) id",
+    };
+    Some(format!(
+        "WHERE t.{} = ANY (ARRAY(SELECT {ids})) LIMIT {NEWEST_ROWS}",
+        column.written
+    ))
+}
+
+fn filter_sql(table: &Table) -> String {
+    if table.clock().is_none() {
+        return "true".to_owned();
+    }
+    let times = table.columns.iter().filter(|column| column.is_time());
+    let in_period = times.map(|column| format!(" OR {} <@ given.periods", instant_sql(column)));
+    format!(
+        "t.unstuck_xmin = ANY (given.transactions){}",
+        in_period.collect::<String>()
+    )
+}
+
+fn instant_sql(column: &Column) -> String {
+    if column.kind == Kind::LocalTime {
+        format!("(t.{}::timestamp AT TIME ZONE 'UTC')", column.written)
+    } else {
+        format!("t.{}::timestamptz", column.written)
+    }
+}
+
+fn bounded_value_sql(column: &Column) -> String {
+    format!(
+        "CASE WHEN pg_column_size(t.{0}) <= {MAX_VALUE_BYTES} THEN t.{0} END AS {0}",
+        column.written
+    )
+}
