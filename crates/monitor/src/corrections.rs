@@ -1,4 +1,4 @@
-//! Finds the finished payments that may need a correction. Only a look-up and the recovery table decide whether they do.
+//! Finds the payments that may need a correction. Only a look-up and the recovery table decide whether they do.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +11,16 @@ use payments::rule::RuleReport;
 const UNPAID_ORDER_RULE_ID: &str = "I17";
 
 impl Snapshot {
-    /// Returns the payments whose charge is not recorded, and the paid ones whose order is not paid.
+    /// Returns the payments whose charge is not recorded, whose order is not paid, or that are open although refunded.
     pub fn correction_candidates(&self) -> BTreeSet<RecordId> {
         let findings = self.live.iter().flat_map(|summary| &summary.findings);
-        let unrecorded = findings
+        let found = findings
             .filter(|finding| {
                 matches!(
                     finding.kind,
-                    FindingKind::NotRecorded | FindingKind::NoOrder
+                    FindingKind::NotRecorded
+                        | FindingKind::NoOrder
+                        | FindingKind::RefundedStillOpen
                 )
             })
             .filter_map(|finding| finding.record.clone());
@@ -30,6 +32,6 @@ impl Snapshot {
                 let (scope, key) = violation.scope.clone().zip(violation.key.clone())?;
                 Some(RecordId { scope, key })
             });
-        unrecorded.chain(unserved).collect()
+        found.chain(unserved).collect()
     }
 }

@@ -193,7 +193,7 @@ impl BulkPlanDialog {
             (Command::Ticket(SupportCaseCommand::Export), _) => DialogToOpen::Report.into(),
             (Command::Guard(PlanDialogCommand::Again), _) => match &self.job {
                 BulkDialogPurpose::Finish { ids, .. } => {
-                    let finished = world.finished_correction_candidates();
+                    let finished = world.correction_candidates();
                     let open = ids.iter().filter(|id| {
                         world.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
                     });

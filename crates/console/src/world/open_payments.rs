@@ -4,7 +4,7 @@ use super::ConsoleData;
 use guard::action::CORRECTION_STEP_NAME;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
-use monitor::snapshot::Signal;
+use monitor::snapshot::{Signal, Snapshot};
 use monitor::survey::{PaymentLookupSummary, PaymentStateBreakdown};
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
@@ -123,7 +123,7 @@ impl ConsoleData {
     }
 
     /// Returns the payments for one bulk resume plan: all stuck ones, and the declined ones that can be marked as
-    /// failed. When none of them has an ordinary step, the finished payments that may need a correction follow.
+    /// failed. When none of them has an ordinary step, the payments that may need a correction follow.
     pub fn ids_for_bulk_resume(&self) -> Vec<RecordId> {
         let mut declined = self.risk_free_open_payments();
         declined.retain(|record| self.is_bulk_resumable(record));
@@ -134,13 +134,15 @@ impl ConsoleData {
         };
         let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
         if !open.iter().any(has_ordinary_step) {
-            ids.extend(self.finished_correction_candidates());
+            let mut more = self.correction_candidates();
+            more.retain(|id| !ids.contains(id));
+            ids.extend(more);
         }
         ids
     }
 
-    /// Returns the finished payments that may need a correction and that nobody is handling, if corrections are on.
-    pub fn finished_correction_candidates(&self) -> Vec<RecordId> {
+    /// Returns the payments that may need a correction and that nobody is handling, if corrections are on.
+    pub fn correction_candidates(&self) -> Vec<RecordId> {
         let is_on = self
             .facts
             .as_ref()
@@ -148,11 +150,15 @@ impl ConsoleData {
         let snapshot = self.snapshot().filter(|_| is_on);
         let candidates = snapshot
             .into_iter()
-            .flat_map(|all| all.correction_candidates());
+            .flat_map(Snapshot::correction_candidates);
+        // The other listed payments are stuck, and so part of every plan, or are still in flight.
+        let at_rest = self.risk_free_open_payments();
+        let is_at_rest = |id: &RecordId| {
+            self.latest_poll.find_listed_record(id).is_none()
+                || at_rest.iter().any(|record| record.id == *id)
+        };
         candidates
-            .filter(|id| {
-                self.latest_poll.find_listed_record(id).is_none() && !self.is_escalated(id)
-            })
+            .filter(|id| is_at_rest(id) && !self.is_escalated(id))
             .collect()
     }
 

@@ -146,10 +146,10 @@ fn suggest_resuming_payments(
 }
 
 fn suggest_corrections(world: &ConsoleData) -> Option<SuggestedAction> {
-    let what = match world.finished_correction_candidates().len() {
+    let what = match world.correction_candidates().len() {
         0 => return None,
-        1 => "check 1 finished payment for a correction".to_owned(),
-        count => format!("check {count} finished payments for a correction"),
+        1 => "check 1 payment for a correction".to_owned(),
+        count => format!("check {count} payments for a correction"),
     };
     Some(SuggestedAction::with_shortcut_key(
         "F",
