@@ -18,6 +18,7 @@ const WAY: &[&str] = &[
     "crates/store/src/history.rs",
     "crates/store/src/poll/rules/one_record.rs",
     "crates/engine/src/look_up.rs",
+    "crates/engine/src/paid_siblings.rs",
     "crates/engine/src/ask_provider.rs",
     "crates/engine/src/ask_provider/",
     "crates/engine/src/calibration.rs",
