@@ -5,6 +5,7 @@
 //! moment of an action until it is told to go on; a run without faults shows which moments there are.
 
 mod cast;
+mod corrections;
 mod group;
 mod pipe;
 mod plan;

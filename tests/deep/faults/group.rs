@@ -20,7 +20,7 @@ const OPERATOR: &str = "kim";
 const PAYMENTS: usize = 3;
 
 /// All requests to the provider repeat the same two awaits, so by default one in this many gets a fault.
-const GET_STRIDE: usize = 6;
+pub const GET_STRIDE: usize = 6;
 
 /// The calls that carry several payments in one message, and their numbers among those of that name.
 const BATCHED_CALLS: [(&str, usize); 3] = [
@@ -33,7 +33,7 @@ async fn open(purpose: &str) -> Option<Rounds> {
     Box::pin(Stage::open(purpose, DAY)).await.map(Rounds::new)
 }
 
-fn statuses(ended: &Ended) -> Vec<PlanStepStatus> {
+pub fn statuses(ended: &Ended) -> Vec<PlanStepStatus> {
     let Ended::Applied(results) = ended else {
         panic!("{ended:?}")
     };

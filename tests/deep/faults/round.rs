@@ -177,9 +177,14 @@ impl Rounds {
     /// The log's chain is whole and nothing in it is open, as `unstuck audit verify` says.
     async fn verify(&self) {
         let seat = self.stage.seat("kim", self.stage.server, 0, String::new());
+        let folder = tempfile::tempdir().expect("a folder");
+        if let Some(mapping) = &self.stage.mapping {
+            let config = format!("[environments.demo]\nkind = 'demo'\nschema = 'shop'\n{mapping}");
+            std::fs::write(folder.path().join("unstuck.toml"), config).expect("a configuration");
+        }
         let ran = tokio::process::Command::new(crate::support::launch::binary())
             .args(["audit", "verify"])
-            .current_dir(std::env::temp_dir())
+            .current_dir(folder.path())
             .env("UNSTUCK_DATABASE_URL", seat.database)
             .output()
             .await

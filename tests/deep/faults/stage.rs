@@ -5,13 +5,19 @@ use console::msg::BulkTaskResponse;
 use demo::cluster::DatabaseLogin;
 use demo::provider::{MockChargeBehaviour, ProviderControl};
 use guard::log::Outcome;
+use guard::plan::OperatorInput;
+use guard::saved_plan::ApprovalVerdict;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, PgConnection};
+use store::install;
+use store::options::StoreOptions;
 
 use super::cast::{Action, NOTHING_FOUND, RECORD, SIBLING, Truth};
 use super::worker::{self, Deed, Order, Seat, act};
+use crate::support::acting::described;
 use crate::support::cluster::shared;
 use crate::support::scene::{Console, Scene, Stuck, by_hand, call};
+use crate::support::store::demo;
 
 /// Where everything is played.
 pub struct Stage {
@@ -19,10 +25,17 @@ pub struct Stage {
     pub admin: PgConnection,
     pub server: u16,
     pub retention: u64,
+    pub mapping: Option<String>,
     kim: (DatabaseLogin, Console, PgConnection),
     lee: (DatabaseLogin, Console, PgConnection),
     client: reqwest::Client,
     made: usize,
+}
+
+/// Tables that are added to the demo's, and a mapping named `shop` that replaces the built-in one.
+pub struct OwnSchema {
+    pub tables: &'static str,
+    pub mapping: String,
 }
 
 /// What the database says of a record.
@@ -43,6 +56,10 @@ pub struct Facts {
 impl Stage {
     /// `None` on a server that has no loopback port of ours.
     pub async fn open(purpose: &str, retention: u64) -> Option<Self> {
+        Box::pin(Self::open_with(purpose, retention, None)).await
+    }
+
+    pub async fn open_with(purpose: &str, retention: u64, own: Option<OwnSchema>) -> Option<Self> {
         let (server, _) = shared().await.tcp_port_and_password()?;
         let mut scene = Scene::open(
             purpose,
@@ -55,6 +72,20 @@ impl Stage {
         .await;
         // Whoever takes up what is handed back comes when the rounds are over.
         scene.service.kill_recovery_worker();
+        if let Some(own) = &own {
+            scene.run(own.tables).await;
+            let owner = StoreOptions::new(scene.database.admin_options());
+            let mapping = described(&own.mapping);
+            let script = Box::pin(install::generate_install_script(Some(&mapping), &owner)).await;
+            Box::pin(install::execute_install_script(
+                &owner,
+                &script.expect("a script"),
+                &demo(),
+            ))
+            .await
+            .expect("the installation");
+        }
+        let mapping = own.map(|own| own.mapping);
         let mut admin = scene.admin().await;
         for (limit, value) in [
             ("act_window_s", 3_600),
@@ -72,8 +103,24 @@ impl Stage {
             .create_login("lee", &["unstuck_approver"])
             .await
             .expect("a login");
-        let kim = Box::pin(person(&scene, server, retention, "kim", kim)).await;
-        let lee = Box::pin(person(&scene, server, retention, "lee", lee)).await;
+        let kim = Box::pin(person(
+            &scene,
+            server,
+            retention,
+            mapping.clone(),
+            "kim",
+            kim,
+        ))
+        .await;
+        let lee = Box::pin(person(
+            &scene,
+            server,
+            retention,
+            mapping.clone(),
+            "lee",
+            lee,
+        ))
+        .await;
         let client = reqwest::Client::builder()
             .no_proxy()
             .build()
@@ -83,6 +130,7 @@ impl Stage {
             admin,
             server,
             retention,
+            mapping,
             kim,
             lee,
             client,
@@ -202,13 +250,42 @@ impl Stage {
         for _ in 0..size {
             payments.push(self.record(Action::LookUp).await);
         }
+        let order = self.plan(&payments).await;
+        (payments, order)
+    }
+
+    /// Returns the order that applies one plan for all of these payments.
+    pub async fn plan(&mut self, payments: &[Stuck]) -> Order {
         let ids = payments.iter().map(|stuck| stuck.id.clone()).collect();
         let last = self.kim.1.run_group(BulkPaymentTask::Plan(ids)).await.pop();
         let Some(BulkTaskResponse::Planned(plan, gaps)) = last else {
             panic!("no plan: {last:?}")
         };
-        assert_eq!(plan.steps().len(), size, "{gaps:?} {plan:?}");
-        (payments, Order::Apply(plan))
+        assert_eq!(plan.steps().len(), payments.len(), "{gaps:?} {plan:?}");
+        Order::Apply(plan)
+    }
+
+    /// Requests the approval of a plan, and gives it.
+    pub async fn approve(&mut self, order: &Order) {
+        let Order::Apply(plan) = order else {
+            panic!("no plan: {order:?}")
+        };
+        Box::pin(worker::apply(&mut self.kim.1, (**plan).clone())).await;
+        let (id, _) = plan.encode().expect("an id");
+        let approver = &mut self.lee.1;
+        let last = approver.run_group(BulkPaymentTask::Review(id)).await.pop();
+        let Some(BulkTaskResponse::Requests(review)) = last else {
+            panic!("no requests: {last:?}")
+        };
+        let phrase = review.confirmation_phrase(&approver.context);
+        let input = OperatorInput {
+            phrase: phrase.display_text().to_owned(),
+            ..OperatorInput::default()
+        };
+        let decision =
+            review.approve_refuse_or_withdraw(ApprovalVerdict::Approve, &input, &approver.context);
+        let decision = Box::new(decision.expect("a decision"));
+        approver.run_group(BulkPaymentTask::Decide(decision)).await;
     }
 
     /// Everything that has to be done before `action` can be.
@@ -360,6 +437,7 @@ impl Stage {
             desk,
             operator: who.to_owned(),
             retention: self.retention,
+            mapping: self.mapping.clone(),
         }
     }
 }
@@ -376,6 +454,7 @@ async fn person(
     scene: &Scene,
     port: u16,
     retention: u64,
+    mapping: Option<String>,
     who: &str,
     login: DatabaseLogin,
 ) -> (DatabaseLogin, Console, PgConnection) {
@@ -385,6 +464,7 @@ async fn person(
         desk: String::new(),
         operator: who.to_owned(),
         retention,
+        mapping,
     };
     let console = worker::open(&seat).await;
     let raw = scene.raw(&login).await;

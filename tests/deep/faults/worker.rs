@@ -2,6 +2,7 @@
 //! word of a harness. Started from this very test binary.
 
 use std::env;
+use std::sync::Arc;
 
 use ::provider::{HttpProvider, ProviderRequestLimits};
 use console::effect::BulkPaymentTask;
@@ -21,6 +22,7 @@ use store::options::StoreOptions;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
+use crate::support::acting::described;
 use crate::support::scene::{Console, Scene, Stuck};
 
 /// The test that is the console; without [`SEAT`] it is over at once.
@@ -39,6 +41,8 @@ pub struct Seat {
     pub operator: String,
     /// How long the provider remembers a key, in seconds.
     pub retention: u64,
+    /// The text of a mapping, if the built-in one is not used.
+    pub mapping: Option<String>,
 }
 
 /// What a person does.
@@ -86,7 +90,8 @@ pub enum Ended {
 /// A console over these addresses, as a worker has it and as the harness has it.
 pub async fn open(seat: &Seat) -> Console {
     let server: PgConnectOptions = seat.database.parse().expect("an address");
-    let options = Scene::patient(StoreOptions::new(server));
+    let mut options = Scene::patient(StoreOptions::new(server));
+    options.mapping = seat.mapping.as_deref().map(described).map(Arc::new);
     let adapter = ::provider::built_in_adapter("lab").expect("the lab's adapter");
     let adapter = adapter
         .with_provider_name(ProviderName::new(DEMO_PROVIDER_NAME))
@@ -150,7 +155,7 @@ async fn serve(seat: Seat) {
     }
 }
 
-async fn apply(console: &mut Console, plan: SavedPlan) -> Ended {
+pub async fn apply(console: &mut Console, plan: SavedPlan) -> Ended {
     let input = OperatorInput {
         reason: "the workers died after the charge".to_owned(),
         ticket: "INC-2291".to_owned(),

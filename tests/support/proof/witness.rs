@@ -179,6 +179,13 @@ const FINISHED: &[&str] = &[
     "INSERT public.outbox",
 ];
 
+/// What paying the waiting order of a paid payment changes beside that order, whose table is not one of the demo's.
+const ORDER_PAID: &[&str] = &[
+    "INSERT unstuck.decision",
+    "INSERT public.payment_attempts",
+    "INSERT public.outbox",
+];
+
 /// The sets of changes a transaction may consist of, by the one log row it wrote.
 fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
     let set = |changes: &[&str]| -> BTreeSet<(String, String)> {
@@ -193,7 +200,10 @@ fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
     let done = logged.result.as_deref() == Some("done");
     match (logged.entry.as_str(), logged.word.as_str()) {
         ("outcome" | "event", "lookup") => vec![append, evidence],
-        ("outcome", "adopt" | "fail") if done => vec![set(FINISHED), approved(FINISHED)],
+        ("outcome", "adopt") if done => {
+            vec![set(FINISHED), approved(FINISHED), approved(ORDER_PAID)]
+        }
+        ("outcome", "fail") if done => vec![set(FINISHED), approved(FINISHED)],
         ("outcome", "reverse" | "not_charged") if done => vec![approved(FINISHED)],
         // Asking, answering and handing back touch nothing of the service's.
         ("outcome", "hand_back") if done => vec![approved(&["INSERT unstuck.decision"])],
