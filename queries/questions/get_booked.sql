@@ -1,13 +1,11 @@
 -- For live reconciliation: the payments that match the ids of some charges, and the other payments
 -- of their orders.
--- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…", "is_refunded": false}]; $2 bigint: the row limit.
--- `tie` is the strongest id that links the row to the charge. Our refunds are read only for charges
--- that the provider has refunded. The values of `placement` are those of `UncapturedOrderState` in
--- crates/payments/src/live/rows.rs.
+-- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…"}]; $2 bigint: the row limit.
+-- `tie` is the strongest id that links the row to the charge. The values of `placement` are those of
+-- `UncapturedOrderState` in crates/payments/src/balance/purchase.rs.
 -- roles: payments.succeeded
 WITH asked AS (
-  SELECT (c.charge ->> 'n')::bigint AS n, c.charge ->> 'payment' AS payment_id, c.charge ->> 'order' AS order_id, c.charge -> 'refs' AS refs,
-    (c.charge ->> 'is_refunded')::boolean AS is_refunded
+  SELECT (c.charge ->> 'n')::bigint AS n, c.charge ->> 'payment' AS payment_id, c.charge ->> 'order' AS order_id, c.charge -> 'refs' AS refs
   FROM jsonb_array_elements($1::jsonb) AS c (charge)
 ),
 refs AS (
@@ -20,6 +18,7 @@ direct AS MATERIALIZED (
   FROM asked a JOIN payments p ON p.id_raw = {a.payment_id as payments.id}
   UNION ALL
   SELECT a.n, p.id_raw, p.order_id_raw, 1 FROM asked a JOIN payments p ON p.order_id_raw = {a.order_id as payments.order_id}
+  WHERE p.order_id IS NOT NULL
 ),
 hits AS MATERIALIZED (
   SELECT h.n, h.id_raw, max(h.strength) AS strength
@@ -32,20 +31,30 @@ hits AS MATERIALIZED (
   ) h
   GROUP BY h.n, h.id_raw
 ),
-recorded AS MATERIALIZED (
--- if refunds
-  SELECT r.payment_id, sum(r.amount)::bigint AS amount
-  FROM refunds r
-  WHERE r.payment_id_raw IN (SELECT {h.id_raw::text as refunds.payment_id} FROM hits h JOIN asked a ON a.n = h.n WHERE a.is_refunded)
-    AND lower(coalesce(r.status, '')) NOT IN ('failed', 'canceled', 'cancelled', 'rejected', 'error')
-  GROUP BY r.payment_id
--- else
-  SELECT NULL::text AS payment_id, NULL::bigint AS amount WHERE false
+booked_rows AS MATERIALIZED (
+  SELECT p.id, p.order_id, p.status, p.amount, p.created_at, p.changed_at,
+  {buyer}
+  AS buyer
+  FROM payments p WHERE p.id_raw IN (SELECT h.id_raw FROM hits h)
+),
+-- if orders.paid, payments.order_id
+paid_rows AS MATERIALIZED (
+  SELECT b.id, b.order_id, b.amount, b.created_at, b.changed_at FROM booked_rows b WHERE b.status = 'succeeded'
+),
+{order_states}
+,
 -- end
-)
+unserved_rows AS MATERIALIZED (
+-- if orders.paid, payments.order_id
+  SELECT s.id, min(s.order_state) AS order_state FROM order_states s WHERE s.order_state IN ('unpaid', 'cancelled', 'missing') GROUP BY s.id
+-- else
+  SELECT NULL::text AS id, NULL::text AS order_state WHERE false
+-- end
+),
+{books}
 SELECT h.n AS nth,
   CASE h.strength WHEN 4 THEN 'stored' WHEN 3 THEN 'payment_and_order' WHEN 2 THEN 'payment' WHEN 1 THEN 'order' ELSE 'sibling' END AS tie,
-  CASE WHEN r.payment_id IS NULL THEN 0 ELSE coalesce(r.amount, p.amount, 0) END::bigint AS recorded_refunds,
+  p.changed_at, k.facts AS books, coalesce(u.order_state, 'served') AS order_state,
   CASE
     WHEN NOT p.is_unfinished THEN 'none'
 -- if orders.status, payments.order_id, not distributed
@@ -66,6 +75,7 @@ SELECT h.n AS nth,
 {compared_columns}
 FROM hits h
 JOIN payments p ON p.id_raw = h.id_raw
-LEFT JOIN recorded r ON r.payment_id = p.id
+JOIN books k ON k.id = p.id
+LEFT JOIN unserved_rows u ON u.id = p.id
 ORDER BY h.n, p.created_at_raw, p.id_raw
 LIMIT $2::bigint

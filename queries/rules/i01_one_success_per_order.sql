@@ -7,6 +7,7 @@
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- The row names the latest of the payments, which is the most likely duplicate.
 -- Rows with the same provider id are one charge, which I4 reports. A payment of zero is no charge.
+-- Customers who share an order id each have an order of their own.
 -- roles: payments.order_id, payments.succeeded, payments.once
 WITH touched AS (
   SELECT DISTINCT p.order_id_raw FROM payments p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}
@@ -14,23 +15,29 @@ WITH touched AS (
 twice AS (
   SELECT p.order_id_raw FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw WHERE p.is_succeeded GROUP BY p.order_id_raw HAVING count(*) > 1
 ),
-carriers AS (
+booked_rows AS MATERIALIZED (
   SELECT p.scope, p.key, p.order_id, p.order_id_raw, p.id, p.id_raw, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at,
-    coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.order_id_raw, p.provider_ref)) AS whose
+    coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.order_id_raw, p.provider_ref)) AS whose,
+  {buyer}
+    AS buyer
   FROM twice t
   JOIN payments p ON p.order_id_raw = t.order_id_raw AND p.is_succeeded
   WHERE p.amount IS DISTINCT FROM 0
 ),
+{shared_order_ids}
+,
 copies AS (
-  SELECT p.*, row_number() OVER (PARTITION BY p.order_id_raw, p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw) AS nth_of_charge
-  FROM carriers p
+  SELECT p.*, row_number() OVER (PARTITION BY p.order_id_raw, p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw) AS nth_of_charge,
+    CASE WHEN s.order_id IS NOT NULL THEN p.buyer END AS order_owner
+  FROM booked_rows p
+  LEFT JOIN shared_order_ids s ON s.order_id = p.order_id
 ),
 paid AS (
-  SELECT p.*, count(*) OVER (PARTITION BY p.order_id_raw) AS n, row_number() OVER w AS nth,
+  SELECT p.*, count(*) OVER (PARTITION BY p.order_id_raw, p.order_owner) AS n, row_number() OVER w AS nth,
     string_agg(coalesce(p.id, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids
   FROM copies p
   WHERE p.nth_of_charge = 1 OR p.provider_ref IS NULL
-  WINDOW w AS (PARTITION BY p.order_id_raw ORDER BY p.created_at, p.id_raw)
+  WINDOW w AS (PARTITION BY p.order_id_raw, p.order_owner ORDER BY p.created_at, p.id_raw)
 )
 SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.amount, p.currency,
   p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail

@@ -21,7 +21,8 @@ use databases::SlowDatabasePolicy;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::list_charges_for_look_up;
-use payments::live::{
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::live::{RuleCandidate, 
     FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
     LiveReconciliationSummary, ReconciliationFailure, ReconciliationFinding, ReconciliationRound,
     ReconciliationState, ReconciliationStep, RemainingReconciliationWork,
@@ -105,14 +106,21 @@ pub struct Reconciler {
     state: ReconciliationState,
     acknowledged: BTreeSet<FindingAcknowledgementKey>,
     published: watch::Sender<PublishedSummaries>,
+    /// The violations of the rules about money that each database offers, and those that were last taken.
+    candidates: watch::Sender<Vec<Vec<RuleCandidate>>>,
+    taken_candidates: Vec<Vec<RuleCandidate>>,
 }
 
 impl Reconciler {
     pub fn new(account: Arc<ProviderAccountContext>, cadence: ReconciliationRunMode) -> Self {
+        let databases = account.databases_using_account();
+        let no_candidates = vec![Vec::new(); databases.stores().count()];
         Self {
             cadence,
             round_time: RECONCILIATION_ROUND_TIME_LIMIT,
-            databases: account.databases_using_account(),
+            databases,
+            candidates: watch::Sender::new(no_candidates.clone()),
+            taken_candidates: no_candidates,
             state: account.copy_state_for_reconciliation(),
             scope: account.scope.clone(),
             account,
@@ -133,6 +141,7 @@ impl Reconciler {
             provider: self.scope.provider.clone(),
             published: self.published.subscribe(),
             database,
+            candidates: self.candidates.clone(),
         };
         (0..self.databases.stores().count())
             .map(subscribe)
@@ -159,6 +168,7 @@ impl Reconciler {
             .iter()
             .map(|store| store.subscribe_to_write_notifications())
             .collect();
+        let mut candidates = self.candidates.subscribe();
         select_all(
             stores
                 .iter()
@@ -166,16 +176,22 @@ impl Reconciler {
         )
         .await;
         loop {
+            candidates.mark_unchanged();
             self.reconcile_if_due_and_summarise(clock::now().0).await;
             if self.cadence != ReconciliationRunMode::Continuous {
-                return;
+                // This task holds a sender, so the channel is never closed.
+                let _ = candidates.changed().await;
+                continue;
             }
             let now = clock::now().0;
             let due = self.next_reconciliation_time(now).unwrap_or(now);
             let pause =
                 time::age(now, due).clamp(MIN_RECONCILIATION_PAUSE, MAX_RECONCILIATION_PAUSE);
             let changed = writes.iter_mut().map(|sent| Box::pin(sent.changed()));
-            clock::with_timeout(Duration::from_secs(pause.0), select_all(changed)).await;
+            tokio::select! {
+                _ = clock::with_timeout(Duration::from_secs(pause.0), select_all(changed)) => {}
+                _ = candidates.changed() => {}
+            }
         }
     }
 
@@ -201,7 +217,8 @@ impl Reconciler {
             .await;
         self.account.reuse_saved_calibration();
         self.state = self.account.copy_state_for_reconciliation();
-        let is_due = self.next_reconciliation_time(now).is_none();
+        let has_candidates = self.queue_rule_candidates(now).await;
+        let is_due = has_candidates || self.next_reconciliation_time(now).is_none();
         self.reconcile_or_recheck_mismatches(now, is_due).await;
         if self.databases.has_slow_database() {
             // Publish the findings of the fast databases first, and then wait for the slow one.
@@ -211,6 +228,29 @@ impl Reconciler {
             self.reconcile_or_recheck_mismatches(now, is_due).await;
         }
         self.publish_summaries(now, ReconciliationProgress::Finished)
+    }
+
+    /// Has the state queue the charges of newly offered candidates. Returns whether there is any to read.
+    async fn queue_rule_candidates(&mut self, now: Instant) -> bool {
+        let offered = self.candidates.borrow().clone();
+        let before = std::mem::replace(&mut self.taken_candidates, offered.clone());
+        let mut has_any = false;
+        let stores: Vec<Arc<PgStore>> = self.databases.stores().cloned().collect();
+        for (database, (candidates, store)) in offered.iter().zip(stores).enumerate() {
+            if before.get(database) == Some(candidates) {
+                continue;
+            }
+            let stub = |one: &RuleCandidate| {
+                ObservedCharge::with_id_only(one.charge.clone(), ChargeStatusClass::Unrecognised)
+            };
+            let charges: Vec<ObservedCharge> = candidates.iter().map(stub).collect();
+            // A candidate whose rows cannot be read remains a violation.
+            if let Ok((found, _)) = store.match_charges_to_rows(&charges).await {
+                let with_rows = (candidates.as_slice(), found.rows.as_slice());
+                has_any |= self.state.queue_rule_candidates(&self.scope, database, with_rows, now);
+            }
+        }
+        has_any
     }
 
     async fn reconcile_or_recheck_mismatches(&mut self, now: Instant, is_due: bool) {
@@ -395,6 +435,8 @@ impl Reconciler {
             summaries: summaries.clone(),
             waiting,
             warning: self.account.state_save_failure_warning(),
+            progress: (0..summaries.len()).map(|index| self.state.candidate_progress(index)).collect(),
+            answered: self.taken_candidates.clone(),
         });
         summaries
     }

@@ -151,6 +151,7 @@ impl Observer {
                 self.open_with_findings
                     .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
                     .await;
+                self.sources.live.offer_rule_candidates(&snapshot);
                 self.sources
                     .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::HoldsSoFar);
                 self.open_with_findings.remember_from_snapshot(&snapshot);
@@ -165,6 +166,7 @@ impl Observer {
             SnapshotDetailLevel::Reconciled => {
                 let mut snapshot = self.store.poll().await?;
                 self.sources.live.wait_for_first_results().await;
+                self.sources.live.wait_for_rule_candidates(&snapshot).await;
                 self.sources.live.add_results_to_snapshot(
                     &mut snapshot,
                     PartialReconciliationPolicy::IsNotKnown,
@@ -232,6 +234,9 @@ impl Observer {
             self.store.poll().await
         };
         *self.lock_progress() = Some((SnapshotStage::Reconciled, polled.clone()));
+        if let Ok(snapshot) = &polled {
+            self.sources.live.wait_for_rule_candidates(snapshot).await;
+        }
         polled
     }
 

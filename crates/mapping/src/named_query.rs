@@ -49,6 +49,8 @@ pub enum NamedQuery {
     FindPaid,
     /// Finds the payments that the given provider charges belong to.
     Booked,
+    /// Lists the older payments whose refund was booked in a time range.
+    BookedRefunds,
     /// Lists the paid payments in a time range.
     PaidRows,
     /// Reads the newest unfinished payments that store a provider's id.

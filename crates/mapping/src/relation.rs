@@ -53,6 +53,9 @@ const FAILED_REFUND_WORDS: &[&str] = &[
     "draft",
 ];
 
+/// The values that applications store in place of an order's id where there is no order.
+const NO_ORDER_PLACEHOLDERS: &[&str] = &["0", "-1", "00000000-0000-0000-0000-000000000000"];
+
 const NULL_TIMESTAMP_SQL: &str = "NULL::timestamptz";
 
 /// Returns the name of a relation's common table expression (CTE). No table has such a name, because the CTE would hide
@@ -138,6 +141,10 @@ impl<'s> MappedRelation<'s> {
         let (value, raw) = match kind {
             ColumnRoleKind::Id if required => (
                 self.id_text_sql(source),
+                Some(self.comparable_id_sql(source)),
+            ),
+            ColumnRoleKind::Id if role == "order_id" => (
+                self.order_id_text_sql(),
                 Some(self.comparable_id_sql(source)),
             ),
             ColumnRoleKind::Id => (
@@ -536,7 +543,7 @@ impl<'s> MappedRelation<'s> {
                 "key" => self.id_text_sql(self.column_role_source("key")),
                 "payment" if is_payment => self.id_text_sql(self.column_role_source("id")),
                 "payment" => self.optional_id_text_sql(self.column_role_source("payment_id")),
-                _ => self.optional_id_text_sql(self.column_role_source("order_id")),
+                _ => self.order_id_text_sql(),
             },
         };
         let parts: Vec<String> = split_template(template)
@@ -641,6 +648,16 @@ impl<'s> MappedRelation<'s> {
         } else {
             format!("nullif({}, '')", self.id_text_sql(source))
         }
+    }
+
+    /// Returns the SQL of the order's id as text. A placeholder for "no order" becomes NULL, because unrelated payments
+    /// share it.
+    fn order_id_text_sql(&self) -> String {
+        let source = self.column_role_source("order_id");
+        let placeholders = NO_ORDER_PLACEHOLDERS.iter().filter(|_| source.is_some());
+        placeholders.fold(self.optional_id_text_sql(source), |id, none| {
+            format!("nullif({id}, {})", quote_literal(none))
+        })
     }
 
     /// Returns the SQL of the scope as text. Several columns are joined into one scope, and records without a scope all

@@ -8,16 +8,18 @@
 mod asked_rows;
 mod capabilities;
 mod charge_evidence;
+mod comparison;
 mod coverage;
 mod filter;
 mod finding;
-mod judge;
 mod key;
 mod list_check;
 mod listed_periods;
 mod open_payments;
+mod purchases;
 mod round;
 mod rows;
+mod rule_candidates;
 mod state;
 mod summary;
 mod tracked;
@@ -43,9 +45,10 @@ pub use round::{
     ChargeListingPurpose, ChargePeriodToList, ListedCharge, ReconciliationRound, ReconciliationStep,
 };
 pub use rows::{
-    ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength,
+    BookedRefund, ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength,
     is_offline_payment_method,
 };
+pub use rule_candidates::{CandidateProgress, MoneyRule, RuleCandidate, report_decided_by_balance};
 pub use state::{
     LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
     ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,

@@ -14,10 +14,10 @@ use super::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
-    DatabaseRowMatches, FindingAcknowledgementKey, HarmlessOpenPaymentCriteria, PaymentMethodGroup,
+    BookedRefund, DatabaseRowMatches, FindingAcknowledgementKey, HarmlessOpenPaymentCriteria, PaymentMethodGroup,
     PaymentRow, PaymentRowSelection, ReconciliationState, ReconciliationStateKeyFormat,
 };
 use payments::query::TimeWindow;
@@ -28,6 +28,9 @@ use triage::case::PaymentsAllowedPerOrder;
 /// concluded from the statement's result.
 const MAX_RECONCILIATION_ROWS: usize = 20_000;
 
+/// The maximum number of booked refunds of older payments that one round compares.
+const MAX_BOOKED_REFUNDS: usize = 500;
+
 /// The ids of one charge, in the JSON form that the query `get_booked` takes as input to find the matching payment
 /// rows.
 #[derive(Serialize)]
@@ -36,7 +39,6 @@ struct ChargeIdsForRowMatching<'c> {
     refs: Vec<&'c ProviderRef>,
     payment: Option<&'c PaymentId>,
     order: Option<&'c OrderId>,
-    is_refunded: bool,
 }
 
 impl PgStore {
@@ -73,8 +75,6 @@ impl PgStore {
                     .collect(),
                 payment: charge.reference.as_ref(),
                 order: charge.order.as_ref(),
-                is_refunded: charge.class != ChargeStatusClass::Succeeded
-                    || charge.money.refunded > Some(0),
             });
         let wanted: Vec<ChargeIdsForRowMatching<'_>> = wanted.collect();
         let given = [
@@ -133,6 +133,24 @@ impl PgStore {
             .run_interactive_query(NamedQuery::OpenRows, &given)
             .await?
             .0)
+    }
+
+    /// Returns the newest payments from before `window` whose refund was booked within it. There are none if the
+    /// mapping cannot show a refund.
+    pub async fn refunds_booked_for_older_payments(
+        &self,
+        window: TimeWindow,
+    ) -> Result<Vec<BookedRefund>, StoreError> {
+        let given = [
+            SqlParameter::At(window.from),
+            SqlParameter::At(window.to),
+            SqlParameter::int(MAX_BOOKED_REFUNDS),
+        ];
+        match self.run_interactive_query(NamedQuery::BookedRefunds, &given).await {
+            Ok((refunds, _)) => Ok(refunds),
+            Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
     }
 
     pub async fn payments_to_look_up(

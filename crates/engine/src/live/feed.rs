@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use monitor::snapshot::Snapshot;
 use payments::ids::{ProviderName, RecordId};
 use payments::live::{
-    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    CandidateProgress, RuleCandidate, report_decided_by_balance, LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
     reconciliation_rule_reports,
 };
 
@@ -22,6 +22,10 @@ pub(super) struct PublishedSummaries {
     /// The indexes of the databases that are still being reconciled.
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
+    /// For each database, how far the candidates of the rules about money have been judged.
+    pub progress: Vec<CandidateProgress>,
+    /// The candidates that had been offered when these results were made.
+    pub answered: Vec<Vec<RuleCandidate>>,
 }
 
 /// Receives one provider's reconciliation results for one database.
@@ -30,6 +34,22 @@ pub struct ReconciliationSubscription {
     pub(super) provider: ProviderName,
     pub(super) published: watch::Receiver<PublishedSummaries>,
     pub(super) database: usize,
+    /// The candidates whose charges the provider should be asked for, by database.
+    pub(super) candidates: watch::Sender<Vec<Vec<RuleCandidate>>>,
+}
+
+impl ReconciliationSubscription {
+    /// Offers the violations that have not been asked about yet, and returns them if they are new.
+    fn offer_candidates(&self, snapshot: &Snapshot) -> Option<Vec<RuleCandidate>> {
+        let unasked = (self.published.borrow().progress.get(self.database))?
+            .unasked_candidates(&snapshot.rules);
+        let is_new = !unasked.is_empty()
+            && self.candidates.send_if_modified(|all| {
+                let own = all.get_mut(self.database);
+                own.is_some_and(|own| std::mem::replace(own, unasked.clone()) != unasked)
+            });
+        is_new.then_some(unasked)
+    }
 }
 
 /// The reconciliation results of all providers for one database.
@@ -90,6 +110,29 @@ impl ReconciliationFeed {
         }
     }
 
+    /// Has each provider read the charges of the snapshot's rule violations, in the background.
+    pub(crate) fn offer_rule_candidates(&self, snapshot: &Snapshot) {
+        for one in &self.subscriptions {
+            one.offer_candidates(snapshot);
+        }
+    }
+
+    /// Waits until each provider has been asked for the charges of the snapshot's rule violations.
+    pub(crate) async fn wait_for_rule_candidates(&self, snapshot: &Snapshot) {
+        for mut one in self.subscriptions.iter().cloned() {
+            while let Some(offered) = one.offer_candidates(snapshot)
+                && !one.candidates.is_closed()
+            {
+                let is_answered = |seen: &PublishedSummaries| {
+                    seen.answered.get(one.database) == Some(&offered)
+                        && !seen.waiting.contains(&one.database)
+                };
+                // If the task has ended, the violations stay as they are.
+                let _ = one.published.wait_for(is_answered).await;
+            }
+        }
+    }
+
     /// Waits until no finding of this database concerns one of these payments.
     pub(crate) async fn wait_until_no_finding_for(&self, records: &HashSet<RecordId>) {
         for mut one in self.subscriptions.iter().cloned() {
@@ -120,13 +163,24 @@ impl ReconciliationFeed {
     }
 
     /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as
-    /// violations of the built-in rules P1 to P6.
+    /// violations of the built-in rules P1 to P7. The violations of the rules about money are
+    /// replaced by what the balance makes of them.
     pub fn add_results_to_snapshot(
         &self,
         snapshot: &mut Snapshot,
         unfinished: PartialReconciliationPolicy,
     ) {
         snapshot.live = self.summaries();
+        let published: Vec<_> = (self.subscriptions.iter())
+            .map(|one| (one.database, one.published.borrow()))
+            .collect();
+        let progress: Vec<&CandidateProgress> = (published.iter())
+            .filter_map(|(database, published)| published.progress.get(*database))
+            .collect();
+        let decide =
+            |report| report_decided_by_balance(report, &progress, &snapshot.live, snapshot.db_now);
+        snapshot.rules = snapshot.rules.drain(..).map(decide).collect();
+        drop(published);
         let rules = reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
         snapshot.rules.extend(rules);
         let warning = |one: &ReconciliationSubscription| one.published.borrow().warning.clone();

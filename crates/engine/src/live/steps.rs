@@ -9,6 +9,7 @@ use tokio::sync::mpsc;
 
 use super::databases::{DatabasesSharingProvider, match_charges_and_check_clock};
 use crate::calibration::calibrate_provider;
+use payments::balance::REFUND_SENDING_GRACE;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
@@ -67,12 +68,13 @@ impl ReconciliationWorker<'_> {
             ReconciliationStep::ListChanges(window) => {
                 self.list_refunds_and_disputes(window, round).await?;
             }
-            ReconciliationStep::ReadOpenRows(TimeWindow { from, .. }) => {
+            ReconciliationStep::ReadOpenRows(window @ TimeWindow { from, .. }) => {
                 let open = |store: Arc<_>| async move {
                     PgStore::open_payments_with_provider_id(&store, from).await
                 };
                 let rows = self.databases.run_query_on_each(open).await;
                 round.queue_open_payment_fetches(rows.into_iter().flatten().flatten().collect());
+                self.read_booked_refunds(window, round).await;
             }
             ReconciliationStep::ReadUnpaidRows(selections) => {
                 self.read_unpaid_rows(selections, round).await;
@@ -249,6 +251,20 @@ impl ReconciliationWorker<'_> {
         }
         round.queue_changed_charges(window, changed.into_iter().collect(), refused);
         Ok(())
+    }
+
+    /// Reads the refunds of older payments that have had their time to reach the provider.
+    async fn read_booked_refunds(&mut self, window: TimeWindow, round: &mut ReconciliationRound<'_>) {
+        let due = TimeWindow {
+            to: REFUND_SENDING_GRACE.before(self.now),
+            ..window
+        };
+        let booked =
+            |store: Arc<_>| async move { PgStore::refunds_booked_for_older_payments(&store, due).await };
+        let all = self.databases.run_query_on_each(booked).await;
+        for (database, refunds) in all.into_iter().enumerate() {
+            round.queue_booked_refunds(database, refunds.unwrap_or_default());
+        }
     }
 
     async fn read_charge_by_id(

@@ -1,13 +1,10 @@
 //! Alarms for violated rules. They describe what happened, as in "2 orders were paid more than
 //! once".
 
-use std::collections::BTreeSet;
-
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
 use payments::live::is_live_reconciliation_rule;
-use payments::money::Totals;
-use payments::rule::{RuleReport, RuleState, RuleViolation, Severity};
+use payments::rule::{RuleReport, RuleState, Severity};
 
 /// The alarm texts of the built-in rules. Each row has the rule's id, the text for one violation, the
 /// text for several, and the words after the sum of money. Custom rules use their own description.
@@ -36,7 +33,8 @@ const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("P3", "paid payment has no charge of its amount", "paid payments have no charge of their amount", ""),
     ("P4", "refund or dispute differs from our database", "refunds or disputes differ from our database", ""),
     ("P5", "paid payment has an id that the provider does not know", "paid payments have ids that the provider does not know", ""),
-    ("P6", "hold on a placed order expires within a day", "holds on placed orders expire within a day", ""),
+    ("P6", "hold was left behind or expires within a day", "holds were left behind or expire within a day", ""),
+    ("P7", "order has several charges that may be one purchase", "orders have several charges that may be one purchase", ""),
 ];
 
 pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
@@ -52,11 +50,11 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                     Severity::Unclear => Level::NotKnown,
                     Severity::Caution => Level::Caution,
                 };
-                let (what, consequence) = describe_violations(report, &snapshot.rules);
+                let (what, consequence) = describe_violations(report);
                 let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
                 let (money, since) = (
-                    money_affected_by_violations(report, &snapshot.rules),
+                    report.total_violation_amount(),
                     Some(*since),
                 );
                 alarms.push(Alarm {
@@ -95,34 +93,8 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     alarms
 }
 
-/// Returns a rule's violations. For rule I1 (an order was paid more than once), it leaves out an order if the provider
-/// has no matching charge for one of its paid rows, because that may not be a double charge.
-fn violations_not_contradicted<'r>(
-    report: &'r RuleReport,
-    all: &[RuleReport],
-) -> Vec<&'r RuleViolation> {
-    let contested: BTreeSet<_> = all
-        .iter()
-        .filter(|other| report.rule.id == "I1" && matches!(other.rule.id.as_str(), "P3" | "P5"))
-        .flat_map(RuleReport::violations)
-        .filter_map(|breach| breach.order.as_ref())
-        .collect();
-    let stands = |breach: &&RuleViolation| {
-        breach
-            .order
-            .as_ref()
-            .is_none_or(|order| !contested.contains(order))
-    };
-    report.violations().iter().filter(stands).collect()
-}
-
-fn money_affected_by_violations(report: &RuleReport, all: &[RuleReport]) -> Totals {
-    let breaches = violations_not_contradicted(report, all).into_iter();
-    breaches.filter_map(|breach| breach.money.clone()).collect()
-}
-
 /// Returns a summary of a rule's violations, and a sentence about the money affected.
-pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, String) {
+pub fn describe_violations(report: &RuleReport) -> (String, String) {
     let count = report.violation_count_label();
     let Some((_, one, several, money)) = BUILT_IN_RULE_ALARM_TEXTS
         .iter()
@@ -139,7 +111,8 @@ pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, 
             format!("The rule: {}", report.rule.sentence),
         );
     };
-    if violations_not_contradicted(report, all).len() < report.violations().len() {
+    // Several paid rows without an amount are not confirmed as a double charge.
+    if report.rule.id == "I1" && report.violations().iter().any(|one| one.money.is_none()) {
         let orders = if count == "1" {
             "order has"
         } else {
@@ -147,14 +120,12 @@ pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, 
         };
         return (
             format!("{count} {orders} several paid payment rows"),
-            "The provider does not confirm a charge for every row. Refund only what triage names."
-                .to_owned(),
+            "Refund only what triage names.".to_owned(),
         );
     }
     let what = format!("{count} {}", if count == "1" { one } else { several });
     let total = report.total_violation_amount();
-    // The amount is a lower bound, because only one payment is listed for an order that was paid
-    // three times.
+    // Without a provider, only one payment is counted for an order that was paid three times.
     let consequence = if money.is_empty() || total.is_empty() {
         String::new()
     } else {

@@ -354,7 +354,7 @@ fn relate_charges(purchase: &Purchase, kept: &[Indexed<'_>]) -> Charged {
         .collect();
     let repeats_operation = operations.len() < kept.len() && !operations.contains(&None);
     match purchase.terms.payments_per_order {
-        PaymentsPerOrder::Several if operations.contains(&None) => {
+        PaymentsPerOrder::Several if operations.contains(&None) || apart >= MIN_SUBSCRIPTION_PERIOD => {
             Charged::Unclear(WHAT_EACH_WAS_FOR)
         }
         PaymentsPerOrder::Once | PaymentsPerOrder::Several => Charged::Twice,

@@ -79,7 +79,7 @@ impl FindingKind {
             | Self::OtherCharge => "P4",
             Self::UnknownId => "P5",
             Self::HoldExpiring | Self::HoldLeftBehind => "P6",
-            Self::SeveralCharges => "I1",
+            Self::SeveralCharges => "P7",
             Self::NoOrder => "I17",
         }
     }

@@ -8,7 +8,8 @@ use crate::time::format_timestamp;
 
 impl Ledger<'_> {
     pub(super) fn hold_discrepancies(&self) -> Vec<Discrepancy> {
-        let is_paid = self.has_paying_charge();
+        let is_paid = self.has_paying_charge()
+            || (self.purchase.rows.iter()).any(|row| row.state == PaymentRowState::Paid);
         let has_paid_row = self.has_paid_row();
         let judge = |one @ (_, entry): (usize, &Entry)| {
             let (charge, row) = (&entry.charge, self.row(entry.row));

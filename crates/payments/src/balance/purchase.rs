@@ -27,7 +27,7 @@ pub struct Purchase {
 pub enum OrderState {
     /// The order is paid, or nothing shows that it is not.
     #[default]
-    #[strum(disabled)]
+    #[strum(serialize = "served")]
     Served,
     #[strum(serialize = "unpaid")]
     Waiting,

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::capabilities::ChargeListProperties;
-use super::judge::{ChargeAttribution, MatchedPurchase};
+use super::purchases::{ChargeAttribution, MatchedPurchase};
 use super::list_check::charge_id_and_aliases;
 use super::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};
 use super::rows::RowMatchStrength;

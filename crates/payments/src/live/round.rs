@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::asked_rows::{PaymentRowSelection, PaymentRowToLookUp};
 use super::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use super::coverage::{self, CoveredTimeIntervals};
-use super::judge::{ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments};
+use super::purchases::{ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments};
 use super::list_check::{ListCompletenessCheck, ListedChargeIds, charge_id_and_aliases};
-use super::rows::{DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength};
+use super::rule_candidates::MoneyRule;
+use super::rows::{BookedRefund, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength};
 use super::state::{
     BUSY_SHOP_REQUEST_THRESHOLD, CachedChargeIdLookup, ChargeFilterValidity,
     FullReconciliationScan, LiveReconciliationPhase, LiveReconciliationSettings,
@@ -99,6 +100,7 @@ pub enum ReconciliationStep {
     /// The caller lists the refunds and disputes of a period, and passes the result to [`ReconciliationRound::queue_changed_charges`].
     ListChanges(TimeWindow),
     /// The caller reads the unfinished payment rows of a period, and passes them to [`ReconciliationRound::queue_open_payment_fetches`].
+    /// It passes the refunds that were booked in that period to [`ReconciliationRound::queue_booked_refunds`].
     ReadOpenRows(TimeWindow),
     /// The caller fetches one charge by its id, and passes the result to [`ReconciliationRound::process_fetched_charge`].
     Read(ChargeId),
@@ -464,7 +466,7 @@ impl<'r> ReconciliationRound<'r> {
             let row = (owned.purchase.database_index(), best.row.payment.clone());
             self.matched.insert(row, best.row.created_at);
         }
-        let is_settled = owned.only_paid_row_matches_charge(&charge)
+        let is_settled = owned.is_cleared_by(&charge, self.now)
             && !self.watched.contains(&owned.purchase)
             && !self.state.tracked.contains_key(charge.id());
         if is_settled && best.tie == RowMatchStrength::Stored {
@@ -595,7 +597,7 @@ impl<'r> ReconciliationRound<'r> {
             };
             if !self.matched.contains_key(&(database, row.payment))
                 && !self.cached_charge_state(&id).is_some_and(is_settled)
-                && !self.is_charge_tracked(&id)
+                && !self.state.is_tracked(&id)
             {
                 let account = row.account;
                 self.unmatched.insert(id.clone());
@@ -667,9 +669,22 @@ impl<'r> ReconciliationRound<'r> {
         (CHARGE_ID_LOOKUP_CACHE_TTL.after(resolved.at) > self.now).then_some(resolved.class)
     }
 
-    fn is_charge_tracked(&self, id: &ProviderRef) -> bool {
-        let tracked = &self.state.tracked;
-        tracked.contains_key(id) || tracked.values().any(|one| one.charge.aliases.contains(id))
+    /// Queues the charges of payments from before the compared period whose refund the shop has booked. If that refund
+    /// was never sent, no list of the provider's leads to them.
+    pub fn queue_booked_refunds(&mut self, database: usize, refunds: Vec<BookedRefund>) {
+        for BookedRefund { row, at } in refunds {
+            let is_ours = self.state.is_payment_method_of_provider(self.scope, &row.method);
+            let Some(id) = row.provider_ref.filter(|id| is_ours && !self.state.is_tracked(id)) else {
+                continue;
+            };
+            let is_refunded = self.cached_charge_state(&id) == Some(ChargeStatusClass::Reversed);
+            let progress = self.state.candidates.entry(database).or_default();
+            if !progress.was_asked_since(MoneyRule::RefundBooked, &row.payment, at) {
+                progress.note_asked(MoneyRule::RefundBooked, row.payment, self.now.max(at));
+                let account = row.account;
+                self.state.unread.extend((!is_refunded).then_some(ChargeId { id, account }));
+            }
+        }
     }
 
     /// Queues the charges that were refunded or disputed in `window` to be fetched.
@@ -714,7 +729,7 @@ impl<'r> ReconciliationRound<'r> {
                 Some(ChargeId { id, account })
             })
             .filter(|one| {
-                self.cached_charge_state(&one.id).is_none() && !self.is_charge_tracked(&one.id)
+                self.cached_charge_state(&one.id).is_none() && !self.state.is_tracked(&one.id)
             });
         let mut optional: Vec<ChargeId> = open
             .take(MAX_OPEN_PAYMENT_FETCHES_PER_ROUND.max(unlisted))
@@ -869,5 +884,8 @@ impl<'r> ReconciliationRound<'r> {
         let too_many = times.iter().rev().nth(MAX_FETCHED_ID_CACHE_SIZE).copied();
         let oldest = too_many.map_or(window.from, |at| at.max(window.from));
         state.resolved.retain(|_, one| one.at >= oldest);
+        for progress in state.candidates.values_mut() {
+            progress.forget_old_rows(self.now);
+        }
     }
 }

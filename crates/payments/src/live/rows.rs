@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::balance::{PaymentRowState, UncapturedOrderState};
+use crate::balance::{Books, OrderState, PaymentRowState, UncapturedOrderState};
 use crate::evidence::{ObservedCharge, OrderTimeSpan};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
 use crate::links::ChargeFieldLinks;
@@ -52,10 +52,18 @@ pub struct ChargeRowMatch {
     pub charge: usize,
     pub tie: RowMatchStrength,
     pub row: PaymentRow,
-    /// The total of the refunds that our database records for this payment row, in minor units. It is read only if the
-    /// charge was refunded.
-    pub recorded_refunds: i64,
+    pub changed_at: Option<Instant>,
+    pub books: Books,
+    /// The state of the order, if the row is paid.
+    pub order_state: OrderState,
     pub placement: UncapturedOrderState,
+}
+
+/// A payment for which the shop has booked a refund, and the time of its newest one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BookedRefund {
+    pub row: PaymentRow,
+    pub at: Instant,
 }
 
 /// The payment rows in one database that match a batch of charges.

@@ -16,10 +16,12 @@ use super::charge_evidence::ProviderChargeCache;
 use super::coverage::CoveredTimeIntervals;
 use super::filter::ChargeFilter;
 use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
-use super::judge::{ChargeComparer, ChargeComparisonOutcome, match_charges_to_orders_or_payments};
+use super::comparison::{ChargeComparer, ChargeComparisonOutcome};
+use super::purchases::match_charges_to_orders_or_payments;
+use super::rule_candidates::{CandidateProgress, RuleCandidate};
 use super::list_check::ListCompletenessCheck;
 use super::open_payments::{HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime};
-use super::rows::{DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method};
+use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method};
 use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
 use super::tracked::{ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, TrackedCharge};
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
@@ -202,6 +204,9 @@ pub struct ReconciliationState {
     pub(super) refused_lists: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "RowLookupHistory::is_empty")]
     pub(super) asked_rows: RowLookupHistory,
+    /// The progress with the candidates of the rules about money, by database.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) candidates: BTreeMap<usize, CandidateProgress>,
 }
 
 impl ReconciliationState {
@@ -535,10 +540,46 @@ impl ReconciliationState {
             }
             true
         });
+        for (rule, database, payment) in judgement.judged {
+            let progress = self.candidates.entry(database).or_default();
+            progress.note_judged(rule, payment, now);
+        }
         self.unread.extend(judgement.wanted);
         if self.phase == LiveReconciliationPhase::Current && !self.unread.is_empty() {
             self.phase = LiveReconciliationPhase::CatchingUp;
         }
+    }
+
+    pub fn candidate_progress(&self, database: usize) -> CandidateProgress {
+        self.candidates.get(&database).cloned().unwrap_or_default()
+    }
+
+    /// Has the next round read the charges of a rule's candidates. `rows` has the rows of their orders. Returns whether
+    /// there is any charge to read.
+    pub fn queue_rule_candidates(
+        &mut self,
+        scope: &LiveReconciliationSettings,
+        database: usize,
+        (candidates, rows): (&[RuleCandidate], &[ChargeRowMatch]),
+        now: Instant,
+    ) -> bool {
+        let before = self.unread.len();
+        for ChargeRowMatch { row, .. } in rows {
+            let is_ours = row.was_paid() && self.is_payment_method_of_provider(scope, &row.method);
+            let id = row.provider_ref.clone().filter(|id| is_ours && !self.is_tracked(id));
+            let account = row.account.clone();
+            self.unread.extend(id.map(|id| ChargeId { id, account }));
+        }
+        let progress = self.candidates.entry(database).or_default();
+        for candidate in candidates {
+            progress.note_asked(candidate.rule, candidate.payment.clone(), now);
+        }
+        self.unread.len() > before
+    }
+
+    pub(super) fn is_tracked(&self, id: &ProviderRef) -> bool {
+        let tracked = &self.tracked;
+        tracked.contains_key(id) || tracked.values().any(|one| one.charge.aliases.contains(id))
     }
 
     /// Returns all mismatches that reconciliation has found, acknowledged or not.

@@ -1,4 +1,4 @@
-//! The summary of a comparison for the console and `check`, and the rules P1 to P6 that report its
+//! The summary of a comparison for the console and `check`, and the rules P1 to P7 that report its
 //! findings.
 
 use std::collections::BTreeMap;
@@ -196,7 +196,7 @@ pub enum PartialReconciliationPolicy {
 }
 
 /// The id, severity, sentence and advice on what to do next of each live reconciliation rule.
-const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 6] = [
+const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 7] = [
     (
         "P1",
         Severity::Critical,
@@ -221,8 +221,8 @@ const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 6] = [
         "P4",
         Severity::Caution,
         "Our database shows the provider's refunds and disputes.",
-        "Record the refund or dispute in your application, or acknowledge the finding with \
-         :acknowledge.",
+        "Book the refund or dispute in your application, or acknowledge the finding with \
+         :acknowledge. Resume a payment that is refunded and still open.",
     ),
     (
         "P5",
@@ -234,8 +234,15 @@ const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 6] = [
     (
         "P6",
         Severity::Caution,
-        "No hold on a placed order expires within a day.",
-        "Capture the payment in your application before the hold expires, or cancel the order.",
+        "No hold is left behind, or about to expire on a placed order.",
+        "Capture or release the hold in your application.",
+    ),
+    (
+        "P7",
+        Severity::Unclear,
+        "Every order with several charges is explained.",
+        "Check the order's total with unstuck triage. Refund a charge that is too much, or \
+         acknowledge the finding.",
     ),
 ];
 

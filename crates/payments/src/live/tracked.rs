@@ -4,9 +4,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::finding::ReconciliationFinding;
-use crate::evidence::{ChargeAmounts, ChargeDetails, ChargeStatusClass, ObservedCharge};
+use crate::evidence::{ChargeDetails, ChargeStatusClass, ObservedCharge};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef};
-use crate::money::Money;
 use crate::time::{Instant, Seconds, age};
 
 /// The time that the service has to record a new charge. A younger charge may not have been recorded yet.
@@ -35,6 +34,13 @@ impl ChargeableOrderOrPayment {
     pub fn database_index(&self) -> usize {
         let (Self::Order(database, _) | Self::Payment(database, _)) = self;
         *database
+    }
+
+    pub fn order(&self) -> Option<&OrderId> {
+        match self {
+            Self::Order(_, order) => Some(order),
+            Self::Payment(..) => None,
+        }
     }
 }
 
@@ -77,9 +83,13 @@ pub(super) struct TrackedCharge {
 impl TrackedCharge {
     /// Creates a tracked charge. It keeps nothing about the payer, because the reconciliation state is written to disk.
     pub fn new(mut charge: ObservedCharge, account: Option<ProviderAccount>, now: Instant) -> Self {
-        charge.created_at = charge.details.paid_at.or(charge.created_at);
+        charge.created_at = charge.made_at();
+        let details = std::mem::take(&mut charge.details);
         charge.details = ChargeDetails {
-            hold_expires_at: charge.details.hold_expires_at,
+            hold_expires_at: details.hold_expires_at,
+            caveats: details.caveats,
+            refund_visibility: details.refund_visibility,
+            dashboard: details.dashboard,
             ..ChargeDetails::default()
         };
         Self {
@@ -98,22 +108,8 @@ impl TrackedCharge {
 
     pub fn for_unknown_id(asked: ChargeId, now: Instant) -> Self {
         let charge = ObservedCharge {
-            provider_ref: asked.id,
-            aliases: Vec::new(),
-            reference: None,
-            order: None,
-            provider_key: None,
-            class: ChargeStatusClass::Unrecognised,
-            raw: String::new(),
-            money: ChargeAmounts {
-                amount: 0,
-                captured: None,
-                refunded: None,
-                currency: String::new(),
-            },
             created_at: Some(now),
-            mode: None,
-            details: ChargeDetails::default(),
+            ..ObservedCharge::with_id_only(asked.id, ChargeStatusClass::Unrecognised)
         };
         Self {
             presence: ChargePresenceAtProvider::UnknownId,
@@ -168,52 +164,16 @@ impl TrackedCharge {
         self.read_at < now && pause.after(self.read_at) <= now
     }
 
-    /// Returns the amount that was captured, before refunds.
-    pub fn captured_amount(&self) -> Money {
-        let money = &self.charge.money;
-        let captured = money.captured.filter(|captured| *captured > 0);
-        Money::new(captured.unwrap_or(money.amount), &money.currency)
-    }
-
-    /// What was refunded or is being refunded, in minor units.
-    pub fn refunded_amount(&self) -> i64 {
-        let stated = self.charge.money.refunded.unwrap_or(0);
-        if stated == 0
-            && matches!(
-                self.charge.class,
-                ChargeStatusClass::Reversed | ChargeStatusClass::Refunding
-            )
-        {
-            self.captured_amount().minor
-        } else {
-            stated
-        }
-    }
-
     /// Whether part of the charged amount is neither refunded nor being refunded.
     pub fn has_unrefunded_amount(&self) -> bool {
-        matches!(
-            self.charge.class,
-            ChargeStatusClass::Succeeded
-                | ChargeStatusClass::Disputed
-                | ChargeStatusClass::Refunding
-        ) && self.refunded_amount() < self.captured_amount().minor
+        self.charge.holds_money() && !self.charge.is_being_refunded_in_full()
     }
 
-    /// Whether money may still be taken without any further step of the customer's.
     pub fn may_still_take_money(&self) -> bool {
-        matches!(
-            self.charge.class,
-            ChargeStatusClass::Pending
-                | ChargeStatusClass::Authorised
-                | ChargeStatusClass::Unrecognised
-        )
+        self.charge.may_still_take_money()
     }
 
     pub fn is_unpaid(&self) -> bool {
-        matches!(
-            self.charge.class,
-            ChargeStatusClass::Failed | ChargeStatusClass::Open
-        )
+        self.charge.is_unpaid()
     }
 }

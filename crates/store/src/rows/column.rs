@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::ResultRowReader;
 use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
-use payments::balance::{PaymentRowState, UncapturedOrderState};
+use payments::balance::{Books, OrderState, PaymentRowState, UncapturedOrderState};
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
@@ -132,6 +132,7 @@ checked! {
     ResumeRequestState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     PaymentRowState: String, "a payment state" = |word: &String| word.parse().ok();
     RowMatchStrength: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
+    OrderState: String, "the state of a paid payment's order" = |word: &String| word.parse().ok();
     UncapturedOrderState: String, "a state of an order" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
@@ -176,6 +177,14 @@ impl Column for Totals {
                 .map(|(currency, minor)| Money::new(minor, currency))
                 .collect(),
         ))
+    }
+}
+
+impl Column for Books {
+    const EXPECTED: &'static str = "jsonb";
+
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+        reader.read_json_column(column)
     }
 }
 

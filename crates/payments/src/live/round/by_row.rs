@@ -9,7 +9,7 @@ use crate::live::asked_rows::{
     PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
     RECHECK_INTERVALS_BY_PAID_ROW_AGE, RowLookupResponse,
 };
-use crate::live::judge::{ChargeAttribution, match_charges_to_orders_or_payments};
+use crate::live::purchases::{ChargeAttribution, match_charges_to_orders_or_payments};
 use crate::live::rows::{DatabaseRowMatches, PaymentRow, is_offline_payment_method};
 use crate::live::state::ReconciliationFailure;
 use crate::live::tracked::{ChargeId, TrackedCharge};
@@ -241,7 +241,7 @@ impl ReconciliationRound<'_> {
     /// Marks a charge id as fetched when, instead of fetching the charge itself, its payment rows were looked up at the
     /// provider. What was already known about the charge is kept.
     pub fn mark_charge_as_fetched(&mut self, asked: ChargeId) {
-        if !self.is_charge_tracked(&asked.id) {
+        if !self.state.is_tracked(&asked.id) {
             return self.process_fetched_charge(asked, None);
         }
         self.state.unread.remove(&asked);

@@ -176,7 +176,7 @@ impl<'s> AlreadyShownPayments<'s> {
         if let RuleState::Violated { breaches, .. } = &mut rest.state {
             breaches.retain(|one| !self.already_shows_violation(rule, one));
         }
-        let (what, consequence) = alarm::describe_violations(&rest, self.rules);
+        let (what, consequence) = alarm::describe_violations(&rest);
         (!rest.violations().is_empty()).then(|| Alarm {
             what,
             consequence,

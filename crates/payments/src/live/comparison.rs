@@ -1,0 +1,351 @@
+//! Has the balance judge the tracked charges. It turns discrepancies into findings, and decides which charges have to
+//! be watched further.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::capabilities::ListingCapabilities;
+use super::finding::ReconciliationFinding;
+use super::purchases::{
+    ChargeAttribution, build_purchase, in_our_ids, match_charges_to_orders_or_payments,
+};
+use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentRow, RowMatchStrength};
+use super::rule_candidates::MoneyRule;
+use super::tracked::{
+    ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge,
+};
+use crate::balance::{
+    Balance, Discrepancy, Entry, FindingKind, OpenEnd, OrderState, PaymentRowState, RowReading,
+};
+use crate::evidence::ChargeStatusClass;
+use crate::ids::{PaymentId, ProviderName, ProviderRef};
+use crate::time::Instant;
+
+/// The result of comparing a tracked charge with our rows.
+#[expect(
+    clippy::large_enum_variant,
+    reason = "most kept charges have a finding, so a box would save nothing"
+)]
+pub(super) enum ChargeComparisonOutcome {
+    /// The charge agrees with our payment rows, so live reconciliation stops tracking it.
+    Agrees,
+    /// Data that is needed to compare the charge with the payment rows is missing, so the previous result still
+    /// applies.
+    Unchanged,
+    Kept {
+        purchase: Option<ChargeableOrderOrPayment>,
+        finding: Option<ReconciliationFinding>,
+        may_pay: Vec<PaymentId>,
+        is_placed_hold: bool,
+    },
+}
+
+#[derive(Default)]
+pub(super) struct ChargeComparisonResults {
+    /// The result of comparing each charge with our payment rows, keyed by the charge's index.
+    pub outcomes: BTreeMap<usize, ChargeComparisonOutcome>,
+    /// The provider charge ids that are stored in our payment rows and whose charges must be fetched before an order
+    /// can be compared.
+    pub wanted: Vec<ChargeId>,
+    /// The paid rows about which the balance has answered the question of a rule, each with its database.
+    pub judged: Vec<(MoneyRule, usize, PaymentId)>,
+}
+
+pub(super) struct ChargeComparer<'j> {
+    pub provider: &'j ProviderName,
+    /// A function that returns true if a payment row's method belongs to the provider that is being reconciled.
+    pub is_ours: &'j dyn Fn(&str) -> bool,
+    pub now: Instant,
+    /// The start of the reconciliation window. An older charge without a row raises no new finding, because its row may
+    /// have been archived.
+    pub since: Instant,
+    /// The time since which this reconciliation round has listed every charge.
+    pub listed_since: Option<Instant>,
+    /// The number of provider ids that our payment rows store and that have not been fetched from the provider yet. Any
+    /// of them may be another id of a charge that seems to have no payment row.
+    pub unread_ids: usize,
+    pub capabilities: ListingCapabilities,
+}
+
+/// A charge of one purchase, and the row that matches it best.
+struct ChargeWithMatchingRows<'m> {
+    index: usize,
+    charge: &'m TrackedCharge,
+    best: &'m ChargeRowMatch,
+}
+
+impl ChargeComparer<'_> {
+    pub fn compare_charges_with_rows(
+        &self,
+        charges: &[&TrackedCharge],
+        databases: &[Option<DatabaseRowMatches>],
+    ) -> ChargeComparisonResults {
+        let mut judgement = ChargeComparisonResults::default();
+        let mut purchases: BTreeMap<
+            ChargeableOrderOrPayment,
+            (Vec<ChargeWithMatchingRows<'_>>, Vec<&ChargeRowMatch>),
+        > = BTreeMap::new();
+        let owners = match_charges_to_orders_or_payments(charges.len(), databases);
+        for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
+            let outcome = match owner {
+                ChargeAttribution::NotKnown => ChargeComparisonOutcome::Unchanged,
+                ChargeAttribution::SomePaidRow => ChargeComparisonOutcome::Agrees,
+                ChargeAttribution::Nobody if charge.is_filtered => ChargeComparisonOutcome::Agrees,
+                ChargeAttribution::Purchase(owned)
+                    if charge.is_filtered && owned.best.tie != RowMatchStrength::Stored =>
+                {
+                    ChargeComparisonOutcome::Agrees
+                }
+                ChargeAttribution::Nobody => self.evaluate_unattributed_charge(charge),
+                ChargeAttribution::Purchase(owned) => {
+                    let best = owned.best;
+                    let (members, rows) = purchases.entry(owned.purchase).or_default();
+                    rows.extend(owned.rows);
+                    members.push(ChargeWithMatchingRows {
+                        index,
+                        charge,
+                        best,
+                    });
+                    continue;
+                }
+            };
+            judgement.outcomes.insert(index, outcome);
+        }
+        let at_hand: BTreeSet<&ProviderRef> = charges
+            .iter()
+            .flat_map(|one| one.charge.aliases.iter().chain([one.id()]))
+            .collect();
+        for (purchase, (members, mut rows)) in purchases {
+            rows.sort_by_key(|hit| &hit.row.payment);
+            rows.dedup_by_key(|hit| &hit.row.payment);
+            self.compare_charges_of_purchase(&purchase, &members, &rows, &at_hand, &mut judgement);
+        }
+        judgement
+    }
+
+    /// Evaluates a charge that matches no order. Such a charge is never reported as a double
+    /// charge.
+    fn evaluate_unattributed_charge(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
+        let is_relevant = charge.presence == ChargePresenceAtProvider::Found
+            && (charge.has_unrefunded_amount() || charge.may_still_take_money())
+            && (charge.made_at() >= self.since || charge.finding.is_some());
+        if !is_relevant {
+            return ChargeComparisonOutcome::Agrees;
+        }
+        let waits = charge.is_within_grace_period(self.now)
+            || (self.unread_ids > 0 && charge.finding.is_none());
+        let finding = (charge.has_unrefunded_amount() && !waits).then(|| {
+            let detail = "no payment in our database has this charge's id, reference or order";
+            let what = Discrepancy {
+                kind: FindingKind::NotRecorded,
+                entry: None,
+                row: None,
+                money: charge.charge.captured(),
+                detail: detail.to_owned(),
+            };
+            self.finding(charge, None, &what)
+        });
+        ChargeComparisonOutcome::Kept {
+            purchase: None,
+            finding,
+            may_pay: Vec::new(),
+            is_placed_hold: false,
+        }
+    }
+
+    fn compare_charges_of_purchase(
+        &self,
+        purchase: &ChargeableOrderOrPayment,
+        members: &[ChargeWithMatchingRows<'_>],
+        rows: &[&ChargeRowMatch],
+        at_hand: &BTreeSet<&ProviderRef>,
+        judgement: &mut ChargeComparisonResults,
+    ) {
+        let wanted = self.charge_ids_to_fetch(members, rows, at_hand);
+        if !wanted.is_empty() {
+            judgement.wanted.extend(wanted);
+            let unchanged = (members.iter()).map(|one| (one.index, ChargeComparisonOutcome::Unchanged));
+            return judgement.outcomes.extend(unchanged);
+        }
+        let is_found = |one: &&ChargeWithMatchingRows<'_>| {
+            one.charge.presence == ChargePresenceAtProvider::Found
+        };
+        let (found, unknown): (Vec<_>, Vec<_>) = members.iter().partition(is_found);
+        let charges = found.iter().map(|one| in_our_ids(&one.charge.charge, purchase, one.best));
+        let reading = |hit: &ChargeRowMatch| self.reading_of(hit, members);
+        let balance = build_purchase(purchase, rows, charges.collect(), reading).judge(Some(self.now));
+
+        let database = purchase.database_index();
+        let entries = (0..found.len()).map(Some).chain(unknown.iter().map(|_| None));
+        let mut is_watched = balance.open_ends.iter().any(|end| {
+            matches!(end, OpenEnd::BookedRefund(_) | OpenEnd::OrderUpdate(_))
+        });
+        let mut kept = Vec::new();
+        for (one, at) in found.iter().chain(&unknown).zip(entries) {
+            let entry = at.and_then(|at| balance.entries.get(at));
+            let finding = self.discrepancy_to_report(one, at, &balance).map(|what| {
+                let hit = what.row.and_then(|index| rows.get(index)).unwrap_or(&one.best);
+                self.finding(one.charge, Some((database, &hit.row)), what)
+            });
+            let may_pay = entry.map_or_else(Vec::new, |entry| open_rows_it_may_pay(one.charge, entry, rows));
+            is_watched |= finding.is_some()
+                || !may_pay.is_empty()
+                || entry.is_some_and(|entry| self.must_keep_tracking_charge(one.charge, entry));
+            let outcome = ChargeComparisonOutcome::Kept {
+                purchase: Some(purchase.clone()),
+                finding,
+                may_pay,
+                is_placed_hold: at.is_some_and(|at| balance.open_ends.contains(&OpenEnd::PlacedHold(at))),
+            };
+            kept.push((one.index, outcome));
+        }
+        let agrees = |(index, outcome)| {
+            (index, if is_watched { outcome } else { ChargeComparisonOutcome::Agrees })
+        };
+        judgement.outcomes.extend(kept.into_iter().map(agrees));
+        let judged = answered_rules(&balance, rows).into_iter();
+        (judgement.judged).extend(judged.map(|(rule, payment)| (rule, database, payment)));
+    }
+
+    /// Returns the ids on paid rows whose charges must still be fetched to decide whether another charge is a
+    /// duplicate, or whether a rule's candidate stands.
+    fn charge_ids_to_fetch(
+        &self,
+        members: &[ChargeWithMatchingRows<'_>],
+        rows: &[&ChargeRowMatch],
+        at_hand: &BTreeSet<&ProviderRef>,
+    ) -> Vec<ChargeId> {
+        let paid_rows = rows.iter().filter(|hit| hit.row.state == PaymentRowState::Paid);
+        if !members.iter().any(|one| one.charge.has_unrefunded_amount()) && paid_rows.count() < 2 {
+            return Vec::new();
+        }
+        let unread = |hit: &&ChargeRowMatch| {
+            let id = hit.row.provider_ref.clone()?;
+            let is_wanted = hit.row.was_paid() && (self.is_ours)(&hit.row.method);
+            let account = hit.row.account.clone();
+            (is_wanted && !at_hand.contains(&id)).then_some(ChargeId { id, account })
+        };
+        rows.iter().filter_map(unread).collect()
+    }
+
+    fn reading_of(&self, hit: &ChargeRowMatch, members: &[ChargeWithMatchingRows<'_>]) -> RowReading {
+        let stored = members.iter().find(|one| {
+            one.best.tie == RowMatchStrength::Stored && one.best.row.payment == hit.row.payment
+        });
+        match stored.map(|one| one.charge.presence) {
+            Some(ChargePresenceAtProvider::Found) => RowReading::Read,
+            _ if !(self.is_ours)(&hit.row.method) => RowReading::Elsewhere,
+            None if hit.row.provider_ref.is_some() => RowReading::Unread,
+            None | Some(ChargePresenceAtProvider::UnknownId) => RowReading::Read,
+        }
+    }
+
+    /// Returns the most urgent discrepancy of a charge, unless it is too early to report it. `at` is the charge's
+    /// place in the balance, which an id that the provider does not know lacks.
+    fn discrepancy_to_report<'b>(
+        &self,
+        one: &ChargeWithMatchingRows<'_>,
+        at: Option<usize>,
+        balance: &'b Balance,
+    ) -> Option<&'b Discrepancy> {
+        let mut all = balance.discrepancies.iter();
+        let Some(entry) = at.and_then(|at| balance.entries.get(at)) else {
+            let payment = |what: &Discrepancy| balance.rows.get(what.row?)?.payment.as_ref();
+            return all.find(|what| {
+                what.kind == FindingKind::UnknownId && payment(what) == Some(&one.best.row.payment)
+            });
+        };
+        let charge = one.charge;
+        if entry.booked_by.is_none() && charge.is_within_grace_period(self.now) {
+            return None;
+        }
+        // A row without an id may have been paid by a charge from another period, which matched and is no longer
+        // tracked.
+        let paid_row = (entry.row.and_then(|index| balance.rows.get(index))).filter(|row| row.was_paid());
+        let is_listed = (charge.source == ChargeFetchMethod::List
+            || self.capabilities.lists_partial_charge_data())
+            && self.listed_since.is_some_and(|since| paid_row.is_some_and(|row| Some(since) <= row.created_at));
+        let is_only_candidate = paid_row.is_none_or(|row| row.provider_ref.is_some())
+            || charge.has_unrefunded_amount()
+            || charge.may_still_take_money()
+            || (entry.booked_by.is_some() && (charge.finding.is_some() || is_listed));
+        let own = all.filter(|what| what.entry == at && is_only_candidate);
+        own.min_by_key(|what| what.kind == FindingKind::SeveralCharges)
+    }
+
+    fn must_keep_tracking_charge(&self, charge: &TrackedCharge, entry: &Entry) -> bool {
+        let is_recorded = entry.booked_by.is_some();
+        // A row without an id may have been paid by a second charge that has not been listed yet.
+        let is_assumed = is_recorded && !entry.is_stored();
+        // Some providers without a list call an abandoned checkout pending for ever.
+        let is_given_up =
+            self.capabilities.list.is_none() && !is_recorded && charge.made_at() < self.since;
+        (charge.may_still_take_money() && !is_given_up)
+            || matches!(
+                charge.charge.class,
+                ChargeStatusClass::Refunding | ChargeStatusClass::Disputed
+            )
+            || (!charge.charge.is_unpaid() && charge.is_within_grace_period(self.now) && !is_recorded)
+            || (is_assumed && self.listed_since.is_none())
+    }
+
+    fn finding(
+        &self,
+        charge: &TrackedCharge,
+        row: Option<(usize, &PaymentRow)>,
+        what: &Discrepancy,
+    ) -> ReconciliationFinding {
+        ReconciliationFinding {
+            kind: what.kind,
+            provider: self.provider.clone(),
+            charge: charge.id().clone(),
+            dashboard: charge.charge.details.dashboard.clone(),
+            database: row.map(|(database, _)| database),
+            record: row.map(|(_, row)| row.id.clone()),
+            payment: row.map(|(_, row)| row.payment.clone()),
+            order: row
+                .and_then(|(_, row)| row.order.clone())
+                .or_else(|| charge.charge.order.clone()),
+            money: what.money.clone(),
+            at: match (charge.presence, row) {
+                (ChargePresenceAtProvider::UnknownId, Some((_, row))) => row.created_at,
+                _ => charge.made_at(),
+            },
+            detail: what.detail.clone(),
+        }
+    }
+}
+
+/// Returns the unfinished payments that a charge without a paid row may belong to.
+fn open_rows_it_may_pay(charge: &TrackedCharge, entry: &Entry, rows: &[&ChargeRowMatch]) -> Vec<PaymentId> {
+    let may_pay = entry.booked_by.is_none()
+        && (charge.has_unrefunded_amount() || charge.may_still_take_money());
+    let open = rows.iter().filter(|hit| may_pay && hit.row.state == PaymentRowState::Unfinished);
+    open.map(|hit| hit.row.payment.clone()).collect()
+}
+
+/// Returns the paid rows for which the balance takes the place of a rule. It does so only if it has seen the charge of
+/// every paid row, since the money may otherwise be at another provider.
+fn answered_rules(balance: &Balance, rows: &[&ChargeRowMatch]) -> Vec<(MoneyRule, PaymentId)> {
+    let paid = || {
+        let all = rows.iter().enumerate();
+        all.filter(|(_, hit)| {
+            hit.row.state == PaymentRowState::Paid
+                && hit.row.money.as_ref().is_none_or(|money| money.minor != 0)
+        })
+    };
+    let has_charge = |index: usize| balance.counted().any(|one| one.booked_by == Some(index));
+    let is_waiting = (balance.open_ends.iter()).any(|end| {
+        matches!(end, OpenEnd::OrderUpdate(_) | OpenEnd::Processing(_) | OpenEnd::PlacedHold(_))
+    });
+    if is_waiting || !paid().all(|(index, _)| has_charge(index)) {
+        return Vec::new();
+    }
+    let is_paid_twice = paid().count() > 1;
+    let answers = |(_, hit): (usize, &&ChargeRowMatch)| {
+        let twice = is_paid_twice.then_some(MoneyRule::PaidTwice);
+        let no_order = (hit.order_state != OrderState::Served).then_some(MoneyRule::NoOrder);
+        let payment = hit.row.payment.clone();
+        twice.into_iter().chain(no_order).map(move |rule| (rule, payment.clone()))
+    };
+    paid().flat_map(answers).collect()
+}

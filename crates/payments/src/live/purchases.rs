@@ -1,0 +1,180 @@
+//! Finds the purchase that each listed charge has to be judged with, and builds that purchase for the balance.
+
+use super::rows::{ChargeRowMatch, DatabaseRowMatches, RowMatchStrength};
+use super::tracked::{ChargeableOrderOrPayment, TrackedCharge};
+use crate::balance::{
+    Basis, Coverage, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Row, RowReading, State,
+    Terms,
+};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::time::Instant;
+
+/// Says which of our purchases, if any, a provider's charge belongs to, according to the ids on the charge.
+pub(super) enum ChargeAttribution<'m> {
+    Purchase(MatchedPurchase<'m>),
+    Nobody,
+    /// The charge's purchase is not known, because it may be in a database that cannot be read.
+    NotKnown,
+    /// The order id on the charge exists in several databases, and one of them has a paid payment row that stores no
+    /// provider id.
+    SomePaidRow,
+}
+
+pub(super) struct MatchedPurchase<'m> {
+    pub purchase: ChargeableOrderOrPayment,
+    /// The payment row that matches the charge most strongly.
+    pub best: &'m ChargeRowMatch,
+    /// All payment rows of the purchase to which the charge was matched.
+    pub rows: Vec<&'m ChargeRowMatch>,
+}
+
+/// Returns the purchase that each of `count` charges belongs to. `None` in `databases` stands for a database that
+/// cannot be read.
+pub(super) fn match_charges_to_orders_or_payments(
+    count: usize,
+    databases: &[Option<DatabaseRowMatches>],
+) -> Vec<ChargeAttribution<'_>> {
+    let mut hits: Vec<Vec<(usize, &ChargeRowMatch)>> = vec![Vec::new(); count];
+    for (database, matches) in databases.iter().enumerate() {
+        for hit in matches.iter().flat_map(|matches| &matches.rows) {
+            if let Some(of_charge) = hits.get_mut(hit.charge) {
+                of_charge.push((database, hit));
+            }
+        }
+    }
+    hits.iter()
+        .map(|hits| attribute_one_charge(hits, databases))
+        .collect()
+}
+
+fn attribute_one_charge<'m>(
+    hits: &[(usize, &'m ChargeRowMatch)],
+    databases: &[Option<DatabaseRowMatches>],
+) -> ChargeAttribution<'m> {
+    let could_record = |hit: &ChargeRowMatch| {
+        hit.row.was_paid()
+            && (hit.tie == RowMatchStrength::Stored || hit.row.provider_ref.is_none())
+    };
+    let best = hits.iter().max_by_key(|(_, hit)| {
+        let is_unfinished = hit.row.state == PaymentRowState::Unfinished;
+        (hit.tie, could_record(hit), is_unfinished)
+    });
+    let is_sure = best.is_some_and(|(_, hit)| hit.tie >= RowMatchStrength::PaymentAndOrder);
+    if !is_sure && databases.iter().any(Option::is_none) {
+        return ChargeAttribution::NotKnown;
+    }
+    let Some(&(database, best)) = best else {
+        return ChargeAttribution::Nobody;
+    };
+    let is_rival =
+        |(other, hit): &(usize, &ChargeRowMatch)| *other != database && hit.tie == best.tie;
+    if best.tie != RowMatchStrength::Stored && hits.iter().any(is_rival) {
+        return if could_record(best) {
+            ChargeAttribution::SomePaidRow
+        } else {
+            ChargeAttribution::Nobody
+        };
+    }
+    let matches = databases.get(database).and_then(Option::as_ref);
+    let order = best.row.order.as_ref();
+    let order = order.filter(|_| matches.is_some_and(|matches| matches.paid_once));
+    // Where an order is paid many times, its id does not tell which of its payments a charge is for.
+    if order.is_none() && best.tie <= RowMatchStrength::Order {
+        return if could_record(best) {
+            ChargeAttribution::SomePaidRow
+        } else {
+            ChargeAttribution::Nobody
+        };
+    }
+    let belongs = |hit: &ChargeRowMatch| match order {
+        Some(order) => hit.row.order.as_ref() == Some(order),
+        None => hit.row.payment == best.row.payment,
+    };
+    ChargeAttribution::Purchase(MatchedPurchase {
+        purchase: match order {
+            Some(order) => ChargeableOrderOrPayment::Order(database, order.clone()),
+            None => ChargeableOrderOrPayment::Payment(database, best.row.payment.clone()),
+        },
+        best,
+        rows: hits
+            .iter()
+            .filter(|(other, hit)| *other == database && belongs(hit))
+            .map(|(_, hit)| *hit)
+            .collect(),
+    })
+}
+
+impl MatchedPurchase<'_> {
+    /// Whether the charge alone clears its purchase, and no rule about money can take that purchase for a violation.
+    /// Such a charge need not be tracked.
+    pub fn is_cleared_by(&self, charge: &TrackedCharge, now: Instant) -> bool {
+        let reading = |hit: &ChargeRowMatch| {
+            if hit.row.payment == self.best.row.payment {
+                RowReading::Read
+            } else {
+                RowReading::Unread
+            }
+        };
+        let paid = self.rows.iter().filter(|hit| hit.row.state == PaymentRowState::Paid);
+        let judge = || {
+            let charges = vec![in_our_ids(&charge.charge, &self.purchase, self.best)];
+            build_purchase(&self.purchase, &self.rows, charges, reading).judge(Some(now))
+        };
+        charge.charge.class == ChargeStatusClass::Succeeded
+            && self.best.row.was_paid()
+            && paid.count() <= 1
+            && self.best.order_state == OrderState::Served
+            && matches!(judge().state, State::Clear(_))
+    }
+}
+
+/// Returns a charge with the ids by which the database has matched it, in place of the values that were sent.
+pub(super) fn in_our_ids(
+    charge: &ObservedCharge,
+    purchase: &ChargeableOrderOrPayment,
+    best: &ChargeRowMatch,
+) -> ObservedCharge {
+    let mut charge = charge.clone();
+    charge.order = purchase.order().cloned();
+    charge.reference = (best.tie >= RowMatchStrength::Payment).then(|| best.row.payment.clone());
+    if best.tie == RowMatchStrength::Stored {
+        charge.aliases.extend(best.row.provider_ref.clone());
+    }
+    charge
+}
+
+pub(super) fn build_purchase(
+    purchase: &ChargeableOrderOrPayment,
+    rows: &[&ChargeRowMatch],
+    charges: Vec<ObservedCharge>,
+    reading: impl Fn(&ChargeRowMatch) -> RowReading,
+) -> Purchase {
+    let row = |hit: &&ChargeRowMatch| Row {
+        payment: Some(hit.row.payment.clone()),
+        operation: Some(hit.row.id.clone()),
+        provider_ref: hit.row.provider_ref.clone(),
+        money: hit.row.money.clone(),
+        created_at: Some(hit.row.created_at),
+        changed_at: hit.changed_at,
+        books: hit.books.clone(),
+        placement: hit.placement,
+        reading: reading(hit),
+        ..Row::new(hit.row.state)
+    };
+    let mut order_states = rows.iter().map(|hit| hit.order_state);
+    Purchase {
+        order: purchase.order().cloned(),
+        order_state: (order_states.find(|state| *state != OrderState::Served)).unwrap_or_default(),
+        rows: rows.iter().map(row).collect(),
+        charges,
+        key_owners: Vec::new(),
+        terms: Terms::mapped(match purchase {
+            ChargeableOrderOrPayment::Order(..) => PaymentsPerOrder::Once,
+            ChargeableOrderOrPayment::Payment(..) => PaymentsPerOrder::Several,
+        }),
+        coverage: Coverage {
+            basis: Some(Basis::Comparison),
+            doubts: Vec::new(),
+        },
+    }
+}

@@ -1,0 +1,25 @@
+-- The payments from before a period for which the shop has booked a refund within that period, newest first.
+-- $1, $2 timestamptz: the period; $3 bigint: the row limit.
+-- roles: payments.succeeded, payments.provider_ref, refunds or payments.refunded
+WITH booked AS MATERIALIZED (
+  SELECT b.id, max(b.at) AS at
+  FROM (
+    SELECT NULL::text AS id, NULL::timestamptz AS at WHERE false
+-- if refunds
+    UNION ALL
+    SELECT r.payment_id, r.created_at FROM refunds r WHERE r.created_at_raw > {$1 as refunds.created_at} AND r.created_at <= $2::timestamptz AND r.is_booked
+-- end
+-- if payments.refunded, payments.updated_at
+    UNION ALL
+    SELECT p.id, p.changed_at FROM payments p WHERE p.is_refunded AND {$1 touched payments.changed_at}
+-- end
+  ) b
+  GROUP BY b.id
+)
+SELECT b.at,
+{compared_columns}
+FROM booked b
+JOIN payments p ON p.id_raw = {b.id as payments.id}
+WHERE p.created_at < $1::timestamptz AND p.status IN ('succeeded', 'refunded')
+ORDER BY b.at DESC
+LIMIT $3::bigint
