@@ -28,6 +28,11 @@ paid_rows AS MATERIALIZED (
 {order_states}
 ,
 -- end
+booked_rows AS MATERIALIZED (
+  SELECT p.id, p.order_id, p.status, p.amount, p.changed_at, p.buyer FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint
+),
+{books}
+,
 its_code AS MATERIALIZED (
 -- if orders.code
   SELECT min(o.code) AS code FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id}
@@ -249,6 +254,7 @@ seen AS (
       'order_state', (SELECT min(s.order_state) FROM order_states s WHERE s.id = p.id),
       'order_status', (SELECT nullif(min(s.order_status), '') FROM order_states s WHERE s.id = p.id),
 -- end
+      'books', (SELECT k.facts FROM books k WHERE k.id = p.id LIMIT 1),
       'holds_order', (p.status NOT IN ('succeeded', 'failed', 'refunded') AND (SELECT n.many FROM not_placed n) = 0 AND
       {says_hold}
       ) IS TRUE,

@@ -22,10 +22,10 @@ use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::list_charges_for_look_up;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
-use payments::live::{RuleCandidate, 
+use payments::live::{
     FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
     LiveReconciliationSummary, ReconciliationFailure, ReconciliationFinding, ReconciliationRound,
-    ReconciliationState, ReconciliationStep, RemainingReconciliationWork,
+    ReconciliationState, ReconciliationStep, RemainingReconciliationWork, RuleCandidate,
 };
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
@@ -247,7 +247,9 @@ impl Reconciler {
             // A candidate whose rows cannot be read remains a violation.
             if let Ok((found, _)) = store.match_charges_to_rows(&charges).await {
                 let with_rows = (candidates.as_slice(), found.rows.as_slice());
-                has_any |= self.state.queue_rule_candidates(&self.scope, database, with_rows, now);
+                has_any |= self
+                    .state
+                    .queue_rule_candidates(&self.scope, database, with_rows, now);
             }
         }
         has_any
@@ -435,7 +437,9 @@ impl Reconciler {
             summaries: summaries.clone(),
             waiting,
             warning: self.account.state_save_failure_warning(),
-            progress: (0..summaries.len()).map(|index| self.state.candidate_progress(index)).collect(),
+            progress: (0..summaries.len())
+                .map(|index| self.state.candidate_progress(index))
+                .collect(),
             answered: self.taken_candidates.clone(),
         });
         summaries

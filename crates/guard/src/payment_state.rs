@@ -80,7 +80,7 @@ impl PaymentState {
             entry.role == Role::Pays && entry.charge.status() == ChargeStatusClass::Succeeded
         };
         let has_end = |is_it: fn(&OpenEnd) -> bool| balance.open_ends.iter().any(is_it);
-        let has_doubt = (balance.doubts.iter()).any(|doubt| doubt.kind < DoubtKind::HiddenRefund);
+        let has_doubt = (balance.doubts.iter()).any(|doubt| doubt.kind < DoubtKind::UnsafeToRefund);
         match balance.state {
             _ if balance.has_doubt(DoubtKind::Contradiction) => Self::NotKnown,
             _ if balance.has(FindingKind::ChargedTwice) => Self::ChargedTwice,

@@ -58,10 +58,12 @@ pub enum Role {
     Extra,
     /// A small charge that tested the card.
     Verification,
+    /// No id ties the charge to anybody, and nothing rules out that it paid this purchase.
+    Possible,
 }
 
 /// The result of judging a purchase. Indexes refer to `rows` and `entries`, which keep the order of the input.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Balance {
     pub state: State,
     pub charged: Charged,
@@ -77,6 +79,8 @@ pub struct Balance {
     pub discrepancies: Vec<Discrepancy>,
     /// What may still change without anybody's help.
     pub open_ends: Vec<OpenEnd>,
+    /// What rules out a further charge, unless a doubt says otherwise.
+    pub basis: Option<Basis>,
     /// The doubts that were passed in, and those that the rows and charges raise.
     pub doubts: Vec<Doubt>,
     /// The reason why a person has to decide which charge to refund.
@@ -88,9 +92,12 @@ impl Purchase {
     pub fn judge(self, now: Option<Instant>) -> Balance {
         let mut entries = pairing::pair_charges_with_rows(&self);
         let count = count::count_charges(&self, &entries);
-        for (index, role) in &count.roles {
-            if let Some(entry) = entries.get_mut(*index) {
-                entry.role = *role;
+        let possible = pairing::possible_charges(&self, &entries).into_iter();
+        for (index, role) in
+            (count.roles.iter().copied()).chain(possible.map(|at| (at, Role::Possible)))
+        {
+            if let Some(entry) = entries.get_mut(index) {
+                entry.role = role;
             }
         }
         let ledger = Ledger {
@@ -114,6 +121,7 @@ impl Purchase {
             kept,
             discrepancies,
             open_ends,
+            basis: self.coverage.basis,
             doubts,
             refund_obstacle,
         }

@@ -45,8 +45,8 @@ pub use round::{
     ChargeListingPurpose, ChargePeriodToList, ListedCharge, ReconciliationRound, ReconciliationStep,
 };
 pub use rows::{
-    BookedRefund, ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength,
-    is_offline_payment_method,
+    BookedRefund, ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow,
+    RowMatchStrength, is_offline_payment_method,
 };
 pub use rule_candidates::{CandidateProgress, MoneyRule, RuleCandidate, report_decided_by_balance};
 pub use state::{

@@ -17,8 +17,9 @@ use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
-    BookedRefund, DatabaseRowMatches, FindingAcknowledgementKey, HarmlessOpenPaymentCriteria, PaymentMethodGroup,
-    PaymentRow, PaymentRowSelection, ReconciliationState, ReconciliationStateKeyFormat,
+    BookedRefund, DatabaseRowMatches, FindingAcknowledgementKey, HarmlessOpenPaymentCriteria,
+    PaymentMethodGroup, PaymentRow, PaymentRowSelection, ReconciliationState,
+    ReconciliationStateKeyFormat,
 };
 use payments::query::TimeWindow;
 use payments::time::Instant;
@@ -146,7 +147,10 @@ impl PgStore {
             SqlParameter::At(window.to),
             SqlParameter::int(MAX_BOOKED_REFUNDS),
         ];
-        match self.run_interactive_query(NamedQuery::BookedRefunds, &given).await {
+        match self
+            .run_interactive_query(NamedQuery::BookedRefunds, &given)
+            .await
+        {
             Ok((refunds, _)) => Ok(refunds),
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             Err(error) => Err(error),

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::next::SupportNextStep;
 use crate::verdict::DoubleChargeVerdict;
 use crate::zone::ShopTimeZone;
+use payments::balance::{Books, UnpaidAttemptState};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeStatusClass, DisputeState, Refund, RefundVisibility};
 use payments::ids::{
@@ -227,6 +228,10 @@ pub struct PaymentRow {
     /// reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<ProviderNotQueryableReason>,
+    /// The refunds that the shop has booked for the payment, and those that it can book. Bundles of earlier releases
+    /// lack this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub books: Option<Books>,
 }
 
 /// What became of an order that is not in the state `paid` although its payment has succeeded. The
@@ -248,14 +253,6 @@ pub enum OrderStateAfterSuccessfulPayment {
     /// The order has a status that comes only after payment, such as `shipped`, and the table mapping does not list
     /// that status.
     LaterStatus,
-}
-
-impl OrderStateAfterSuccessfulPayment {
-    /// Whether the order is missing, cancelled or unpaid, so that the customer is known to have no paid order despite
-    /// the payment.
-    pub fn is_missing_cancelled_or_unpaid(self) -> bool {
-        matches!(self, Self::Missing | Self::Cancelled | Self::Unpaid)
-    }
 }
 
 /// The reason why a payment cannot be looked up at any configured provider.
@@ -312,6 +309,9 @@ pub struct Charge {
     pub currency: Option<String>,
     /// The time at which the charge was created, by the provider's clock.
     pub created_at: Option<Instant>,
+    /// The time of payment, where that can be later than the creation of the charge.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub paid_at: Option<Instant>,
     /// The reason why the charge may not be ours, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "doubt")]
@@ -453,15 +453,6 @@ pub struct RecommendedRecoveryStep {
     /// How completely the order's charges were searched for by the latest provider look-up that got a response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_search: Option<payments::evidence::OrderChargeSearchCoverage>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum UnpaidAttemptState {
-    /// The payment attempt has ended: it was cancelled, expired or declined, or it never reached the provider.
-    Over,
-    /// The attempt can still be paid, because the provider is waiting for the customer.
-    Payable,
 }
 
 /// Implements the record id accessors for row types that have an optional scope and key.

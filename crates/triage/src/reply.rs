@@ -9,7 +9,7 @@ use crate::verdict::{
 };
 use payments::evidence::{ChargeStatusClass, OrderChargeSearchCoverage};
 use payments::ids::ProviderRef;
-use payments::money::Money;
+use payments::money::{Money, Totals};
 use payments::time::{Instant, format_time_of_day};
 
 mod language;
@@ -35,9 +35,14 @@ pub fn customer_reply_text(
         message,
         CustomerReplyKind::Checking | CustomerReplyKind::TwoOrders | CustomerReplyKind::Refunding
     );
+    let amount = if message == CustomerReplyKind::AllBack {
+        refunded_amount(triage)
+    } else {
+        amount_for_reply(case, triage)
+    };
     language.render_reply(
         message,
-        amount_for_reply(case, triage).filter(|paid| names_money && has_known_minor_units(paid)),
+        amount.filter(|paid| names_money && has_known_minor_units(paid)),
         first
             .filter(|_| names_money)
             .and_then(|at| language.format_date(at, case.zone.as_ref())),
@@ -151,6 +156,15 @@ fn has_any_charge_taken_money(case: &SupportCase) -> bool {
         .iter()
         .flatten()
         .any(|line| line.kind.as_deref() == Some("charge"))
+}
+
+/// Returns what the provider has refunded for the orders of the verdict, if that is one sum.
+fn refunded_amount(triage: &SupportCaseVerdict) -> Option<Money> {
+    let refunded: Totals = (triage.orders.iter())
+        .flat_map(|one| one.refunded.iter())
+        .collect();
+    let mut sums = refunded.iter();
+    sums.next().filter(|_| sums.next().is_none())
 }
 
 /// The refunded part of a charge, according to the provider or a settlement report.

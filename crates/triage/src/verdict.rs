@@ -1,5 +1,5 @@
-//! Decides whether a customer was charged twice, and why. The verdict is a pure function of the
-//! evidence.
+//! Answers whether a customer was charged twice, and why. The balance judges each purchase of the case, and this module
+//! words the result and finds its cause.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,6 @@ use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
 mod asked;
-mod calibration;
 mod case_facts;
 mod cause;
 mod caveats;
@@ -16,8 +15,11 @@ mod charge_state;
 mod combine;
 mod conclude;
 mod contradictions;
+mod doubts;
 mod events;
+mod exits;
 mod findings;
+mod instalments;
 mod labels;
 mod leak;
 mod merge_rows;
@@ -31,9 +33,10 @@ mod order;
 mod other_method;
 mod place;
 mod proof;
+mod purchase;
+mod remark;
 mod report;
 mod report_evidence;
-mod same_purchase;
 mod to_refund;
 mod unattributed;
 
@@ -131,6 +134,9 @@ pub struct OrderVerdict {
     pub charges: Vec<ProviderRef>,
     /// The net amount, per currency, of the order's charges that were captured and are not refunded.
     pub taken: Totals,
+    /// The amount of the order's charges that the provider lists as refunded in full. Only the reply uses it.
+    #[serde(skip)]
+    pub refunded: Totals,
     pub next: SupportNextStep,
     /// The charges to refund. Empty unless a refund is the next step and the charges are known.
     #[serde(default)]

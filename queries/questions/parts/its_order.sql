@@ -13,7 +13,9 @@ me AS MATERIALIZED (
 ),
 of_order AS (
   SELECT p.id, p.order_id, p.scope, p.key, p.has_record, p.customer_id, p.status, p.status_word, p.amount, p.currency, p.provider,
-    p.provider_ref, p.failure_reason, p.created_at, p.changed_at
+    p.provider_ref, p.failure_reason, p.created_at, p.changed_at,
+  {buyer}
+    AS buyer
   FROM payments p
   WHERE {payments p is $1, $2} OR p.order_id_raw = {(SELECT me.order_id FROM me) as payments.order_id}
 ),

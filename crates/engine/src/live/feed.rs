@@ -9,8 +9,9 @@ use tokio::sync::watch;
 use monitor::snapshot::Snapshot;
 use payments::ids::{ProviderName, RecordId};
 use payments::live::{
-    CandidateProgress, RuleCandidate, report_decided_by_balance, LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
-    reconciliation_rule_reports,
+    CandidateProgress, LiveReconciliationStatus, LiveReconciliationSummary,
+    PartialReconciliationPolicy, RuleCandidate, reconciliation_rule_reports,
+    report_decided_by_balance,
 };
 
 /// The latest reconciliation results for all databases. They are replaced together, so that a

@@ -254,13 +254,18 @@ impl ReconciliationWorker<'_> {
     }
 
     /// Reads the refunds of older payments that have had their time to reach the provider.
-    async fn read_booked_refunds(&mut self, window: TimeWindow, round: &mut ReconciliationRound<'_>) {
+    async fn read_booked_refunds(
+        &mut self,
+        window: TimeWindow,
+        round: &mut ReconciliationRound<'_>,
+    ) {
         let due = TimeWindow {
             to: REFUND_SENDING_GRACE.before(self.now),
             ..window
         };
-        let booked =
-            |store: Arc<_>| async move { PgStore::refunds_booked_for_older_payments(&store, due).await };
+        let booked = |store: Arc<_>| async move {
+            PgStore::refunds_booked_for_older_payments(&store, due).await
+        };
         let all = self.databases.run_query_on_each(booked).await;
         for (database, refunds) in all.into_iter().enumerate() {
             round.queue_booked_refunds(database, refunds.unwrap_or_default());

@@ -15,8 +15,9 @@ use crate::money::Money;
 use crate::time::{Seconds, age};
 
 /// How often the customer has paid for a purchase. Refunded charges and card verifications do not count.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Charged {
+    #[default]
     Never,
     Once,
     /// Several charges together do not exceed this price.
@@ -267,7 +268,7 @@ impl Count {
         let is_doubtful = |doubt: &Doubt| {
             matches!(
                 doubt.kind,
-                DoubtKind::Foreign | DoubtKind::Contradiction | DoubtKind::HiddenRefund
+                DoubtKind::Foreign | DoubtKind::Contradiction | DoubtKind::UnsafeToRefund
             )
         };
         let obstacles = [
@@ -354,7 +355,9 @@ fn relate_charges(purchase: &Purchase, kept: &[Indexed<'_>]) -> Charged {
         .collect();
     let repeats_operation = operations.len() < kept.len() && !operations.contains(&None);
     match purchase.terms.payments_per_order {
-        PaymentsPerOrder::Several if operations.contains(&None) || apart >= MIN_SUBSCRIPTION_PERIOD => {
+        PaymentsPerOrder::Several
+            if operations.contains(&None) || apart >= MIN_SUBSCRIPTION_PERIOD =>
+        {
             Charged::Unclear(WHAT_EACH_WAS_FOR)
         }
         PaymentsPerOrder::Once | PaymentsPerOrder::Several => Charged::Twice,

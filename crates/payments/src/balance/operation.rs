@@ -167,7 +167,7 @@ impl Coverage {
             .any(|charge| charge.holds_money() && !charge.details.refund_visibility.is_shown())
         {
             let why = "The provider does not show refunds.";
-            doubts.push(Doubt::new(DoubtKind::HiddenRefund, why));
+            doubts.push(Doubt::new(DoubtKind::UnsafeToRefund, why));
         }
         // A search shows all money that moved, but not the checkouts that can still be paid.
         let is_enough = !may_have_missed || look_up.has_charge_that_moved_money();

@@ -119,6 +119,32 @@ fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
     }
 }
 
+/// Returns the unattributed charges that may have paid the purchase: they took money or still may, and neither their
+/// amount nor their payer rules them out.
+pub(super) fn possible_charges(purchase: &Purchase, entries: &[Entry]) -> Vec<usize> {
+    let own = || {
+        entries
+            .iter()
+            .filter(|one| one.is_counted())
+            .map(|one| &one.charge)
+    };
+    let is_possible = |charge: &ObservedCharge| {
+        let of_rows = purchase.rows.iter().filter_map(|row| row.money.clone());
+        let mut prices = of_rows
+            .chain(own().filter_map(ObservedCharge::requested))
+            .peekable();
+        let has_price = (charge.requested())
+            .is_none_or(|amount| prices.peek().is_none() || prices.any(|price| price == amount));
+        let has_payer =
+            own().next().is_none() || own().any(|own| own.may_have_same_payer_as(charge));
+        !charge.is_unpaid() && has_price && has_payer
+    };
+    let all = entries.iter().enumerate();
+    all.filter(|(_, one)| one.owner == Owner::Unattributed && is_possible(&one.charge))
+        .map(|(index, _)| index)
+        .collect()
+}
+
 impl Entry {
     /// Whether the charge's row stores its id.
     pub fn is_stored(&self) -> bool {

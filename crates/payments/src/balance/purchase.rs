@@ -283,6 +283,6 @@ pub enum DoubtKind {
     Blind,
     /// There may be another charge, which a further look-up would show.
     Unsearched,
-    /// A charge may have been refunded without the evidence showing it.
-    HiddenRefund,
+    /// A charge may have been refunded, or be somebody else's, without the evidence showing it.
+    UnsafeToRefund,
 }

@@ -1,14 +1,12 @@
 //! The one state of a purchase, and its exit.
 
-use super::{
-    Basis, Discrepancy, Doubt, DoubtKind, Entry, Ledger, OpenEnd, Owner, RecordState, RowReading,
-};
-use crate::money::Money;
+use super::{Basis, Discrepancy, Doubt, DoubtKind, Ledger, OpenEnd, RecordState, Role, RowReading};
 
 /// The state of a purchase. The first that applies wins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum State {
     /// The sources contradict each other, or what would decide could not be read.
+    #[default]
     NotKnown,
     Disputed,
     /// A row is paid or authorised, and its charge has no money.
@@ -131,7 +129,7 @@ impl Ledger<'_> {
     /// Returns the doubts that were passed in, and one if a charge that no id ties to anybody may be this purchase's.
     pub(super) fn doubts(&self) -> Vec<Doubt> {
         let possible = (self.entries.iter())
-            .filter(|entry| entry.owner == Owner::Unattributed && self.may_be_ours(entry))
+            .filter(|entry| entry.role == Role::Possible)
             .count();
         let subject = match possible {
             1 => "One charge at the provider".to_owned(),
@@ -147,24 +145,5 @@ impl Ledger<'_> {
         });
         let given = self.purchase.coverage.doubts.iter().cloned();
         given.chain(unattributed).collect()
-    }
-
-    /// Whether nothing rules out that an unattributed charge paid for this purchase.
-    fn may_be_ours(&self, entry: &Entry) -> bool {
-        let charge = &entry.charge;
-        let own = || self.counted().map(|(_, own)| &own.charge);
-        let rows = self
-            .purchase
-            .rows
-            .iter()
-            .filter_map(|row| row.money.clone());
-        let prices: Vec<Money> = rows
-            .chain(own().filter_map(|own| own.requested()))
-            .collect();
-        let has_price =
-            (charge.requested()).is_none_or(|one| prices.is_empty() || prices.contains(&one));
-        let has_payer =
-            own().next().is_none() || own().any(|own| own.may_have_same_payer_as(charge));
-        !charge.is_unpaid() && has_price && has_payer
     }
 }

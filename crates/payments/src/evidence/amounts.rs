@@ -32,17 +32,17 @@ impl ObservedCharge {
     /// reversed, and a partly captured one authorised.
     pub fn status(&self) -> ChargeStatusClass {
         use ChargeStatusClass::{Authorised, Reversed, Succeeded};
-        let Some(captured) = self.captured() else {
+        let Some(captured) = self.captured_minor() else {
             return self.class;
         };
         let refunded = self.refunded_minor();
-        let has_rest = captured.minor > refunded;
+        let has_rest = captured > refunded;
         match self.class {
-            Succeeded if captured.minor == 0 && self.money.amount != 0 => Authorised,
+            Succeeded if captured == 0 && self.money.amount != 0 => Authorised,
             Succeeded if refunded > 0 && !has_rest => Reversed,
             Reversed if refunded > 0 && has_rest => Succeeded,
-            Authorised if captured.minor > 0 && has_rest => Succeeded,
-            Authorised if captured.minor > 0 => Reversed,
+            Authorised if captured > 0 && has_rest => Succeeded,
+            Authorised if captured > 0 => Reversed,
             class @ (Succeeded
             | Reversed
             | Authorised
@@ -63,12 +63,19 @@ impl ObservedCharge {
 
     /// Returns the amount that was captured, before refunds.
     pub fn captured(&self) -> Option<Money> {
+        self.in_own_currency(self.captured_minor()?)
+    }
+
+    /// Returns the captured amount in minor units. A bundle may give an amount without its currency.
+    pub fn captured_minor(&self) -> Option<i64> {
+        let money = &self.money;
+        let is_known = !money.currency.is_empty() || money.amount != 0;
         let assumed = if self.class.has_ever_moved_money() {
-            self.money.amount
+            money.amount
         } else {
             0
         };
-        self.in_own_currency(self.money.captured.unwrap_or(assumed))
+        money.captured.or(is_known.then_some(assumed))
     }
 
     /// Returns the captured amount or, if nothing was captured, the amount that was asked for.

@@ -238,54 +238,94 @@ fn is_change_explained_by_lookup(hit: &ObservedCharge, says: ChargeChangeKind) -
     }
 }
 
+/// What a reported change does to the status of a charge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChangeEffect {
+    None,
+    Becomes(ChargeStatusClass),
+    /// The look-up should have shown the change, and does not. The status is the safer of the two.
+    Contradicts(ChargeStatusClass),
+}
+
+/// Whether a change was reported before a charge was read, so that the reading has to show it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChangeTiming {
+    BeforeReading,
+    AfterReading,
+}
+
+impl ChargeChangeKind {
+    /// Returns the effect on a charge that was read as `read`, and whose status has since become `status`.
+    pub fn effect_on(
+        self,
+        read: &ObservedCharge,
+        status: ChargeStatusClass,
+        timing: ChangeTiming,
+    ) -> ChangeEffect {
+        use ChargeStatusClass::{
+            Authorised, ChargedBack, Disputed, Failed, Open, Pending, Refunding, Succeeded,
+            Unrecognised,
+        };
+        let is_newer = timing == ChangeTiming::AfterReading;
+        if !is_newer && is_change_explained_by_lookup(read, self) {
+            return ChangeEffect::None;
+        }
+        // The provider's refunded amount includes completed refunds, but may omit one that was only requested.
+        let shows_no_refund = read.refunded_minor() == 0;
+        match (self, status) {
+            (Self::Taken, Authorised | Open | Pending | Unrecognised) if is_newer => {
+                ChangeEffect::Becomes(Succeeded)
+            }
+            (Self::Taken, Authorised | Open | Pending | Unrecognised | Failed) => {
+                ChangeEffect::Contradicts(Pending)
+            }
+            (Self::Refunded, Succeeded) if shows_no_refund && !is_newer => {
+                ChangeEffect::Contradicts(Refunding)
+            }
+            (Self::RefundStarted | Self::Refunded, Succeeded) if shows_no_refund => {
+                ChangeEffect::Becomes(Refunding)
+            }
+            (Self::Disputed, Succeeded | Refunding) => ChangeEffect::Becomes(Disputed),
+            (Self::ChargedBack, Succeeded | Refunding | Disputed) => {
+                ChangeEffect::Becomes(ChargedBack)
+            }
+            // An older event does not override the status that was read.
+            (Self::RefundFailed, Refunding) | (Self::DisputeWon, Disputed | ChargedBack)
+                if read.class == Succeeded || is_newer =>
+            {
+                ChangeEffect::Becomes(Succeeded)
+            }
+            _ => ChangeEffect::None,
+        }
+    }
+}
+
 /// Returns the state of a charge after applying all reported changes in time order.
 fn charge_state_after_reported_changes(
     hit: &ObservedCharge,
     asked_at: Instant,
     reported: &[&ReportedChargeChange],
 ) -> ChargeStatusClass {
-    let counts_refunds = hit.money.refunded.is_some_and(|back| back != 0);
-    reported
+    let own = reported
         .iter()
-        .filter(|one| hit.is_known_by_id(&one.provider_ref))
-        .filter(|one| one.at > asked_at || !is_change_explained_by_lookup(hit, one.says))
-        .fold(hit.class, |class, one| match (one.says, class) {
-            // The capture was reported after the look-up. The next look-up has to confirm it.
-            (
-                ChargeChangeKind::Taken,
-                ChargeStatusClass::Authorised | ChargeStatusClass::Open | ChargeStatusClass::Failed,
-            ) if one.at > asked_at => ChargeStatusClass::Pending,
-            (
-                ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded,
-                ChargeStatusClass::Succeeded,
-            ) if !counts_refunds => ChargeStatusClass::Refunding,
-            (
-                ChargeChangeKind::Disputed,
-                ChargeStatusClass::Succeeded | ChargeStatusClass::Refunding,
-            ) => ChargeStatusClass::Disputed,
-            (
-                ChargeChangeKind::ChargedBack,
-                ChargeStatusClass::Succeeded
-                | ChargeStatusClass::Refunding
-                | ChargeStatusClass::Disputed,
-            ) => ChargeStatusClass::ChargedBack,
-            // An older event does not override the state that the look-up returned.
-            (ChargeChangeKind::RefundFailed, ChargeStatusClass::Refunding)
-            | (
-                ChargeChangeKind::DisputeWon,
-                ChargeStatusClass::Disputed | ChargeStatusClass::ChargedBack,
-            ) if hit.class == ChargeStatusClass::Succeeded || one.at > asked_at => {
-                ChargeStatusClass::Succeeded
+        .filter(|one| hit.is_known_by_id(&one.provider_ref));
+    own.fold(hit.class, |class, one| {
+        let timing = if one.at > asked_at {
+            ChangeTiming::AfterReading
+        } else {
+            ChangeTiming::BeforeReading
+        };
+        match (one.says.effect_on(hit, class, timing), one.says) {
+            (ChangeEffect::None, _) => class,
+            // A resume needs the provider's own word for a capture, so the next look-up has to confirm it.
+            (_, ChargeChangeKind::Taken)
+                if timing == ChangeTiming::BeforeReading
+                    || class == ChargeStatusClass::Unrecognised =>
+            {
+                class
             }
-            (
-                ChargeChangeKind::Taken
-                | ChargeChangeKind::RefundStarted
-                | ChargeChangeKind::Refunded
-                | ChargeChangeKind::RefundFailed
-                | ChargeChangeKind::Disputed
-                | ChargeChangeKind::ChargedBack
-                | ChargeChangeKind::DisputeWon,
-                class,
-            ) => class,
-        })
+            (_, ChargeChangeKind::Taken) => ChargeStatusClass::Pending,
+            (ChangeEffect::Becomes(next) | ChangeEffect::Contradicts(next), _) => next,
+        }
+    })
 }

@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::capabilities::ChargeListProperties;
-use super::purchases::{ChargeAttribution, MatchedPurchase};
 use super::list_check::charge_id_and_aliases;
 use super::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};
+use super::purchases::{ChargeAttribution, MatchedPurchase};
 use super::rows::RowMatchStrength;
 use super::tracked::{ChargeFetchMethod, TrackedCharge};
 use crate::balance::PaymentRowState;

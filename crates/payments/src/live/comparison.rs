@@ -163,30 +163,42 @@ impl ChargeComparer<'_> {
         let wanted = self.charge_ids_to_fetch(members, rows, at_hand);
         if !wanted.is_empty() {
             judgement.wanted.extend(wanted);
-            let unchanged = (members.iter()).map(|one| (one.index, ChargeComparisonOutcome::Unchanged));
+            let unchanged =
+                (members.iter()).map(|one| (one.index, ChargeComparisonOutcome::Unchanged));
             return judgement.outcomes.extend(unchanged);
         }
         let is_found = |one: &&ChargeWithMatchingRows<'_>| {
             one.charge.presence == ChargePresenceAtProvider::Found
         };
         let (found, unknown): (Vec<_>, Vec<_>) = members.iter().partition(is_found);
-        let charges = found.iter().map(|one| in_our_ids(&one.charge.charge, purchase, one.best));
+        let charges = found
+            .iter()
+            .map(|one| in_our_ids(&one.charge.charge, purchase, one.best));
         let reading = |hit: &ChargeRowMatch| self.reading_of(hit, members);
-        let balance = build_purchase(purchase, rows, charges.collect(), reading).judge(Some(self.now));
+        let balance =
+            build_purchase(purchase, rows, charges.collect(), reading).judge(Some(self.now));
 
         let database = purchase.database_index();
-        let entries = (0..found.len()).map(Some).chain(unknown.iter().map(|_| None));
-        let mut is_watched = balance.open_ends.iter().any(|end| {
-            matches!(end, OpenEnd::BookedRefund(_) | OpenEnd::OrderUpdate(_))
-        });
+        let entries = (0..found.len())
+            .map(Some)
+            .chain(unknown.iter().map(|_| None));
+        let mut is_watched = balance
+            .open_ends
+            .iter()
+            .any(|end| matches!(end, OpenEnd::BookedRefund(_) | OpenEnd::OrderUpdate(_)));
         let mut kept = Vec::new();
         for (one, at) in found.iter().chain(&unknown).zip(entries) {
             let entry = at.and_then(|at| balance.entries.get(at));
             let finding = self.discrepancy_to_report(one, at, &balance).map(|what| {
-                let hit = what.row.and_then(|index| rows.get(index)).unwrap_or(&one.best);
+                let hit = what
+                    .row
+                    .and_then(|index| rows.get(index))
+                    .unwrap_or(&one.best);
                 self.finding(one.charge, Some((database, &hit.row)), what)
             });
-            let may_pay = entry.map_or_else(Vec::new, |entry| open_rows_it_may_pay(one.charge, entry, rows));
+            let may_pay = entry.map_or_else(Vec::new, |entry| {
+                open_rows_it_may_pay(one.charge, entry, rows)
+            });
             is_watched |= finding.is_some()
                 || !may_pay.is_empty()
                 || entry.is_some_and(|entry| self.must_keep_tracking_charge(one.charge, entry));
@@ -194,12 +206,20 @@ impl ChargeComparer<'_> {
                 purchase: Some(purchase.clone()),
                 finding,
                 may_pay,
-                is_placed_hold: at.is_some_and(|at| balance.open_ends.contains(&OpenEnd::PlacedHold(at))),
+                is_placed_hold: at
+                    .is_some_and(|at| balance.open_ends.contains(&OpenEnd::PlacedHold(at))),
             };
             kept.push((one.index, outcome));
         }
         let agrees = |(index, outcome)| {
-            (index, if is_watched { outcome } else { ChargeComparisonOutcome::Agrees })
+            (
+                index,
+                if is_watched {
+                    outcome
+                } else {
+                    ChargeComparisonOutcome::Agrees
+                },
+            )
         };
         judgement.outcomes.extend(kept.into_iter().map(agrees));
         let judged = answered_rules(&balance, rows).into_iter();
@@ -214,7 +234,9 @@ impl ChargeComparer<'_> {
         rows: &[&ChargeRowMatch],
         at_hand: &BTreeSet<&ProviderRef>,
     ) -> Vec<ChargeId> {
-        let paid_rows = rows.iter().filter(|hit| hit.row.state == PaymentRowState::Paid);
+        let paid_rows = rows
+            .iter()
+            .filter(|hit| hit.row.state == PaymentRowState::Paid);
         if !members.iter().any(|one| one.charge.has_unrefunded_amount()) && paid_rows.count() < 2 {
             return Vec::new();
         }
@@ -227,7 +249,11 @@ impl ChargeComparer<'_> {
         rows.iter().filter_map(unread).collect()
     }
 
-    fn reading_of(&self, hit: &ChargeRowMatch, members: &[ChargeWithMatchingRows<'_>]) -> RowReading {
+    fn reading_of(
+        &self,
+        hit: &ChargeRowMatch,
+        members: &[ChargeWithMatchingRows<'_>],
+    ) -> RowReading {
         let stored = members.iter().find(|one| {
             one.best.tie == RowMatchStrength::Stored && one.best.row.payment == hit.row.payment
         });
@@ -260,10 +286,13 @@ impl ChargeComparer<'_> {
         }
         // A row without an id may have been paid by a charge from another period, which matched and is no longer
         // tracked.
-        let paid_row = (entry.row.and_then(|index| balance.rows.get(index))).filter(|row| row.was_paid());
+        let paid_row =
+            (entry.row.and_then(|index| balance.rows.get(index))).filter(|row| row.was_paid());
         let is_listed = (charge.source == ChargeFetchMethod::List
             || self.capabilities.lists_partial_charge_data())
-            && self.listed_since.is_some_and(|since| paid_row.is_some_and(|row| Some(since) <= row.created_at));
+            && self
+                .listed_since
+                .is_some_and(|since| paid_row.is_some_and(|row| Some(since) <= row.created_at));
         let is_only_candidate = paid_row.is_none_or(|row| row.provider_ref.is_some())
             || charge.has_unrefunded_amount()
             || charge.may_still_take_money()
@@ -284,7 +313,9 @@ impl ChargeComparer<'_> {
                 charge.charge.class,
                 ChargeStatusClass::Refunding | ChargeStatusClass::Disputed
             )
-            || (!charge.charge.is_unpaid() && charge.is_within_grace_period(self.now) && !is_recorded)
+            || (!charge.charge.is_unpaid()
+                && charge.is_within_grace_period(self.now)
+                && !is_recorded)
             || (is_assumed && self.listed_since.is_none())
     }
 
@@ -316,10 +347,16 @@ impl ChargeComparer<'_> {
 }
 
 /// Returns the unfinished payments that a charge without a paid row may belong to.
-fn open_rows_it_may_pay(charge: &TrackedCharge, entry: &Entry, rows: &[&ChargeRowMatch]) -> Vec<PaymentId> {
+fn open_rows_it_may_pay(
+    charge: &TrackedCharge,
+    entry: &Entry,
+    rows: &[&ChargeRowMatch],
+) -> Vec<PaymentId> {
     let may_pay = entry.booked_by.is_none()
         && (charge.has_unrefunded_amount() || charge.may_still_take_money());
-    let open = rows.iter().filter(|hit| may_pay && hit.row.state == PaymentRowState::Unfinished);
+    let open = rows
+        .iter()
+        .filter(|hit| may_pay && hit.row.state == PaymentRowState::Unfinished);
     open.map(|hit| hit.row.payment.clone()).collect()
 }
 
@@ -335,7 +372,10 @@ fn answered_rules(balance: &Balance, rows: &[&ChargeRowMatch]) -> Vec<(MoneyRule
     };
     let has_charge = |index: usize| balance.counted().any(|one| one.booked_by == Some(index));
     let is_waiting = (balance.open_ends.iter()).any(|end| {
-        matches!(end, OpenEnd::OrderUpdate(_) | OpenEnd::Processing(_) | OpenEnd::PlacedHold(_))
+        matches!(
+            end,
+            OpenEnd::OrderUpdate(_) | OpenEnd::Processing(_) | OpenEnd::PlacedHold(_)
+        )
     });
     if is_waiting || !paid().all(|(index, _)| has_charge(index)) {
         return Vec::new();
@@ -345,7 +385,10 @@ fn answered_rules(balance: &Balance, rows: &[&ChargeRowMatch]) -> Vec<(MoneyRule
         let twice = is_paid_twice.then_some(MoneyRule::PaidTwice);
         let no_order = (hit.order_state != OrderState::Served).then_some(MoneyRule::NoOrder);
         let payment = hit.row.payment.clone();
-        twice.into_iter().chain(no_order).map(move |rule| (rule, payment.clone()))
+        twice
+            .into_iter()
+            .chain(no_order)
+            .map(move |rule| (rule, payment.clone()))
     };
     paid().flat_map(answers).collect()
 }

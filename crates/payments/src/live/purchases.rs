@@ -3,8 +3,8 @@
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, RowMatchStrength};
 use super::tracked::{ChargeableOrderOrPayment, TrackedCharge};
 use crate::balance::{
-    Basis, Coverage, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Row, RowReading, State,
-    Terms,
+    Basis, Coverage, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Row, RowReading,
+    State, Terms,
 };
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::time::Instant;
@@ -115,7 +115,10 @@ impl MatchedPurchase<'_> {
                 RowReading::Unread
             }
         };
-        let paid = self.rows.iter().filter(|hit| hit.row.state == PaymentRowState::Paid);
+        let paid = self
+            .rows
+            .iter()
+            .filter(|hit| hit.row.state == PaymentRowState::Paid);
         let judge = || {
             let charges = vec![in_our_ids(&charge.charge, &self.purchase, self.best)];
             build_purchase(&self.purchase, &self.rows, charges, reading).judge(Some(now))

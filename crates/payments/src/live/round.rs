@@ -9,10 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::asked_rows::{PaymentRowSelection, PaymentRowToLookUp};
 use super::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use super::coverage::{self, CoveredTimeIntervals};
-use super::purchases::{ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments};
 use super::list_check::{ListCompletenessCheck, ListedChargeIds, charge_id_and_aliases};
+use super::purchases::{ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments};
+use super::rows::{
+    BookedRefund, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength,
+};
 use super::rule_candidates::MoneyRule;
-use super::rows::{BookedRefund, DatabaseRowMatches, PaymentMethodGroup, PaymentRow, RowMatchStrength};
 use super::state::{
     BUSY_SHOP_REQUEST_THRESHOLD, CachedChargeIdLookup, ChargeFilterValidity,
     FullReconciliationScan, LiveReconciliationPhase, LiveReconciliationSettings,
@@ -673,8 +675,13 @@ impl<'r> ReconciliationRound<'r> {
     /// was never sent, no list of the provider's leads to them.
     pub fn queue_booked_refunds(&mut self, database: usize, refunds: Vec<BookedRefund>) {
         for BookedRefund { row, at } in refunds {
-            let is_ours = self.state.is_payment_method_of_provider(self.scope, &row.method);
-            let Some(id) = row.provider_ref.filter(|id| is_ours && !self.state.is_tracked(id)) else {
+            let is_ours = self
+                .state
+                .is_payment_method_of_provider(self.scope, &row.method);
+            let Some(id) = row
+                .provider_ref
+                .filter(|id| is_ours && !self.state.is_tracked(id))
+            else {
                 continue;
             };
             let is_refunded = self.cached_charge_state(&id) == Some(ChargeStatusClass::Reversed);
@@ -682,7 +689,9 @@ impl<'r> ReconciliationRound<'r> {
             if !progress.was_asked_since(MoneyRule::RefundBooked, &row.payment, at) {
                 progress.note_asked(MoneyRule::RefundBooked, row.payment, self.now.max(at));
                 let account = row.account;
-                self.state.unread.extend((!is_refunded).then_some(ChargeId { id, account }));
+                self.state
+                    .unread
+                    .extend((!is_refunded).then_some(ChargeId { id, account }));
             }
         }
     }

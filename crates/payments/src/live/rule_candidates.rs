@@ -80,8 +80,14 @@ impl CandidateProgress {
         self.0.get(&rule)?.get(payment).copied()
     }
 
-    pub(super) fn was_asked_since(&self, rule: MoneyRule, payment: &PaymentId, at: Instant) -> bool {
-        self.get(rule, payment).is_some_and(|known| known.at() >= at)
+    pub(super) fn was_asked_since(
+        &self,
+        rule: MoneyRule,
+        payment: &PaymentId,
+        at: Instant,
+    ) -> bool {
+        self.get(rule, payment)
+            .is_some_and(|known| known.at() >= at)
     }
 
     pub(super) fn note_asked(&mut self, rule: MoneyRule, payment: PaymentId, now: Instant) {
@@ -145,11 +151,18 @@ pub fn report_decided_by_balance(
     let breaches: Vec<RuleViolation> = if rule == MoneyRule::PaidTwice {
         let mut by_order: BTreeMap<_, Vec<&ReconciliationFinding>> = BTreeMap::new();
         for finding in findings() {
-            by_order.entry(finding.order.as_ref()).or_default().push(finding);
+            by_order
+                .entry(finding.order.as_ref())
+                .or_default()
+                .push(finding);
         }
         let decide = |violation: &RuleViolation| {
             let own = by_order.get(&violation.order.as_ref());
-            double_charge(violation, own.map_or(&[], Vec::as_slice), is_judged(violation))
+            double_charge(
+                violation,
+                own.map_or(&[], Vec::as_slice),
+                is_judged(violation),
+            )
         };
         candidates.filter_map(decide).collect()
     } else {
@@ -173,10 +186,16 @@ fn double_charge(
     findings: &[&ReconciliationFinding],
     is_judged: bool,
 ) -> Option<RuleViolation> {
-    let twice = findings.iter().filter(|one| one.kind == FindingKind::ChargedTwice);
+    let twice = findings
+        .iter()
+        .filter(|one| one.kind == FindingKind::ChargedTwice);
     let too_much: Totals = twice.filter_map(|one| one.money.clone()).collect();
-    let is_in_doubt = (findings.iter())
-        .any(|one| matches!(one.kind, FindingKind::UnknownId | FindingKind::SeveralCharges));
+    let is_in_doubt = (findings.iter()).any(|one| {
+        matches!(
+            one.kind,
+            FindingKind::UnknownId | FindingKind::SeveralCharges
+        )
+    });
     let money = match too_much.iter().next() {
         Some(money) => Some(money),
         None if is_in_doubt => None,
@@ -196,7 +215,9 @@ fn state_with(state: RuleState, breaches: Vec<RuleViolation>, now: Instant) -> R
             checked_at,
             reach: crate::rule::RuleCheckCoverage::All(checked_at),
         },
-        RuleState::Violated { checked_at, since, .. } => RuleState::Violated {
+        RuleState::Violated {
+            checked_at, since, ..
+        } => RuleState::Violated {
             checked_at,
             breaches,
             since,
@@ -208,6 +229,8 @@ fn state_with(state: RuleState, breaches: Vec<RuleViolation>, now: Instant) -> R
                 breaches,
             }
         }
-        state @ (RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. }) => state,
+        state @ (RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. }) => {
+            state
+        }
     }
 }

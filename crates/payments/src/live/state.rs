@@ -13,15 +13,17 @@ use serde::{Deserialize, Serialize};
 use super::asked_rows::RowLookupHistory;
 use super::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use super::charge_evidence::ProviderChargeCache;
+use super::comparison::{ChargeComparer, ChargeComparisonOutcome};
 use super::coverage::CoveredTimeIntervals;
 use super::filter::ChargeFilter;
 use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
-use super::comparison::{ChargeComparer, ChargeComparisonOutcome};
-use super::purchases::match_charges_to_orders_or_payments;
-use super::rule_candidates::{CandidateProgress, RuleCandidate};
 use super::list_check::ListCompletenessCheck;
 use super::open_payments::{HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime};
-use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method};
+use super::purchases::match_charges_to_orders_or_payments;
+use super::rows::{
+    ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method,
+};
+use super::rule_candidates::{CandidateProgress, RuleCandidate};
 use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
 use super::tracked::{ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, TrackedCharge};
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
@@ -566,7 +568,10 @@ impl ReconciliationState {
         let before = self.unread.len();
         for ChargeRowMatch { row, .. } in rows {
             let is_ours = row.was_paid() && self.is_payment_method_of_provider(scope, &row.method);
-            let id = row.provider_ref.clone().filter(|id| is_ours && !self.is_tracked(id));
+            let id = row
+                .provider_ref
+                .clone()
+                .filter(|id| is_ours && !self.is_tracked(id));
             let account = row.account.clone();
             self.unread.extend(id.map(|id| ChargeId { id, account }));
         }

@@ -94,7 +94,7 @@ impl<'a> LookupWithCharges<'a> {
     /// Returns why the purchase may have a charge that the look-up does not tie to it.
     fn doubt(&self) -> Option<String> {
         let mut doubts = self.purchase.balance.doubts.iter();
-        let doubt = doubts.find(|doubt| doubt.kind != DoubtKind::HiddenRefund)?;
+        let doubt = doubts.find(|doubt| doubt.kind != DoubtKind::UnsafeToRefund)?;
         let why = doubt.why.trim_end_matches('.');
         Some(format!("The order may have other charges: {why}."))
     }

@@ -3,9 +3,10 @@
 use super::file::MAX_LIST_ITEMS_PER_ROW;
 use super::{Charge, SupportCase};
 use payments::evidence::{
-    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+    AbsenceCertainty, ChargeAmounts, ChargeDetails, ChargeStatusClass, Evidence, LookupOutcome,
+    ObservedCharge,
 };
-use payments::ids::RecordId;
+use payments::ids::{ProviderRef, RecordId};
 
 impl SupportCase {
     /// Adds the result of a provider look-up for one of the support case's idempotency keys. The charges are added with
@@ -110,6 +111,7 @@ impl From<&ObservedCharge> for Charge {
             refunded: seen.money.refunded,
             currency: Some(seen.money.currency.clone()),
             created_at: seen.created_at,
+            paid_at: seen.details.paid_at,
             asked_at: None,
             warning: None,
             declined_because: seen.details.declined_because.clone(),
@@ -133,6 +135,40 @@ impl From<&ObservedCharge> for Charge {
             refund_visibility: seen.details.refund_visibility,
             refund_by: seen.details.refund_by.clone(),
             dashboard: seen.details.dashboard.clone(),
+        }
+    }
+}
+
+impl Charge {
+    /// Reads a charge of a bundle, under the id `name`. Our own ids are left out, because a bundle spells them freely.
+    pub(crate) fn to_observed(&self, name: &str) -> ObservedCharge {
+        let class = self.class.unwrap_or(ChargeStatusClass::Unrecognised);
+        let amount = self.amount.or(self.captured);
+        ObservedCharge {
+            raw: self
+                .declined_because
+                .clone()
+                .unwrap_or_else(|| class.display_label().to_lowercase()),
+            money: ChargeAmounts {
+                amount: amount.unwrap_or(0),
+                captured: self.captured,
+                refunded: self.refunded,
+                currency: amount.and(self.currency.clone()).unwrap_or_default(),
+            },
+            created_at: self.created_at,
+            details: ChargeDetails {
+                paid_at: self.paid_at,
+                hold_expires_at: self.hold_expires_at,
+                declined_because: self.declined_because.clone(),
+                refunds: self.refunds.clone(),
+                dispute: self.dispute,
+                caveats: self.caveats.clone(),
+                refund_visibility: self.refund_visibility,
+                refund_by: self.refund_by.clone(),
+                dashboard: self.dashboard.clone(),
+                ..ChargeDetails::default()
+            },
+            ..ObservedCharge::with_id_only(ProviderRef::new(name), class)
         }
     }
 }

@@ -4,8 +4,9 @@
 //! customer that a checkout of last week took nothing.
 
 use super::{IdempotencyKeyEvidence, latest_lookup_with_response};
-use crate::case::{RecommendedRecoveryStep, SupportCase, UnpaidAttemptState};
+use crate::case::{RecommendedRecoveryStep, SupportCase};
 use crate::verdict::SupportNextStep;
+use payments::balance::{CHECKOUT_ABANDONED_AFTER, UnpaidAttemptState};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{
     AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
@@ -14,10 +15,7 @@ use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::RecoveryStep;
-use payments::time::{Instant, Seconds, age};
-
-/// A customer who has done nothing for this long has left the checkout.
-const CHECKOUT_ABANDONED_AFTER: Seconds = Seconds(3_600);
+use payments::time::{Instant, age};
 
 /// A payment attempt for which a fresh provider look-up, tested against known payments, shows that no money was taken.
 pub(super) struct UnpaidAttempt<'a> {
@@ -68,16 +66,10 @@ impl<'a> UnpaidAttempt<'a> {
             .iter()
             .filter(|hit| may_belong_to_attempt(hit, detail))
             .collect();
-        let took_nothing = |hit: &&ObservedCharge| {
-            matches!(
-                hit.class,
-                ChargeStatusClass::Failed | ChargeStatusClass::Open
-            )
-        };
         let stored = record.provider_ref.as_ref();
         let knows_stored_id =
             stored.is_none_or(|id| charges.iter().any(|hit| hit.is_known_by_id(id)));
-        if !charges.iter().all(took_nothing) || !knows_stored_id {
+        if !charges.iter().all(|hit| hit.is_unpaid()) || !knows_stored_id {
             return None;
         }
         let has_record = case
@@ -130,12 +122,9 @@ impl<'a> UnpaidAttempt<'a> {
         open: &ObservedCharge,
         step: &mut RecommendedRecoveryStep,
     ) {
-        let was_declined = |hit: &&ObservedCharge| {
-            hit.class == ChargeStatusClass::Failed || hit.details.declined_because.is_some()
-        };
         if self.is_payment_failed()
             && self.is_lookup_complete()
-            && self.charges.iter().all(was_declined)
+            && self.charges.iter().all(|hit| hit.is_declined())
         {
             return mark_attempt_not_charged(step);
         }

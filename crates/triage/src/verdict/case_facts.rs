@@ -1,16 +1,19 @@
 //! Groups the rows of a case into purchases, and links each charge to its key, payment and order.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::charge_state::{self, ChargeState, ChargeStateSource, Contradiction, MergedCharge};
-use super::names::{ChargeAliases, IdPrefixMatch, MAX_PROVIDER_CLOCK_SKEW, compare_id_prefixes};
+use super::charge_state::{self, ChargeStateSource, Contradiction, MergedCharge};
+use super::instalments::split_into_lowercase_words;
+use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
 use super::place::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
-use super::same_purchase::split_into_lowercase_words;
+use super::purchase::balance_of;
 use crate::case::{
     Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
-    ProviderNotQueryableReason, RecommendedRecoveryStep, SupportCase, UnpaidAttemptState, Webhook,
+    ProviderNotQueryableReason, RecommendedRecoveryStep, SupportCase, Webhook,
     is_keyless_payment_id,
 };
+use payments::balance::{Balance, UnpaidAttemptState};
+use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
@@ -36,6 +39,8 @@ pub(super) struct Purchase<'a> {
     pub requests: Vec<&'a LoggedApiRequest>,
     /// The purchase's payments that store the provider id of another purchase's charge, each with that charge.
     pub claims: Vec<(&'a PaymentRow, String)>,
+    /// The judgement of all this. Its first entries are `charges`, and its first rows are `payments`.
+    pub balance: Balance,
     /// Maps each provider id to the index of its charge in `charges`. `by_payment` does the same for payment rows.
     by_name: HashMap<String, usize>,
     by_payment: HashMap<*const PaymentRow, usize>,
@@ -49,8 +54,6 @@ pub(super) struct LinkedCharge<'a> {
     pub key: Option<RecordId>,
     /// The payment that records the charge.
     pub payment: Option<&'a PaymentRow>,
-    /// Whether the charge is an authorisation hold whose capture appears as a separate charge with another id.
-    pub is_authorisation: bool,
 }
 
 impl LinkedCharge<'_> {
@@ -176,7 +179,6 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
             seen: one,
             key,
             payment,
-            is_authorisation: false,
         });
     }
     for (at, payment, charge) in claims {
@@ -217,28 +219,31 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
                 &b.seen.name,
             ))
         });
-        assign_unlinked_charges(case, purchase, &index);
-        pair_authorisation_with_capture(purchase);
+        assign_only_key(case, purchase, &index);
+        merge_authorisation_into_capture(purchase);
         purchase.index_charges();
     }
     contradictions.sort();
     contradictions.dedup();
-    EvidenceByPurchase {
+    let mut facts = EvidenceByPurchase {
         case,
         purchases: purchases.into_values().collect(),
         names,
         transitions: status_changes_by_payment(case),
         contradictions,
         loose_events,
+    };
+    let balances: Vec<Balance> = (facts.purchases.iter())
+        .map(|purchase| balance_of(&facts, purchase))
+        .collect();
+    for (purchase, balance) in facts.purchases.iter_mut().zip(balances) {
+        purchase.set_balance(balance);
     }
+    facts
 }
 
-/// Assigns an idempotency key or a payment to each charge that names none, if there is only one candidate.
-fn assign_unlinked_charges(
-    case: &SupportCase,
-    purchase: &mut Purchase<'_>,
-    index: &CaseRowIndex<'_>,
-) {
+/// Assigns the purchase's only idempotency key to the charges that name none.
+fn assign_only_key(case: &SupportCase, purchase: &mut Purchase<'_>, index: &CaseRowIndex<'_>) {
     // If the provider receives our keys, a different provider key belongs to a key that is not in
     // this case.
     let reported = purchase.charges.iter().any(|charge| {
@@ -268,65 +273,43 @@ fn assign_unlinked_charges(
             }
         }
     }
-    let claimed: HashSet<*const PaymentRow> = purchase
-        .charges
-        .iter()
-        .filter_map(|charge| charge.payment)
-        .map(std::ptr::from_ref)
-        .collect();
-    let mut free =
-        purchase.payments.iter().copied().filter(|row| {
-            row.provider_ref.is_none() && !claimed.contains(&std::ptr::from_ref(*row))
-        });
-    let (Some(payment), None) = (free.next(), free.next()) else {
-        return;
-    };
-    let mine = payment.record_id();
-    let mut unowned = purchase.charges.iter_mut().filter(|charge| {
-        charge.payment.is_none() && !foreign(charge) && (charge.key.is_none() || charge.key == mine)
-    });
-    // The only payment without a charge is paired with the only charge without a payment, if the
-    // charge is not older.
-    if let (Some(charge), None) = (unowned.next(), unowned.next()) {
-        let before = payment
-            .created_at
-            .zip(charge.seen.at)
-            .is_none_or(|(made, taken)| MAX_PROVIDER_CLOCK_SKEW.before(made) <= taken);
-        if before {
-            charge.payment = Some(payment);
-        }
-    }
 }
 
-/// Links a capture to the paid payment that stores the id of its authorisation hold, because some providers give a
-/// capture an id of its own.
-fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
-    let (mut standing, others): (Vec<_>, Vec<_>) = purchase
-        .charges
-        .iter_mut()
-        .partition(|charge| charge.seen.state.merchant_has_money());
-    let [capture] = standing.as_mut_slice() else {
+/// Reads a hold whose id a paid payment stores, and its capture, as one charge. Some providers give a capture an id of
+/// its own.
+fn merge_authorisation_into_capture(purchase: &mut Purchase<'_>) {
+    let mut standing = purchase.unrefunded_charges();
+    let (Some(capture), None) = (standing.next(), standing.next()) else {
         return;
     };
-    let hold = others.into_iter().find(|hold| {
-        let limit = hold.seen.charge.and_then(|row| row.amount);
-        hold.seen.state == ChargeState::Held
-            && hold
-                .payment
-                .is_some_and(|row| row.status == Some(PaymentStatus::Succeeded))
+    drop(standing);
+    let is_its_hold = |hold: &LinkedCharge<'_>| {
+        let amounts = hold.seen.charge.requested().zip(capture.seen.charge.kept());
+        hold.seen.status() == ChargeStatusClass::Authorised
+            && (hold.payment).is_some_and(|row| row.status == Some(PaymentStatus::Succeeded))
             && compare_id_prefixes(&hold.seen.name, &capture.seen.name) != IdPrefixMatch::Same
-            && hold.seen.currency == capture.seen.currency
             && hold.seen.at <= capture.seen.at
-            && limit
-                .zip(capture.seen.kept)
-                .is_some_and(|(limit, kept)| kept <= limit)
-    });
-    if let Some(hold) = hold {
-        hold.is_authorisation = true;
-        hold.seen.warning = Some(
+            && amounts.is_some_and(|(limit, kept)| {
+                limit.currency == kept.currency && kept.minor <= limit.minor
+            })
+    };
+    let Some(place) = purchase.charges.iter().position(is_its_hold) else {
+        return;
+    };
+    let hold = purchase.charges.remove(place);
+    if let Some(capture) = purchase
+        .charges
+        .iter_mut()
+        .find(|one| one.seen.charge.holds_money())
+    {
+        capture.seen.warning = Some(
             "an authorisation hold and a charge have different ids, although they are most \
              likely one payment",
         );
+        let charge = &mut capture.seen.charge;
+        charge.aliases.push(hold.seen.charge.provider_ref);
+        charge.money.captured = charge.captured_minor();
+        charge.money.amount = hold.seen.charge.money.amount;
         capture.payment = capture.payment.or(hold.payment);
     }
 }
@@ -391,7 +374,7 @@ impl<'a> Purchase<'a> {
     pub(super) fn unrefunded_charges(&self) -> impl Iterator<Item = &LinkedCharge<'a>> {
         self.charges
             .iter()
-            .filter(|charge| charge.seen.state.merchant_has_money())
+            .filter(|charge| charge.seen.charge.holds_money())
     }
 
     /// Returns the recovery steps for this purchase's idempotency records.
@@ -405,49 +388,6 @@ impl<'a> Purchase<'a> {
         case.steps.iter().filter(is_own)
     }
 
-    /// Returns the state of the payment attempt with this idempotency key, if it is known to have taken no money.
-    pub(super) fn attempt_state_if_known_unpaid(
-        &self,
-        id: Option<RecordId>,
-    ) -> Option<UnpaidAttemptState> {
-        self.attempts.get(&id?).copied()
-    }
-
-    /// Returns the purchase's payments that have no final status, except those whose payment attempt is known to have
-    /// ended unpaid.
-    pub(super) fn open_payments(&self) -> impl Iterator<Item = &'a PaymentRow> + '_ {
-        self.payments
-            .iter()
-            .copied()
-            .filter(|row| !row.is_refunded())
-            .filter(|row| {
-                self.attempt_state_if_known_unpaid(row.record_id())
-                    != Some(UnpaidAttemptState::Over)
-            })
-            .filter(|payment| match &payment.status {
-                Some(
-                    PaymentStatus::Created
-                    | PaymentStatus::Pending
-                    | PaymentStatus::Unknown
-                    | PaymentStatus::Unrecognised(_),
-                )
-                | None => true,
-                Some(PaymentStatus::Succeeded | PaymentStatus::Failed) => false,
-            })
-    }
-
-    /// Returns the purchase's idempotency records that are still in progress.
-    pub(super) fn unfinished_records(&self) -> impl Iterator<Item = &'a IdempotencyKeyRecord> + '_ {
-        self.records.iter().copied().filter(|record| {
-            record
-                .status
-                .as_deref()
-                .is_some_and(|status| status != "done")
-                && self.attempt_state_if_known_unpaid(record.record_id())
-                    != Some(UnpaidAttemptState::Over)
-        })
-    }
-
     /// Whether the service may have charged for a request without storing any row, as after a
     /// rollback.
     pub(super) fn may_have_unrecorded_charge(&self) -> bool {
@@ -458,16 +398,6 @@ impl<'a> Purchase<'a> {
             && self.requests.iter().any(|request| {
                 request.replayed != Some(true) && !request.status.is_some_and(is_rejected_early)
             })
-    }
-
-    /// Whether one of the purchase's idempotency records has an active lease, so that a worker may be processing it.
-    pub(super) fn has_active_lease(&self, now: Option<Instant>) -> bool {
-        self.unfinished_records().any(|record| {
-            record
-                .locked_until
-                .zip(now)
-                .is_some_and(|(until, now)| until > now)
-        })
     }
 
     pub(super) fn charge_for_payment(&self, payment: &PaymentRow) -> Option<&LinkedCharge<'a>> {
@@ -492,10 +422,27 @@ impl<'a> Purchase<'a> {
         };
     }
 
+    /// Stores the balance, and gives each charge the payment that the balance has found for it.
+    fn set_balance(&mut self, balance: Balance) {
+        for (charge, entry) in self.charges.iter_mut().zip(&balance.entries) {
+            // A payment that stores another charge does not record this one.
+            let row = entry
+                .row
+                .and_then(|index| self.payments.get(index).copied());
+            charge.payment = row.filter(|row| row.provider_ref.is_none() || entry.is_stored());
+        }
+        self.balance = balance;
+        self.by_payment.clear();
+        self.index_charges();
+    }
+
     /// Indexes the purchase's charges by provider id and by payment, because there may be a hundred thousand of them.
     fn index_charges(&mut self) {
         for (nth, charge) in self.charges.iter().enumerate() {
-            self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
+            let known = &charge.seen.charge;
+            for id in known.aliases.iter().chain([&known.provider_ref]) {
+                self.by_name.entry(id.to_string()).or_insert(nth);
+            }
             if let Some(payment) = charge.payment {
                 self.by_payment
                     .entry(std::ptr::from_ref(payment))
@@ -530,7 +477,7 @@ impl<'a> Purchase<'a> {
 pub(super) fn provider_key_of_charge<'a>(charge: &LinkedCharge<'a>) -> Option<&'a str> {
     charge
         .seen
-        .charge
+        .row
         .and_then(|row: &'a Charge| row.provider_key.as_ref())
         .map(payments::ids::ProviderKey::as_str)
 }

@@ -14,7 +14,8 @@ use super::names::{
 use super::report::{ChargeSettlementLines, group_lines_by_charge};
 use super::{events, merge_rows};
 use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
-use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
+use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, RefundState};
+use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
@@ -44,38 +45,6 @@ impl Contradiction {
     }
 }
 
-/// The state of a charge's money.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ChargeState {
-    /// Captured, and not fully refunded.
-    Taken,
-    /// The charge was captured, and a refund is in progress.
-    Refunding,
-    /// Captured, and disputed by the customer.
-    Disputed,
-    /// Charged back by the bank.
-    ChargedBack,
-    /// Captured and refunded.
-    Refunded,
-    /// The charge is authorised but not captured.
-    Held,
-    Open,
-    /// Declined or failed. No money moved.
-    Refused,
-}
-
-impl ChargeState {
-    /// Whether the merchant still has the money.
-    pub(super) fn merchant_has_money(self) -> bool {
-        matches!(self, Self::Taken | Self::Refunding | Self::Disputed)
-    }
-
-    /// Whether the charge took money at some time.
-    pub(super) fn was_ever_captured(self) -> bool {
-        self.merchant_has_money() || matches!(self, Self::ChargedBack | Self::Refunded)
-    }
-}
-
 /// The source of a charge's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChargeStateSource {
@@ -91,18 +60,13 @@ pub(super) enum ChargeStateSource {
 pub(super) struct MergedCharge<'a> {
     /// The provider's id of the charge, or an empty string if the charge has none.
     pub name: String,
-    /// The charge as the provider reported it, if it did. If the provider reported it several times, this is the most
-    /// complete version.
-    pub charge: Option<&'a Charge>,
+    /// The charge as all sources together show it.
+    pub charge: ObservedCharge,
+    /// The provider's row about the charge in the case, if there is one. Of several, this is the most complete.
+    pub row: Option<&'a Charge>,
     /// The charge's line in the settlement report, if there is one.
     pub line: Option<&'a SettlementLine>,
     pub source: ChargeStateSource,
-    pub state: ChargeState,
-    /// The captured amount minus refunds, in minor units, if known.
-    pub kept: Option<i64>,
-    /// The refunded amount in minor units.
-    pub returned: i64,
-    pub currency: Option<&'a String>,
     pub at: Option<Instant>,
     pub asked_at: Option<Instant>,
     /// A warning that something about the charge is uncertain, although its sources do not contradict each other.
@@ -110,50 +74,48 @@ pub(super) struct MergedCharge<'a> {
 }
 
 impl MergedCharge<'_> {
-    /// Creates a charge of which only the id is known.
+    /// Creates a captured charge of which only the id is known.
     pub(super) fn new(name: &str, source: ChargeStateSource, at: Option<Instant>) -> Self {
         Self {
             name: name.to_owned(),
-            charge: None,
+            charge: ObservedCharge {
+                created_at: at,
+                ..ObservedCharge::with_id_only(ProviderRef::new(name), ChargeStatusClass::Succeeded)
+            },
+            row: None,
             line: None,
             source,
-            state: ChargeState::Taken,
-            kept: None,
-            returned: 0,
-            currency: None,
             at,
             asked_at: None,
             warning: None,
         }
     }
 
+    fn with_amount(mut self, amount: Option<i64>, currency: Option<&String>) -> Self {
+        self.charge.money.amount = amount.unwrap_or(0);
+        self.charge.money.currency = amount.and(currency.cloned()).unwrap_or_default();
+        self
+    }
+
+    pub(super) fn status(&self) -> ChargeStatusClass {
+        self.charge.status()
+    }
+
+    /// Notes that a report or an event shows a capture, of this amount if it gives one.
+    pub(super) fn mark_as_captured(&mut self, amount: Option<i64>) {
+        self.charge.class = ChargeStatusClass::Succeeded;
+        self.charge.money.captured = amount;
+        self.source = ChargeStateSource::Reported;
+    }
+
     /// Whether the charge has taken no money, and only the customer can change that.
     pub(super) fn awaits_customer(&self) -> bool {
-        self.state == ChargeState::Open
-            && self.source == ChargeStateSource::Provider
-            && self
-                .charge
-                .is_some_and(|row| row.class == Some(ChargeStatusClass::Open))
-    }
-
-    pub(super) fn decline_reason(&self) -> Option<&str> {
-        self.charge?.declined_because.as_deref()
-    }
-
-    /// Whether the last attempt to pay this charge failed, even if the customer could try again.
-    pub(super) fn is_declined(&self) -> bool {
-        self.state == ChargeState::Refused
-            || (self.awaits_customer() && self.decline_reason().is_some())
-    }
-
-    pub(super) fn has_won_dispute(&self) -> bool {
-        self.charge
-            .is_some_and(|row| row.dispute == Some(DisputeState::Won))
+        self.status() == ChargeStatusClass::Open
     }
 
     /// Returns the sum of the charge's failed refunds, in minor units.
-    pub(super) fn failed_refund_amount(&self) -> i64 {
-        let refunds = self.charge.into_iter().flat_map(|row| &row.refunds);
+    fn failed_refund_amount(&self) -> i64 {
+        let refunds = self.charge.details.refunds.iter();
         refunds
             .filter(|refund| refund.state == RefundState::Failed)
             .filter_map(|refund| refund.amount)
@@ -194,8 +156,11 @@ pub(super) fn merge_case_charges<'a>(
         ));
         // Two charges without an id may be the same one.
         all.extend(nameless.into_iter().map(|charge| MergedCharge {
-            charge: Some(charge),
-            state: ChargeState::Open,
+            charge: ObservedCharge {
+                class: ChargeStatusClass::Pending,
+                ..charge.to_observed("")
+            },
+            row: Some(charge),
             ..MergedCharge::new("", ChargeStateSource::Provider, charge.created_at)
         }));
     }
@@ -217,14 +182,13 @@ fn add_charges_from_database<'a>(
     paid.sort_by_key(|row| (row.created_at, &row.id));
     for payment in paid {
         if let Some(name) = non_empty_provider_ref(payment.provider_ref.as_ref()) {
-            all.entry(names.main(name)).or_insert_with(|| MergedCharge {
-                kept: payment.amount,
-                currency: payment.currency.as_ref(),
-                ..MergedCharge::new(
+            all.entry(names.main(name)).or_insert_with(|| {
+                MergedCharge::new(
                     names.main(name),
                     ChargeStateSource::Database,
                     payment.created_at,
                 )
+                .with_amount(payment.amount, payment.currency.as_ref())
             });
         }
     }
@@ -265,14 +229,13 @@ fn apply_settlement_report<'a>(
         .collect();
     let known: Vec<SettlementMatchCandidate<'a>> = all
         .iter()
-        .filter(|(_, seen)| seen.state != ChargeState::Refused)
+        .filter(|(_, seen)| seen.status() != ChargeStatusClass::Failed)
         .map(|(name, seen)| SettlementMatchCandidate {
             name,
-            amount: seen
-                .kept
-                .map(|kept| kept.saturating_add(seen.returned))
-                .or(seen.charge.and_then(|row| row.amount)),
-            currency: seen.currency.map(String::as_str),
+            amount: (seen.charge.captured_minor())
+                .filter(|captured| *captured != 0)
+                .or(seen.row.and_then(|row| row.amount)),
+            currency: Some(seen.charge.money.currency.clone()).filter(|code| !code.is_empty()),
             at: seen.at,
             is_upper_limit: seen.source == ChargeStateSource::Database,
         })
@@ -297,14 +260,11 @@ fn apply_settlement_report<'a>(
             }
             None => {
                 if let Some(line) = lines.charge {
-                    let mut seen = MergedCharge {
-                        kept: lines.captured_amount(),
-                        currency: line.currency.as_ref(),
-                        line: Some(line),
-                        ..MergedCharge::new(name, ChargeStateSource::Reported, line.at)
-                    };
+                    let mut seen = MergedCharge::new(name, ChargeStateSource::Reported, line.at)
+                        .with_amount(lines.captured_amount(), line.currency.as_ref());
+                    seen.line = Some(line);
                     if is_reversed_as_failed(&seen, lines) {
-                        seen.state = ChargeState::Refused;
+                        seen.charge.class = ChargeStatusClass::Failed;
                     } else {
                         subtract_refunds_and_chargebacks(&mut seen, lines);
                     }
@@ -323,58 +283,62 @@ fn apply_settlement_lines<'a>(
     seen.line = lines.charge;
     let name = seen.name.clone();
     if is_reversed_as_failed(seen, lines) {
-        if seen.state.merchant_has_money()
+        if seen.charge.holds_money()
             && seen.source == ChargeStateSource::Provider
             && is_lookup_after_last_deduction(seen, lines)
         {
-            seen.state = ChargeState::Open;
+            seen.charge.class = ChargeStatusClass::Pending;
             return Some(format!(
                 "the provider says that charge {name} was captured, but its settlement \
                  report says that it failed"
             ));
         }
-        if seen.state.merchant_has_money() {
-            seen.state = ChargeState::Refused;
+        if seen.charge.holds_money() {
+            seen.charge.class = ChargeStatusClass::Failed;
             seen.source = ChargeStateSource::Reported;
         }
         return None;
     }
     if let Some(line) = lines.charge {
         let taken = lines.captured_amount();
-        match seen.state {
-            ChargeState::Refused => {
-                seen.state = ChargeState::Open;
+        match seen.status() {
+            ChargeStatusClass::Failed => {
+                seen.charge.class = ChargeStatusClass::Pending;
                 return Some(format!(
                     "the provider says that charge {name} failed, but its settlement report \
                      lists it as captured"
                 ));
             }
-            ChargeState::Held | ChargeState::Open
+            ChargeStatusClass::Authorised
+            | ChargeStatusClass::Open
+            | ChargeStatusClass::Pending
+            | ChargeStatusClass::Unrecognised
                 if seen
                     .asked_at
                     .zip(line.at)
                     .is_none_or(|(asked, at)| asked < at) =>
             {
-                seen.state = ChargeState::Taken;
-                seen.source = ChargeStateSource::Reported;
-                seen.kept = taken;
+                seen.mark_as_captured(taken);
             }
-            ChargeState::Held | ChargeState::Open => {
-                seen.state = ChargeState::Open;
+            ChargeStatusClass::Authorised
+            | ChargeStatusClass::Open
+            | ChargeStatusClass::Pending
+            | ChargeStatusClass::Unrecognised => {
+                seen.charge.class = ChargeStatusClass::Pending;
                 return Some(format!(
                     "the provider says that charge {name} is not captured, but its \
                      settlement report lists it as captured"
                 ));
             }
-            ChargeState::Taken
-            | ChargeState::Refunding
-            | ChargeState::Disputed
-            | ChargeState::ChargedBack
-            | ChargeState::Refunded => {
+            ChargeStatusClass::Succeeded
+            | ChargeStatusClass::Refunding
+            | ChargeStatusClass::Disputed
+            | ChargeStatusClass::ChargedBack
+            | ChargeStatusClass::Reversed => {
                 if seen.source == ChargeStateSource::Database {
                     seen.source = ChargeStateSource::Reported;
                     if lines.uncollected_amount() > 0 {
-                        seen.kept = taken;
+                        seen.charge.money.captured = taken;
                     }
                 }
             }
@@ -386,8 +350,11 @@ fn apply_settlement_lines<'a>(
 
 /// Whether the report reverses the whole charge as failed, as it does for a debit that bounced.
 fn is_reversed_as_failed(seen: &MergedCharge<'_>, lines: &ChargeSettlementLines<'_>) -> bool {
-    let asked_for = seen.charge.and_then(|row| row.amount);
-    let whole = lines.gross_amount().or(asked_for).or(seen.kept);
+    let asked_for = seen.row.and_then(|row| row.amount);
+    let whole = lines
+        .gross_amount()
+        .or(asked_for)
+        .or(seen.charge.captured_minor());
     lines.uncollected_amount() > 0 && whole.is_some_and(|whole| lines.uncollected_amount() >= whole)
 }
 
@@ -405,7 +372,8 @@ fn subtract_refunds_and_chargebacks(
     seen: &mut MergedCharge<'_>,
     lines: &ChargeSettlementLines<'_>,
 ) {
-    let taken = seen.kept.map(|kept| kept.saturating_add(seen.returned));
+    let taken = seen.charge.captured_minor();
+    let known = seen.charge.refunded_minor();
     let mut refunded = lines.refunded_amount();
     let mut charged_back = lines.chargeback_amount();
     if seen.source == ChargeStateSource::Provider {
@@ -416,19 +384,17 @@ fn subtract_refunds_and_chargebacks(
     }
     if is_lookup_after_last_deduction(seen, lines) {
         refunded = refunded.saturating_sub(seen.failed_refund_amount());
-        if lines.has_net_credit_from_refund_lines()
-            && seen.charge.is_some_and(|row| !row.refunds.is_empty())
-        {
+        if lines.has_net_credit_from_refund_lines() && !seen.charge.details.refunds.is_empty() {
             refunded = 0;
         }
-        if seen.has_won_dispute() {
+        if seen.charge.details.dispute == Some(DisputeState::Won) {
             charged_back = 0;
         }
     }
     // The provider and the report may list the same refund, so use the larger figure and not the
     // sum.
-    let returned = refunded.max(seen.returned).saturating_add(charged_back);
-    if seen.state.was_ever_captured() && returned > seen.returned {
+    let returned = refunded.max(known).saturating_add(charged_back);
+    if seen.status().has_ever_moved_money() && returned > known {
         apply_refund_or_chargeback(seen, taken, returned, charged_back > 0);
     }
 }
@@ -441,13 +407,12 @@ fn apply_refund_or_chargeback(
 ) {
     // Refunds and chargebacks together can exceed the captured amount. Nothing is left then.
     let returned = taken.map_or(returned, |taken| returned.min(taken));
-    seen.returned = returned;
-    seen.kept = taken.map(|taken| taken.saturating_sub(returned));
+    seen.charge.money.refunded = Some(returned);
     if taken.is_some_and(|taken| returned >= taken && taken > 0) {
-        seen.state = if charged_back {
-            ChargeState::ChargedBack
+        seen.charge.class = if charged_back {
+            ChargeStatusClass::ChargedBack
         } else {
-            ChargeState::Refunded
+            ChargeStatusClass::Reversed
         };
     }
 }
@@ -510,11 +475,8 @@ fn apply_webhook_events<'a>(
                     if ours.contains(name)
                         || (ours.is_empty() && !has_id_with_other_prefix(all, name)) =>
                 {
-                    let seen = MergedCharge {
-                        kept: event.amount,
-                        currency: event.currency.as_ref(),
-                        ..MergedCharge::new(name, ChargeStateSource::Reported, event.at)
-                    };
+                    let seen = MergedCharge::new(name, ChargeStateSource::Reported, event.at)
+                        .with_amount(event.amount, event.currency.as_ref());
                     all.insert(name, seen);
                 }
                 (Some(ChargeChangeKind::Taken) | None, _) => continue,

@@ -1,19 +1,20 @@
 //! Combines the verdicts on single purchases into one answer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::asked::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
 use super::next::{SupportFollowUpAction, next};
-use super::to_refund::surplus_charges_to_refund;
+use super::remark::Remark;
+use super::to_refund::charges_to_refund;
 use super::{
     Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
     unattributed,
 };
-use crate::case::LoggedApiRequest;
+use crate::case::{LoggedApiRequest, money_if_known};
 use payments::calibration::LookUpCalibrationResult;
-use payments::money::{Currency, Money, Totals};
+use payments::money::Totals;
 use payments::time::{Seconds, age};
 
 /// Two orders this close together may be one purchase that was sent twice.
@@ -60,7 +61,7 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         .iter()
         .filter(|(_, one)| one.verdict == DoubleChargeVerdict::ChargedTwice);
     let too_much = twice
-        .flat_map(|(purchase, _)| overcharged_amounts(purchase))
+        .flat_map(|(purchase, _)| purchase.balance.overcharged().iter().collect::<Vec<_>>())
         .collect();
     let paid: Vec<&Purchase<'_>> = same.iter().map(|(purchase, _)| *purchase).collect();
     let charges: BTreeSet<_> = same
@@ -69,28 +70,40 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         .collect();
     let several =
         verdict == DoubleChargeVerdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
-    let mut one = merge_equal_verdicts(same);
-    if several && !are_distinct_purchases(&paid) {
+    let merged = merge_equal_verdicts(same);
+    let one = if several {
+        several_paid_purchases(&paid, merged)
+    } else {
+        merged
+    };
+    let remarks = [nearby::remarks(case_facts.case, one.verdict), one.remarks].concat();
+    case_verdict_from_purchase_verdict(PurchaseVerdict { remarks, ..one }, orders, too_much)
+}
+
+/// Returns the verdict on several purchases that were each charged once.
+fn several_paid_purchases(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> PurchaseVerdict {
+    if !are_distinct_purchases(paid) {
         let why = "There are several unrefunded charges. An order id is missing, so it is not known \
          whether they are for one purchase.";
-        one = PurchaseVerdict {
-            charges: one.charges,
+        return PurchaseVerdict {
+            charges: each.charges,
             ..PurchaseVerdict::not_known(why.to_owned())
         };
-    } else if several {
-        one.verdict = DoubleChargeVerdict::TwoOrders;
-        one.note = None;
-        one.because
-            .insert(0, format!("{} purchases were paid, each once.", paid.len()));
-        if let Some(why) = explain_possible_duplicate_order(&paid) {
-            one.because.insert(0, why);
-            one.needs.insert(SupportFollowUpAction::Person);
-            one.lower_confidence_to(Confidence::Medium);
-        }
     }
-    nearby::report_similar_customer_orders(case_facts.case, &mut one);
-    one.because.truncate(MAX_REASON_SENTENCES);
-    case_verdict_from_purchase_verdict(one, orders, too_much)
+    let duplicate = explain_possible_duplicate_order(paid).map(|why| {
+        (Remark::lead(why).needs(SupportFollowUpAction::Person)).at_most(Confidence::Medium)
+    });
+    let count = Remark::lead(format!("{} purchases were paid, each once.", paid.len()));
+    PurchaseVerdict {
+        verdict: DoubleChargeVerdict::TwoOrders,
+        note: None,
+        remarks: duplicate
+            .into_iter()
+            .chain([count])
+            .chain(each.remarks)
+            .collect(),
+        ..each
+    }
 }
 
 fn case_verdict_from_purchase_verdict(
@@ -98,6 +111,9 @@ fn case_verdict_from_purchase_verdict(
     orders: Vec<OrderVerdict>,
     too_much: Totals,
 ) -> SupportCaseVerdict {
+    let (next, confidence) = (next(&one.needs()), one.confidence());
+    let mut because = one.because();
+    because.truncate(MAX_REASON_SENTENCES);
     let mut charges = one.charges;
     charges.sort();
     charges.dedup();
@@ -106,10 +122,10 @@ fn case_verdict_from_purchase_verdict(
         cause: one.cause,
         note: one.note,
         charges,
-        next: next(&one.needs),
-        confidence: one.confidence,
+        next,
+        confidence,
         story: one.story,
-        because: one.because,
+        because,
         missing: Vec::new(),
         too_much,
         orders,
@@ -117,23 +133,27 @@ fn case_verdict_from_purchase_verdict(
 }
 
 fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerdict {
-    let next = next(&judged.needs);
+    let next = next(&judged.needs());
+    let listed = purchase.charges.iter().filter_map(|one| one.seen.row);
+    let refunded = listed.filter_map(|row| {
+        let whole =
+            (row.refunded).filter(|back| *back > 0 && Some(*back) == row.captured.or(row.amount));
+        money_if_known(whole, row.currency.as_ref())
+    });
     OrderVerdict {
         order: purchase.order.clone().map(payments::ids::OrderId::new),
         order_code: purchase.order_code.cloned(),
         verdict: judged.verdict,
         charges: judged.charges.clone(),
-        taken: purchase
-            .unrefunded_charges()
-            .filter_map(net_captured_amount)
-            .collect(),
+        taken: purchase.balance.kept.clone(),
+        refunded: refunded.collect(),
         next,
         to_refund: if next == SupportNextStep::RefundOne {
-            surplus_charges_to_refund(purchase)
+            charges_to_refund(purchase)
         } else {
             Vec::new()
         },
-        confidence: judged.confidence,
+        confidence: judged.confidence(),
     }
 }
 
@@ -144,9 +164,7 @@ fn merge_equal_verdicts(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseV
         return PurchaseVerdict::not_known(String::new());
     };
     for other in all {
-        first.confidence = first.confidence.max(other.confidence);
-        first.needs.extend(other.needs);
-        first.because.extend(other.because);
+        first.remarks.extend(other.remarks);
         first.charges.extend(other.charges);
         first.cause = first
             .cause
@@ -170,23 +188,18 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
         PurchaseVerdict::not_known(why.clone())
     } else if !case.unattributed.is_empty() {
         let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
-        PurchaseVerdict {
-            because: charges
-                .map(unattributed::describe_unattributed_charge)
-                .collect(),
-            ..PurchaseVerdict::new(
-                DoubleChargeVerdict::NotKnown,
-                Confidence::Medium,
-                [SupportFollowUpAction::Person],
-            )
-        }
+        let remark = |charge| {
+            let text = unattributed::describe_unattributed_charge(charge);
+            (Remark::detail(text).needs(SupportFollowUpAction::Person)).at_most(Confidence::Medium)
+        };
+        PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, charges.map(remark).collect())
     } else if case.charges.is_some() && case.payments.is_some() {
-        let because =
-            vec!["Neither the provider nor our database has a charge or a payment.".to_owned()];
-        PurchaseVerdict {
-            because,
-            ..PurchaseVerdict::new(DoubleChargeVerdict::NotCharged, Confidence::Medium, [])
-        }
+        let remark =
+            Remark::lead("Neither the provider nor our database has a charge or a payment.");
+        PurchaseVerdict::new(
+            DoubleChargeVerdict::NotCharged,
+            vec![remark.at_most(Confidence::Medium)],
+        )
     } else {
         PurchaseVerdict::not_known(
             "There is no charge or payment on which to base a verdict.".to_owned(),
@@ -243,8 +256,8 @@ fn explain_possible_duplicate_order(paid: &[&Purchase<'_>]) -> Option<String> {
         let [(first, one), (second, other)] = pair else {
             return None;
         };
-        let same = requested_amount(one)
-            .is_some_and(|money| Some(money) == requested_amount(other))
+        let same = (one.seen.charge.requested())
+            .is_some_and(|money| Some(money) == other.seen.charge.requested())
             && purchase_customer(first) == purchase_customer(second);
         let soon = one
             .seen
@@ -287,49 +300,4 @@ fn purchase_customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
         .payments
         .iter()
         .find_map(|row| row.customer.as_deref())
-}
-
-/// Returns the requested amount of a charge, regardless of captures and refunds.
-fn requested_amount(charge: &LinkedCharge<'_>) -> Option<Money> {
-    let taken = || Some(charge.seen.kept?.saturating_add(charge.seen.returned));
-    let asked = charge.seen.charge.and_then(|row| row.amount);
-    Some(Money::new(asked.or_else(taken)?, charge.seen.currency?))
-}
-
-fn net_captured_amount(charge: &LinkedCharge<'_>) -> Option<Money> {
-    Some(Money::new(charge.seen.kept?, charge.seen.currency?))
-}
-
-/// Returns the amounts to refund. If the charges to refund are not known, returns all but the
-/// largest charge.
-fn overcharged_amounts(purchase: &Purchase<'_>) -> Vec<Money> {
-    let surplus = surplus_charges_to_refund(purchase);
-    if !surplus.is_empty() {
-        return surplus.into_iter().map(|charge| charge.money).collect();
-    }
-    let mut largest: BTreeMap<Currency, (usize, i64)> = BTreeMap::new();
-    let standing: Vec<Money> = purchase
-        .unrefunded_charges()
-        .filter_map(net_captured_amount)
-        .collect();
-    for (nth, amount) in standing.iter().enumerate() {
-        let known = largest
-            .entry(amount.currency.clone())
-            .or_insert((nth, amount.minor));
-        if amount.minor > known.1 {
-            *known = (nth, amount.minor);
-        }
-    }
-    // Amounts in different currencies cannot be compared, so the earliest charge's currency is the
-    // one that was owed.
-    let owed = match standing.first() {
-        Some(first) => largest.get(&first.currency).map(|(nth, _)| *nth),
-        None => None,
-    };
-    standing
-        .into_iter()
-        .enumerate()
-        .filter(|(nth, _)| Some(*nth) != owed)
-        .map(|(_, amount)| amount)
-        .collect()
 }

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
-use super::charge_state::ChargeState;
 use super::findings;
-use payments::money::Money as Amount;
+use payments::evidence::ChargeStatusClass;
 use payments::payment::PaymentStatus;
 
 /// Returns the contradictions that affect a purchase.
@@ -48,22 +47,23 @@ pub(super) fn find_contradictions(
                      does not list"
                 ));
             }
-            Some(charge) if charge.is_authorisation => {}
             Some(charge) if findings::paid_row_without_capture(case_facts, charge).is_some() => {}
-            Some(charge) => match charge.seen.state {
-                ChargeState::Taken
-                | ChargeState::Refunding
-                | ChargeState::Disputed
-                | ChargeState::ChargedBack
-                | ChargeState::Refunded => {}
-                ChargeState::Held => all.push(format!(
+            Some(charge) => match charge.seen.status() {
+                ChargeStatusClass::Succeeded
+                | ChargeStatusClass::Refunding
+                | ChargeStatusClass::Disputed
+                | ChargeStatusClass::ChargedBack
+                | ChargeStatusClass::Reversed => {}
+                ChargeStatusClass::Authorised => all.push(format!(
                     "payment {id} is marked as paid, but charge {of} is only an \
                      authorisation hold"
                 )),
-                ChargeState::Open => all.push(format!(
+                ChargeStatusClass::Open
+                | ChargeStatusClass::Pending
+                | ChargeStatusClass::Unrecognised => all.push(format!(
                     "payment {id} is marked as paid, but charge {of} has no final state"
                 )),
-                ChargeState::Refused => all.push(format!(
+                ChargeStatusClass::Failed => all.push(format!(
                     "payment {id} is marked as paid, but charge {of} failed"
                 )),
             },
@@ -97,25 +97,16 @@ fn contradictions_between_rows(
 
 /// Describes a charge whose amount or currency differs from its payment's.
 pub(super) fn describe_amount_mismatch(charge: &LinkedCharge<'_>) -> Option<String> {
-    let (row, paid) = (charge.seen.charge?, charge.payment?);
+    let (paid, charge) = (charge.payment?, &charge.seen.charge);
     let ours = crate::case::money_if_known(paid.amount, paid.currency.as_ref())?;
-    let kept = charge.seen.kept;
-    let left = crate::case::money_if_known(kept, row.currency.as_ref());
-    if let Some(left) =
-        left.filter(|left| left.currency == ours.currency && left.minor > ours.minor)
-        && row.amount == Some(ours.minor)
-    {
+    let (requested, kept) = (charge.requested()?, charge.kept()?);
+    if requested == ours && kept.minor > ours.minor {
         return Some(format!(
-            "The customer paid more than was asked for: {} took {left} for a payment of {ours}.",
-            charge.seen.name
+            "The customer paid more than was asked for: {} took {kept} for a payment of {ours}.",
+            charge.provider_ref
         ));
     }
-    let theirs = [row.amount, row.captured, kept]
-        .into_iter()
-        .filter_map(|amount| crate::case::money_if_known(amount, row.currency.as_ref()));
-    let theirs: Vec<Amount> = theirs.collect();
-    (!theirs.is_empty() && !theirs.contains(&ours)).then(|| {
-        let message = theirs.first().map(ToString::to_string).unwrap_or_default();
-        format!("The amounts differ: our database says {ours}, and the provider says {message}.")
+    (![&requested, &charge.captured()?, &kept].contains(&&ours)).then(|| {
+        format!("The amounts differ: our database says {ours}, and the provider says {requested}.")
     })
 }

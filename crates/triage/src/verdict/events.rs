@@ -1,8 +1,10 @@
 //! Applies the provider's events to a charge, unless a later look-up already covers them.
 
-use super::charge_state::{ChargeState, ChargeStateSource, MergedCharge};
+use super::charge_state::{ChargeStateSource, MergedCharge};
 use crate::case::Webhook;
-use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
+use payments::evidence::reported::{
+    ChangeEffect, ChangeTiming, ChargeChangeKind, charge_change_from_webhook_name,
+};
 use payments::time::format_time_of_day;
 
 /// Applies the webhook events of a charge to its state, earliest first. Returns a contradiction, if there is one.
@@ -11,7 +13,7 @@ pub(super) fn apply_charge_events(
     events: &[&Webhook],
 ) -> Option<String> {
     let mut odd = None;
-    let (state, source) = (seen.state, seen.source);
+    let (read, source) = (seen.charge.clone(), seen.source);
     for event in events {
         let Some(says) = event
             .kind
@@ -20,75 +22,25 @@ pub(super) fn apply_charge_events(
         else {
             continue;
         };
-        // A look-up that began after the event already reflects it.
-        let older = seen
-            .asked_at
-            .zip(event.at)
-            .is_some_and(|(asked, at)| at <= asked);
-        let is_explained = match says {
-            ChargeChangeKind::Disputed | ChargeChangeKind::ChargedBack => seen.has_won_dispute(),
-            ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded => {
-                seen.failed_refund_amount() > 0
-            }
-            ChargeChangeKind::Taken
-            | ChargeChangeKind::RefundFailed
-            | ChargeChangeKind::DisputeWon => false,
+        let timing = match seen.asked_at.zip(event.at) {
+            Some((asked, at)) if at <= asked => ChangeTiming::BeforeReading,
+            Some(_) | None => ChangeTiming::AfterReading,
         };
-        if older && is_explained {
-            continue;
+        match says.effect_on(&read, seen.status(), timing) {
+            ChangeEffect::None => continue,
+            ChangeEffect::Becomes(_) if says == ChargeChangeKind::Taken => {
+                seen.mark_as_captured(event.amount);
+            }
+            ChangeEffect::Becomes(status) => seen.charge.class = status,
+            ChangeEffect::Contradicts(status) => {
+                odd = Some(describe_event_contradiction(seen, event));
+                seen.charge.class = status;
+            }
         }
-        let next = match (says, seen.state) {
-            (ChargeChangeKind::Taken, ChargeState::Held | ChargeState::Open) if !older => {
-                ChargeState::Taken
-            }
-            (
-                ChargeChangeKind::Taken,
-                ChargeState::Held | ChargeState::Open | ChargeState::Refused,
-            ) => {
-                odd = Some(describe_event_contradiction(seen, event));
-                ChargeState::Open
-            }
-            // The provider's refunded amount includes completed refunds, but may omit one that was
-            // only requested.
-            (ChargeChangeKind::RefundStarted, ChargeState::Taken) if seen.returned == 0 => {
-                ChargeState::Refunding
-            }
-            (ChargeChangeKind::Refunded, ChargeState::Taken) if seen.returned == 0 && !older => {
-                ChargeState::Refunding
-            }
-            (ChargeChangeKind::Refunded, ChargeState::Taken)
-                if seen.returned == 0 && seen.asked_at.is_some() =>
-            {
-                odd = Some(describe_event_contradiction(seen, event));
-                ChargeState::Refunding
-            }
-            (ChargeChangeKind::RefundFailed, ChargeState::Refunding)
-            | (ChargeChangeKind::DisputeWon, ChargeState::Disputed | ChargeState::ChargedBack) => {
-                ChargeState::Taken
-            }
-            (ChargeChangeKind::Disputed, ChargeState::Taken | ChargeState::Refunding) => {
-                ChargeState::Disputed
-            }
-            (
-                ChargeChangeKind::ChargedBack,
-                ChargeState::Taken | ChargeState::Refunding | ChargeState::Disputed,
-            ) => ChargeState::ChargedBack,
-            (
-                ChargeChangeKind::Taken
-                | ChargeChangeKind::RefundStarted
-                | ChargeChangeKind::Refunded
-                | ChargeChangeKind::RefundFailed
-                | ChargeChangeKind::DisputeWon
-                | ChargeChangeKind::Disputed
-                | ChargeChangeKind::ChargedBack,
-                _,
-            ) => continue,
-        };
-        seen.state = next;
         seen.source = ChargeStateSource::Reported;
     }
     // After a won dispute or a failed refund, the look-up's result is valid again.
-    if seen.state == state && odd.is_none() {
+    if seen.status() == read.status() && odd.is_none() {
         seen.source = source;
     }
     odd

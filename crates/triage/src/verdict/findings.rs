@@ -1,22 +1,25 @@
 //! States plainly where a payment row differs from what the provider says, and what else became of a charge.
 
-use super::DoubleChargeVerdict;
-use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::case_facts::{EvidenceByPurchase, LinkedCharge};
 use super::cause::format_optional_time;
-use super::charge_state::{ChargeState, ChargeStateSource};
-use super::conclude::PurchaseVerdict;
-use super::next::SupportFollowUpAction;
-use crate::case::{Charge, PaymentRow, money_if_known};
-use payments::evidence::{DisputeState, Refund, RefundState};
+use super::charge_state::ChargeStateSource;
+use super::conclude::Ticket;
+use super::next::SupportFollowUpAction as Need;
+use super::remark::{Place, Remark, sentence};
+use super::{Confidence, DoubleChargeVerdict, contradictions};
+use crate::case::PaymentRow;
+use payments::balance::{Charged, Discrepancy, FindingKind, OpenEnd, Role};
+use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, Refund, RefundState};
+use payments::money::Money;
 use payments::payment::PaymentStatus;
-use payments::time::{Seconds, age, format_timestamp};
+use payments::time::{Seconds, age, format_time_of_day, format_timestamp};
 
 /// Two equal refunds this close together may be one request that was sent twice.
 const DUPLICATE_REFUND_WINDOW: Seconds = Seconds(600);
 
 /// Whether a provider look-up that passed calibration saw the charge after the payment row last changed. The provider's
 /// state then takes precedence, and a row that differs is reported as a mismatch instead of as contradictory evidence.
-pub(super) fn is_provider_state_newer_than_row(
+fn is_provider_state_newer_than_row(
     case_facts: &EvidenceByPurchase<'_>,
     charge: &LinkedCharge<'_>,
     row: &PaymentRow,
@@ -34,137 +37,235 @@ pub(super) fn paid_row_without_capture<'a>(
 ) -> Option<&'a PaymentRow> {
     charge.payment.filter(|row| {
         row.status == Some(PaymentStatus::Succeeded)
-            && !charge.seen.state.was_ever_captured()
-            && !charge.is_authorisation
+            && !charge.seen.status().has_ever_moved_money()
             && is_provider_state_newer_than_row(case_facts, charge, row)
     })
 }
 
-pub(super) fn add_charge_findings(
-    case_facts: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-    judged: &mut PurchaseVerdict,
-) {
-    for charge in &purchase.charges {
-        if let Some(row) = paid_row_without_capture(case_facts, charge) {
-            report_paid_without_capture(charge, row, judged);
-        } else if case_facts.case.calibration.is_some() && charge.seen.awaits_customer() {
-            let place = if judged.verdict == DoubleChargeVerdict::InDoubt {
-                0
-            } else {
-                judged.because.len()
-            };
-            judged
-                .because
-                .insert(place, describe_charge_still_open_for_payment(charge));
+pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let Ticket {
+        facts,
+        purchase,
+        balance,
+        ..
+    } = ticket;
+    let discrepancies = balance.discrepancies.iter();
+    let mut all: Vec<Remark> = discrepancies
+        .filter_map(|one| explain(ticket, one))
+        .collect();
+    all.extend(
+        balance
+            .open_ends
+            .iter()
+            .filter_map(|end| explain_open_end(ticket, *end)),
+    );
+    for (charge, entry) in purchase.charges.iter().zip(&balance.entries) {
+        if let Some(row) = paid_row_without_capture(facts, charge) {
+            all.push(paid_without_capture(&charge.seen.charge, row));
+        } else if facts.case.calibration.is_some() && charge.seen.awaits_customer() {
+            let decides = ticket.verdict == DoubleChargeVerdict::InDoubt;
+            let place = if decides { Place::Lead } else { Place::Detail };
+            all.push(Remark::at(
+                place,
+                describe_charge_still_open_for_payment(&charge.seen.charge),
+            ));
         }
-        report_missing_refund(charge, judged);
-        if let Some(row) = charge.seen.charge {
-            add_charge_details(charge, row, judged);
+        if entry.role == Role::Verification {
+            let text = format!(
+                "Charge {} is so small that it was most likely a card verification. It is not a \
+                 double charge, but it was not refunded.",
+                charge.seen.name
+            );
+            all.push(
+                Remark::detail(text)
+                    .needs(Need::Person)
+                    .at_most(Confidence::Medium),
+            );
         }
+        all.extend(charge_details(&charge.seen.charge));
+    }
+    all
+}
+
+fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> {
+    let said = Remark::lead(sentence(&discrepancy.detail));
+    let charge = discrepancy
+        .entry
+        .and_then(|index| ticket.purchase.charges.get(index));
+    let has_no_money = ticket.balance.charged == Charged::Never;
+    let not_shown = || {
+        let text = format!(
+            "Charge {} was refunded, but our database does not show that.",
+            charge?.seen.name
+        );
+        Some(Remark::lead(text).at_most(Confidence::Medium))
+    };
+    Some(match discrepancy.kind {
+        FindingKind::Disputed | FindingKind::ChargedBack => Remark::silent().needs(Need::Disputed),
+        FindingKind::OtherAmount => match charge.and_then(contradictions::describe_amount_mismatch)
+        {
+            Some(what) if ticket.found == DoubleChargeVerdict::ChargedOnce => Remark::lead(what)
+                .needs(Need::Person)
+                .at_most(Confidence::Low),
+            Some(_) | None => said.needs(Need::Person),
+        },
+        FindingKind::NotCharged | FindingKind::UnknownId if charge.is_none() => {
+            said.needs(Need::Person)
+        }
+        FindingKind::NotRefunded | FindingKind::OtherCharge => said.needs(Need::Person),
+        FindingKind::Refunded => not_shown()?.needs(Need::Person),
+        FindingKind::RefundedStillOpen if has_no_money => {
+            not_shown()?.needs(ticket.person_unless_resumable())
+        }
+        FindingKind::HoldLapsed => Remark::lead(format!(
+            "The hold for {} has lapsed or was released, but the order is placed and nothing pays \
+             for it. Someone has to collect the money or cancel the order.",
+            ticket.purchase.name
+        ))
+        .needs(Need::Person),
+        FindingKind::HoldLeftBehind => {
+            let text = format!("{} Capture or release it in your application.", said.text);
+            Remark::detail(text).needs(has_no_money.then_some(Need::Person))
+        }
+        // The verdict, or another remark, says these.
+        FindingKind::NotRecorded
+        | FindingKind::ChargedTwice
+        | FindingKind::NotCharged
+        | FindingKind::UnknownId
+        | FindingKind::HoldExpiring
+        | FindingKind::NoOrder
+        | FindingKind::RefundedStillOpen
+        | FindingKind::SeveralCharges => return None,
+    })
+}
+
+fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
+    match end {
+        OpenEnd::Refund(_) => Some(Remark::silent().needs(Need::RefundOnItsWay)),
+        OpenEnd::BookedRefund(due) => {
+            let text = format!(
+                "Our database shows a refund that the provider does not have yet. Check again at {}.",
+                format_time_of_day(due)
+            );
+            Some(
+                Remark::lead(text)
+                    .needs(Need::Time)
+                    .at_most(Confidence::Medium),
+            )
+        }
+        OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)
+            if ticket.found == DoubleChargeVerdict::NotCharged =>
+        {
+            Some(
+                Remark::silent()
+                    .needs(ticket.person_unless_resumable())
+                    .at_most(Confidence::Medium),
+            )
+        }
+        OpenEnd::Processing(_)
+        | OpenEnd::Hold(_)
+        | OpenEnd::PlacedHold(_)
+        | OpenEnd::Checkout(_)
+        | OpenEnd::AbandonedCheckout(_)
+        | OpenEnd::OrderUpdate(_)
+        | OpenEnd::Worker(_)
+        | OpenEnd::Attempt(_)
+        | OpenEnd::Unclosed(_) => None,
     }
 }
 
-fn report_paid_without_capture(
-    charge: &LinkedCharge<'_>,
-    row: &PaymentRow,
-    judged: &mut PurchaseVerdict,
-) {
-    let name = &charge.seen.name;
-    let reason = charge.seen.decline_reason().map(|why| format!(" ({why})"));
+fn paid_without_capture(charge: &ObservedCharge, row: &PaymentRow) -> Remark {
+    let name = &charge.provider_ref;
+    let reason = charge
+        .details
+        .declined_because
+        .as_ref()
+        .map(|why| format!(" ({why})"));
     let reason = reason.unwrap_or_default();
-    let (finding, need) = if charge.seen.state == ChargeState::Held {
+    let (finding, need) = if charge.status() == ChargeStatusClass::Authorised {
         (
             format!("{name} is only an authorisation hold. Nothing was captured"),
-            SupportFollowUpAction::Person,
+            Need::Person,
         )
-    } else if charge.seen.is_declined() {
+    } else if charge.is_declined() {
         let finding = format!(
             "no money was received: {name} failed, bounced or expired{reason}. The order is \
              not paid"
         );
-        (finding, SupportFollowUpAction::Person)
-    } else if charge.seen.awaits_customer() {
+        (finding, Need::Person)
+    } else if charge.is_unpaid() {
         (
             format!("the customer never completed {name}. No money was received"),
-            SupportFollowUpAction::Person,
+            Need::Person,
         )
     } else {
-        let finding = format!("the provider is still processing {name}, and it can still fail");
-        (finding, SupportFollowUpAction::Time)
+        (
+            format!("the provider is still processing {name}, and it can still fail"),
+            Need::Time,
+        )
     };
-    let sentence = format!(
-        "Our database says that payment {} is paid, but {finding}.",
-        row.id_for_display()
-    );
-    judged.because.insert(0, sentence);
-    judged.needs.insert(need);
+    let payment = row.id_for_display();
+    Remark::lead(format!(
+        "Our database says that payment {payment} is paid, but {finding}."
+    ))
+    .needs(need)
 }
 
-fn describe_charge_still_open_for_payment(charge: &LinkedCharge<'_>) -> String {
-    let state = charge.seen.decline_reason().map_or_else(
+fn describe_charge_still_open_for_payment(charge: &ObservedCharge) -> String {
+    let state = charge.details.declined_because.as_ref().map_or_else(
         || "has not been paid so far".to_owned(),
         |why| format!("was declined ({why})"),
     );
     format!(
         "{} {state}, and can still be paid. Cancel it at the provider before the customer starts a new payment.",
-        charge.seen.name
+        charge.provider_ref
     )
 }
 
-/// Reports a payment that is marked as refunded although its charge has no refund.
-fn report_missing_refund(charge: &LinkedCharge<'_>, judged: &mut PurchaseVerdict) {
-    let seen = &charge.seen;
-    let has_all = seen.state == ChargeState::Taken && seen.returned == 0;
-    if let Some(row) = charge.payment.filter(|row| row.is_refunded() && has_all) {
-        let sentence = format!(
-            "Our database says that payment {} is refunded, but the provider shows no completed refund of {}.",
-            row.id_for_display(),
-            seen.name
-        );
-        judged.because.insert(0, sentence);
-        judged.needs.insert(SupportFollowUpAction::Person);
-    }
-}
-
-fn add_charge_details(charge: &LinkedCharge<'_>, row: &Charge, judged: &mut PurchaseVerdict) {
-    let name = &charge.seen.name;
-    if let (ChargeState::Held, Some(expiry)) = (charge.seen.state, row.hold_expires_at) {
-        judged.because.push(format!(
+fn charge_details(charge: &ObservedCharge) -> Vec<Remark> {
+    let (name, details) = (&charge.provider_ref, &charge.details);
+    let mut all = Vec::new();
+    if let (ChargeStatusClass::Authorised, Some(expiry)) =
+        (charge.status(), details.hold_expires_at)
+    {
+        all.push(Remark::detail(format!(
             "The authorisation hold {name} expires at {}. After that it cannot be captured.",
             format_timestamp(expiry)
-        ));
+        )));
     }
-    if row.dispute == Some(DisputeState::Won) {
-        judged.because.push(format!(
+    if details.dispute == Some(DisputeState::Won) {
+        all.push(Remark::detail(format!(
             "The customer disputed {name}, and the dispute was won, so we keep the money."
-        ));
+        )));
     }
-    judged.because.extend(
-        row.refunds
+    all.extend(
+        details
+            .refunds
             .iter()
-            .map(|refund| describe_refund(name, row, refund)),
+            .map(|refund| Remark::detail(describe_refund(charge, refund))),
     );
-    let (failed, made): (Vec<&Refund>, Vec<&Refund>) = row
+    let (failed, made): (Vec<&Refund>, Vec<&Refund>) = details
         .refunds
         .iter()
         .partition(|refund| refund.state == RefundState::Failed);
     let was_made_again = |failed: &&Refund| made.iter().any(|other| other.amount == failed.amount);
-    if charge.seen.state.merchant_has_money() && !failed.iter().all(was_made_again) {
-        judged.needs.insert(SupportFollowUpAction::Person);
+    if charge.holds_money() && !failed.iter().all(was_made_again) {
+        all.push(Remark::silent().needs(Need::Person));
     }
     if has_repeated_refund(&made) {
-        judged.because.push(format!(
+        let text = format!(
             "{name} has two refunds of the same amount within minutes. One refund may have been sent twice."
-        ));
-        judged.needs.insert(SupportFollowUpAction::Person);
+        );
+        all.push(Remark::detail(text).needs(Need::Person));
     }
+    all
 }
 
-fn describe_refund(charge: &str, row: &Charge, refund: &Refund) -> String {
+fn describe_refund(charge: &ObservedCharge, refund: &Refund) -> String {
     let id = refund.provider_ref.as_ref().map(|id| format!(" {id}"));
-    let amount =
-        money_if_known(refund.amount, row.currency.as_ref()).map(|amount| format!(" of {amount}"));
+    let amount = refund.amount.zip(charge.requested());
+    let amount = amount.map(|(minor, whole)| format!(" of {}", Money { minor, ..whole }));
+    let charge = &charge.provider_ref;
     let state = match refund.state {
         RefundState::Succeeded => "succeeded",
         RefundState::Pending => "is not final yet",

@@ -2,9 +2,9 @@
 
 use super::case_facts::{LinkedCharge, Purchase};
 use super::cause::format_optional_time;
-use super::charge_state::{ChargeState, ChargeStateSource};
-use crate::case::{PaymentRow, money_if_known};
-use payments::money::Money as Amount;
+use super::charge_state::ChargeStateSource;
+use crate::case::PaymentRow;
+use payments::evidence::ChargeStatusClass;
 
 /// The maximum number of charges and payments of a purchase that are described one by one. The rest are only counted.
 const MAX_DESCRIBED_ROWS: usize = 12;
@@ -12,37 +12,29 @@ const MAX_DESCRIBED_ROWS: usize = 12;
 /// Describes a charge, its state, and the payment or key that it belongs to.
 pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
     let seen = &one.seen;
-    // A charge that has captured nothing is described by the amount that it asks for.
-    let captured = seen.kept.map(|kept| kept.saturating_add(seen.returned));
-    let amount = match (captured.filter(|captured| *captured != 0), seen.currency) {
-        (Some(captured), Some(currency)) => Amount::new(captured, currency).to_string(),
-        (None, _) | (_, None) => {
-            money_if_known(seen.charge.and_then(|row| row.amount), seen.currency).map_or_else(
-                || "an unknown amount".to_owned(),
-                |amount| amount.to_string(),
-            )
+    let charge = &seen.charge;
+    let amount = (charge.captured_or_requested()).map_or_else(
+        || "an unknown amount".to_owned(),
+        |amount| amount.to_string(),
+    );
+    let became = match charge.status() {
+        ChargeStatusClass::Succeeded if charge.refunded_minor() > 0 => {
+            "was captured and partly refunded"
         }
-    };
-    let became = match seen.state {
-        ChargeState::Taken if seen.returned > 0 => "was captured and partly refunded",
-        ChargeState::Taken
-            if seen
-                .charge
-                .is_some_and(|row| !row.refund_visibility.is_shown()) =>
-        {
+        ChargeStatusClass::Succeeded if !charge.details.refund_visibility.is_shown() => {
             "was captured"
         }
-        ChargeState::Taken => "was captured and is not refunded",
-        ChargeState::Refunding => "was captured, and a refund is in progress",
-        ChargeState::Disputed => "was captured, and the customer has disputed it with the bank",
-        ChargeState::ChargedBack => "was captured and then charged back by the bank",
-        ChargeState::Refunded => "was captured and refunded",
-        ChargeState::Held => "is an authorisation hold that was not captured",
-        ChargeState::Open if seen.awaits_customer() => {
-            "is not paid and is waiting for the customer"
+        ChargeStatusClass::Succeeded => "was captured and is not refunded",
+        ChargeStatusClass::Refunding => "was captured, and a refund is in progress",
+        ChargeStatusClass::Disputed => {
+            "was captured, and the customer has disputed it with the bank"
         }
-        ChargeState::Open => "has no final state yet",
-        ChargeState::Refused => "failed, and no money moved",
+        ChargeStatusClass::ChargedBack => "was captured and then charged back by the bank",
+        ChargeStatusClass::Reversed => "was captured and refunded",
+        ChargeStatusClass::Authorised => "is an authorisation hold that was not captured",
+        ChargeStatusClass::Open => "is not paid and is waiting for the customer",
+        ChargeStatusClass::Pending | ChargeStatusClass::Unrecognised => "has no final state yet",
+        ChargeStatusClass::Failed => "failed, and no money moved",
     };
     let says = match seen.source {
         ChargeStateSource::Provider => "the provider",

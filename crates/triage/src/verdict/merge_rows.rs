@@ -6,35 +6,8 @@
 use std::collections::BTreeSet;
 
 use super::super::case::Charge;
-use super::charge_state::{ChargeState, ChargeStateSource, Contradiction, MergedCharge};
+use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
 use payments::evidence::ChargeStatusClass;
-
-/// Returns the state of a charge from the class of its provider status and its captured and refunded amounts.
-fn derive_charge_state(class: ChargeStatusClass, taken: Option<i64>, returned: i64) -> ChargeState {
-    let rest = taken.is_some_and(|taken| taken > returned);
-    match class {
-        ChargeStatusClass::Succeeded if taken == Some(0) => ChargeState::Held,
-        ChargeStatusClass::Succeeded if rest || taken.is_none() => ChargeState::Taken,
-        // The amounts show a partial refund.
-        ChargeStatusClass::Reversed if rest && returned > 0 => ChargeState::Taken,
-        ChargeStatusClass::Succeeded | ChargeStatusClass::Reversed => ChargeState::Refunded,
-        ChargeStatusClass::Refunding => ChargeState::Refunding,
-        ChargeStatusClass::Disputed => ChargeState::Disputed,
-        ChargeStatusClass::ChargedBack => ChargeState::ChargedBack,
-        // Captured in part: the rest is still a hold.
-        ChargeStatusClass::Authorised if taken.is_some_and(|taken| taken > 0) && rest => {
-            ChargeState::Taken
-        }
-        ChargeStatusClass::Authorised if taken.is_some_and(|taken| taken > 0) => {
-            ChargeState::Refunded
-        }
-        ChargeStatusClass::Authorised => ChargeState::Held,
-        ChargeStatusClass::Pending | ChargeStatusClass::Open | ChargeStatusClass::Unrecognised => {
-            ChargeState::Open
-        }
-        ChargeStatusClass::Failed => ChargeState::Refused,
-    }
-}
 
 /// Merges the provider's rows about one charge, and records where they contradict each other.
 pub(super) fn merge_charge_rows<'a>(
@@ -82,17 +55,25 @@ pub(super) fn merge_charge_rows<'a>(
             }
         }
     }
-    let taken = if class.has_ever_moved_money() {
-        captured.or(amount)
-    } else {
-        captured
+    let currencies = || rows.iter().filter_map(|row| row.currency.as_ref());
+    let merged = Charge {
+        class: Some(class),
+        amount,
+        captured,
+        refunded,
+        currency: main
+            .currency
+            .as_ref()
+            .or_else(|| currencies().min())
+            .cloned(),
+        created_at: rows.iter().filter_map(|row| row.created_at).min(),
+        ..main.clone()
     };
-    let returned = refunded.unwrap_or(0).max(0);
-    // Some providers count the uncaptured part of an authorisation as refunded.
-    let released = amount.zip(taken).is_some_and(|(amount, taken)| {
-        returned > taken && taken.saturating_add(returned) == amount
-    });
-    let returned = if released { 0 } else { returned };
+    let mut charge = merged.to_observed(name);
+    let taken = charge
+        .captured_minor()
+        .filter(|_| class.has_ever_moved_money() || captured.is_some());
+    let returned = charge.refunded_minor();
     if let Some(taken) = taken.filter(|taken| *taken >= 0 && returned > *taken) {
         odd(format!(
             "charge {name} has {returned} refunded but only {taken} captured (in minor units)"
@@ -104,27 +85,17 @@ pub(super) fn merge_charge_rows<'a>(
             class.display_label()
         ));
     }
-    let state = if unclear {
-        ChargeState::Open
+    charge.class = if unclear {
+        ChargeStatusClass::Pending
     } else {
-        derive_charge_state(class, taken, returned)
+        charge.status()
     };
     Some(MergedCharge {
-        charge: Some(main),
-        state,
-        kept: taken.map(|taken| taken.saturating_sub(returned)),
-        returned,
-        currency: main
-            .currency
-            .as_ref()
-            .or_else(|| rows.iter().filter_map(|row| row.currency.as_ref()).min()),
+        charge,
+        row: Some(main),
         asked_at: rows.iter().filter_map(|row| row.asked_at).max(),
         warning: rows.iter().find_map(|row| row.warning.as_deref()),
-        ..MergedCharge::new(
-            name,
-            ChargeStateSource::Provider,
-            rows.iter().filter_map(|row| row.created_at).min(),
-        )
+        ..MergedCharge::new(name, ChargeStateSource::Provider, merged.created_at)
     })
 }
 

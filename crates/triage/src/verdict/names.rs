@@ -32,11 +32,11 @@ pub(super) enum IdPrefixMatch {
 }
 
 /// A known charge to be matched with a settlement report line, which may list the charge under a different id.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct SettlementMatchCandidate<'a> {
     pub name: &'a str,
     pub amount: Option<i64>,
-    pub currency: Option<&'a str>,
+    pub currency: Option<String>,
     pub at: Option<Instant>,
     /// Whether `amount` is only what our payment row requested, so that less may have been captured.
     pub is_upper_limit: bool,
@@ -55,6 +55,7 @@ impl SettlementMatchCandidate<'_> {
             .is_some_and(|(ours, theirs)| ours == theirs || (self.is_upper_limit && theirs < ours))
             && self
                 .currency
+                .as_deref()
                 .zip(line.currency.as_deref())
                 .is_some_and(|(a, b)| a.eq_ignore_ascii_case(b))
             && compare_id_prefixes(self.name, name) != IdPrefixMatch::Same

@@ -4,13 +4,13 @@
 //! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
 
 use super::cause::format_optional_time;
-use super::conclude::PurchaseVerdict;
 use super::next::SupportFollowUpAction;
+use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{NearbyCustomerOrder, SupportCase};
 use payments::ids::ProviderRef;
 
-pub(super) fn report_similar_customer_orders(case: &SupportCase, judged: &mut PurchaseVerdict) {
+pub(super) fn remarks(case: &SupportCase, verdict: DoubleChargeVerdict) -> Vec<Remark> {
     let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
     // Skip orders that are already part of the case, as when a customer asks about all their
     // orders.
@@ -20,6 +20,7 @@ pub(super) fn report_similar_customer_orders(case: &SupportCase, judged: &mut Pu
     });
     orders.sort_by_key(|nearby| (&nearby.payment.order, nearby.payment.created_at));
     orders.dedup_by_key(|nearby| nearby.payment.order.clone());
+    let mut all = Vec::new();
     for nearby in orders {
         let row = &nearby.payment;
         let order = row.order_code.as_ref().or(row.order.as_ref());
@@ -56,19 +57,17 @@ pub(super) fn report_similar_customer_orders(case: &SupportCase, judged: &mut Pu
             ),
         };
         let sentence = format!("{opening} {finding}");
-        match need {
-            // A verdict that already needs action is not delayed by another order.
-            Some(need)
-                if matches!(
-                    judged.verdict,
-                    DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::NotCharged
-                ) =>
-            {
-                judged.because.insert(0, sentence);
-                judged.needs.insert(need);
-                judged.lower_confidence_to(Confidence::Medium);
-            }
-            Some(_) | None => judged.because.push(sentence),
-        }
+        // A verdict that already needs action is not delayed by another order.
+        let is_all_clear = matches!(
+            verdict,
+            DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::NotCharged
+        );
+        all.push(match need.filter(|_| is_all_clear) {
+            Some(need) => Remark::lead(sentence)
+                .needs(need)
+                .at_most(Confidence::Medium),
+            None => Remark::detail(sentence),
+        });
     }
+    all
 }

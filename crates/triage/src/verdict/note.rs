@@ -2,8 +2,8 @@
 
 use super::ChargedOnceNote;
 use super::case_facts::{EvidenceByPurchase, Purchase};
-use super::charge_state::ChargeState;
 use crate::case::PaymentRow;
+use payments::evidence::ChargeStatusClass;
 use payments::payment::PaymentStatus;
 
 /// A function that tests whether an explanation for a second line on the customer's bank statement applies to a
@@ -34,10 +34,12 @@ pub(super) fn find_bank_statement_note(
 
 fn has_refund_or_chargeback(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     purchase.charges.iter().any(|charge| {
-        matches!(
-            charge.seen.state,
-            ChargeState::Refunded | ChargeState::ChargedBack | ChargeState::Refunding
-        ) || (charge.seen.state == ChargeState::Taken && charge.seen.returned > 0)
+        let status = charge.seen.status();
+        status.has_ever_moved_money()
+            && (!charge.seen.charge.holds_money()
+                || status == ChargeStatusClass::Refunding
+                || (status == ChargeStatusClass::Succeeded
+                    && charge.seen.charge.refunded_minor() > 0))
     })
 }
 
@@ -45,7 +47,7 @@ fn has_uncaptured_hold(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> b
     purchase
         .charges
         .iter()
-        .any(|charge| charge.seen.state == ChargeState::Held && !charge.is_authorisation)
+        .any(|charge| charge.seen.status() == ChargeStatusClass::Authorised)
 }
 
 fn was_webhook_applied_twice(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
@@ -76,7 +78,7 @@ fn has_declined_attempt(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase
     let refused = purchase
         .charges
         .iter()
-        .any(|charge| charge.seen.is_declined());
+        .any(|charge| charge.seen.charge.is_declined());
     refused
         || purchase.payments.iter().any(|row| {
             row.status == Some(PaymentStatus::Failed)

@@ -1,97 +1,86 @@
-//! Keeps a ticket open when the payment has succeeded and its order is not paid, or when a placed
-//! order has lost its hold.
+//! Says what became of an order that is not paid although its payment has succeeded.
 
-use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
-use super::charge_state::ChargeState;
-use super::conclude::PurchaseVerdict;
-use super::next::SupportFollowUpAction;
+use super::conclude::Ticket;
+use super::next::SupportFollowUpAction as Need;
+use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{OrderStateAfterSuccessfulPayment, PaymentRow};
-use payments::time::{Instant, Seconds, format_time_of_day};
+use payments::balance::{FindingKind, OpenEnd, Role};
+use payments::evidence::ChargeStatusClass;
+use payments::time::format_time_of_day;
 
-/// The time that an application gets to update the order after its payment succeeds. Rule I17 allows the same time.
-const ORDER_UPDATE_GRACE_PERIOD: Seconds = Seconds(300);
-
-pub(super) fn report_order_state(
-    case_facts: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-    judged: &mut PurchaseVerdict,
-) {
-    report_lapsed_hold(purchase, judged);
-    let keeps_money = purchase
-        .unrefunded_charges()
-        .any(|charge| charge.seen.state == ChargeState::Taken);
+pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let Ticket {
+        purchase, balance, ..
+    } = ticket;
     let rows = purchase.payments.iter();
     let worst = rows
         .filter_map(|row| Some((row.order_state?, *row)))
         .min_by_key(|(state, row)| (*state, row.updated_at, row.id_for_display()));
-    let Some((state, row)) = worst.filter(|_| keeps_money) else {
-        return;
+    let paying = || {
+        let charges = balance.with_role(Role::Pays).map(|one| &one.charge);
+        charges.filter(|charge| charge.status() == ChargeStatusClass::Succeeded)
+    };
+    let Some((state, row)) = worst.filter(|_| paying().next().is_some()) else {
+        return Vec::new();
     };
     let finding = describe_order_state(state, row);
-    if matches!(
-        state,
-        OrderStateAfterSuccessfulPayment::PartlyPaid
-            | OrderStateAfterSuccessfulPayment::LaterStatus
-    ) {
-        judged.because.push(finding);
-        return;
-    }
-    if let Some(end) = pending_order_update_deadline(row, case_facts.case.now) {
-        let sentence = format!(
-            "{finding} Your application may still be updating it. Check again at {}.",
-            format_time_of_day(end)
-        );
-        judged.because.insert(0, sentence);
-        judged.needs.insert(SupportFollowUpAction::Time);
-        judged.lower_confidence_to(Confidence::Medium);
-        return;
-    }
-    judged.because.insert(0, finding);
-    // A look-up comes first, because it may show that the charge was refunded.
-    if !judged.needs.contains(&SupportFollowUpAction::Lookup) {
-        judged.needs.insert(SupportFollowUpAction::Person);
-    }
-    if state.is_missing_cancelled_or_unpaid() && judged.verdict == DoubleChargeVerdict::ChargedOnce
+    if let Some(OpenEnd::OrderUpdate(end)) =
+        (balance.open_ends.iter()).find(|end| matches!(end, OpenEnd::OrderUpdate(_)))
     {
-        judged.verdict = DoubleChargeVerdict::PaidNotRecorded;
-        judged.note = None;
-        let advice = "Complete the order in your application, or refund the charge.";
-        let steps = purchase.recovery_steps(case_facts.case);
-        let own = steps.filter(|step| step.next.is_none());
-        let own = own.filter_map(|step| step.instruction.clone());
-        let sentences = std::iter::once(advice.to_owned()).chain(own);
-        judged.because.splice(1..1, sentences);
+        let end = format_time_of_day(*end);
+        let text =
+            format!("{finding} Your application may still be updating it. Check again at {end}.");
+        return vec![
+            Remark::lead(text)
+                .needs(Need::Time)
+                .at_most(Confidence::Medium),
+        ];
     }
-}
-
-/// Adds a finding to the verdict if a placed order relies on an authorisation hold that ended without a capture, so
-/// that nothing pays for the order.
-fn report_lapsed_hold(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
-    let has_ended = |charge: &LinkedCharge<'_>| {
-        matches!(
-            charge.seen.state,
-            ChargeState::Refused | ChargeState::Refunded
-        )
-    };
-    let relies_on_hold = purchase.payments.iter().any(|row| row.holds_order);
-    if relies_on_hold && !purchase.charges.is_empty() && purchase.charges.iter().all(has_ended) {
-        judged.because.insert(
-            0,
-            format!(
-                "The hold for {} has lapsed or was released, but the order is placed and nothing \
-                 pays for it. Someone has to collect the money or cancel the order.",
-                purchase.name
-            ),
-        );
-        judged.needs.insert(SupportFollowUpAction::Person);
+    // A look-up comes first, because it may show that the charge was refunded.
+    let need = ticket.person_unless_resumable().filter(|_| {
+        balance.basis.is_some()
+            && ticket
+                .steps()
+                .all(|step| step.next != Some(super::SupportNextStep::Lookup))
+    });
+    match state {
+        _ if balance.has(FindingKind::NoOrder) => {
+            let advice = (ticket.found == DoubleChargeVerdict::PaidNotRecorded && need.is_some())
+                .then(|| {
+                    "Complete the order in your application, or refund the charge.".to_owned()
+                });
+            let steps = ticket
+                .steps()
+                .filter(|step| step.next != Some(super::SupportNextStep::Resume));
+            let own = steps
+                .filter_map(|step| step.instruction.clone())
+                .filter(|_| advice.is_some());
+            let more: Vec<Remark> = advice
+                .clone()
+                .into_iter()
+                .chain(own)
+                .map(Remark::lead)
+                .collect();
+            [vec![Remark::lead(finding).needs(need)], more].concat()
+        }
+        OrderStateAfterSuccessfulPayment::UnknownStatus
+        | OrderStateAfterSuccessfulPayment::Undecided
+        | OrderStateAfterSuccessfulPayment::Refunded
+            if paying().all(|charge| charge.refunded_minor() == 0) =>
+        {
+            vec![Remark::lead(finding).needs(need)]
+        }
+        // The refund of a part explains the order's status.
+        OrderStateAfterSuccessfulPayment::UnknownStatus
+        | OrderStateAfterSuccessfulPayment::Undecided
+        | OrderStateAfterSuccessfulPayment::Refunded => Vec::new(),
+        OrderStateAfterSuccessfulPayment::Missing
+        | OrderStateAfterSuccessfulPayment::Cancelled
+        | OrderStateAfterSuccessfulPayment::Unpaid
+        | OrderStateAfterSuccessfulPayment::PartlyPaid
+        | OrderStateAfterSuccessfulPayment::LaterStatus => vec![Remark::detail(finding)],
     }
-}
-
-/// Returns the end of the grace period in which the application may update the payment's order, if that is still ahead.
-fn pending_order_update_deadline(row: &PaymentRow, now: Option<Instant>) -> Option<Instant> {
-    let end = ORDER_UPDATE_GRACE_PERIOD.after(row.updated_at.or(row.created_at)?);
-    (now? < end).then_some(end)
 }
 
 fn describe_order_state(state: OrderStateAfterSuccessfulPayment, row: &PaymentRow) -> String {

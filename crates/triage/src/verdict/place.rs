@@ -1,4 +1,5 @@
-//! Assigns each row to an order and scope, and each charge to a key and payment.
+//! Sorts the rows and charges of a case into purchases, and finds our ids in the free text that a bundle may have for
+//! them. The balance then decides which row accounts for which charge.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -262,7 +263,7 @@ impl<'a> CaseRowIndex<'a> {
         // A payment that stores another charge does not record this one.
         let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
         let reference = seen
-            .charge
+            .row
             .and_then(|charge| charge.reference.as_deref())
             .map(str::trim);
         let reference = reference.filter(|text| !text.is_empty());
@@ -298,7 +299,7 @@ impl<'a> CaseRowIndex<'a> {
                 },
             );
         }
-        let on_charge = seen.charge.and_then(|charge| charge.order.as_ref());
+        let on_charge = seen.row.and_then(|charge| charge.order.as_ref());
         let on_line = seen.line.and_then(|line| line.order.as_ref());
         let text =
             |order: Option<&'a OrderId>| order.map(OrderId::as_str).filter(|id| !id.is_empty());
@@ -392,7 +393,7 @@ pub(crate) fn contains_known_idempotency_key(case: &SupportCase, sent: &str) -> 
 
 /// Returns the idempotency key that was sent to the provider for a charge, if it is not empty.
 fn charge_provider_key<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
-    seen.charge?
+    seen.row?
         .provider_key
         .as_ref()
         .map(payments::ids::ProviderKey::as_str)

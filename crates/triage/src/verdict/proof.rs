@@ -1,104 +1,180 @@
-//! Lets "charged once" and "not charged" stand only as far as a proof supports them.
-//!
-//! Both say that there is no further charge. The proof of that comes with a look-up, and only the
-//! evidence code can construct it. It counts if every key was looked up, the provider's key is
-//! calibrated, and no unattributed charge may be the order's.
+//! Says how far the evidence supports a verdict, and what would settle each doubt.
 
-use super::case_facts::{EvidenceByPurchase, Purchase};
-use super::conclude::PurchaseVerdict;
-use super::next::SupportFollowUpAction;
-use super::{
-    Confidence, DoubleChargeVerdict, calibration, not_queried, other_method, unattributed,
-};
-use crate::case::SupportCase;
-use payments::evidence::{AbsenceProof, OrderChargeSearchCoverage};
-use payments::time::format_timestamp;
+use std::collections::BTreeSet;
 
-/// Whether the provider look-ups of a purchase prove that it has no charges besides those that they found.
-enum ChargeCompletenessProof<'c> {
-    Proven(Vec<&'c AbsenceProof>),
-    KnownAttempts,
-    Missing(&'c str),
-    /// The support case has no provider look-up, or comes from an evidence bundle that an earlier release wrote. The
-    /// verdict's confidence then depends only on which data sources the case has.
-    NotLookedUp,
+use super::conclude::Ticket;
+use super::next::SupportFollowUpAction as Need;
+use super::remark::{Place, Remark};
+use super::{Confidence, DoubleChargeVerdict, SupportNextStep, doubts};
+use payments::balance::{Basis, Doubt, DoubtKind};
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::OrderChargeSearchCoverage;
+use payments::ids::RecordId;
+use payments::time::{format_time_of_day, format_timestamp};
+
+pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let doubts = ticket
+        .balance
+        .doubts
+        .iter()
+        .map(|doubt| explain(ticket, doubt));
+    doubts
+        .chain(unasked_keys(ticket))
+        .chain(absence_without_proof(ticket))
+        .chain(unanswered_look_ups(ticket))
+        .chain(limits_of_basis(ticket))
+        .chain(uncertain_charges(ticket))
+        .collect()
 }
 
-fn no_other_charge_proof_status<'c>(
-    case: &'c SupportCase,
-    purchase: &Purchase<'_>,
-) -> ChargeCompletenessProof<'c> {
-    let steps = case.steps.iter();
-    let steps = steps.filter(|step| purchase.keys.iter().any(|key| step.belongs_to_record(key)));
-    let mut proofs = Vec::new();
-    let mut is_limited = false;
-    for search in steps.filter_map(|step| step.order_search.as_ref()) {
-        match search {
-            OrderChargeSearchCoverage::Complete(proof) => proofs.push(proof),
-            OrderChargeSearchCoverage::KnownAttempts => is_limited = true,
-            OrderChargeSearchCoverage::Incomplete { why } => {
-                return ChargeCompletenessProof::Missing(why);
-            }
+fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
+    let decides = ticket.verdict == DoubleChargeVerdict::NotKnown;
+    let remark = Remark::at(
+        if decides { Place::Lead } else { Place::Detail },
+        &doubt.why,
+    );
+    match doubt.kind {
+        DoubtKind::Foreign | DoubtKind::Contradiction => Remark::lead(&doubt.why)
+            .needs(Need::Person)
+            .at_most(Confidence::Low),
+        // Two charges that were found are a double charge, whatever else there may be.
+        DoubtKind::Blind if ticket.verdict == DoubleChargeVerdict::ChargedTwice => remark,
+        DoubtKind::Blind => remark
+            .needs(decides.then_some(Need::Person))
+            .at_most(Confidence::Medium),
+        DoubtKind::Unsearched => {
+            let need = (decides && !doubt.why.is_empty()).then_some(Need::Lookup);
+            remark.needs(need).at_most(Confidence::Medium)
         }
-    }
-    match (is_limited, proofs.is_empty()) {
-        (true, _) => ChargeCompletenessProof::KnownAttempts,
-        (false, false) => ChargeCompletenessProof::Proven(proofs),
-        (false, true) => ChargeCompletenessProof::NotLookedUp,
+        DoubtKind::UnsafeToRefund => remark,
     }
 }
 
-pub(super) fn require_proof_of_no_other_charge(
-    case_facts: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-    judged: &mut PurchaseVerdict,
-) {
-    not_queried::weaken_for_incomplete_evidence(case_facts, purchase, judged);
-    other_method::report_other_payment_methods(purchase, judged);
-    unattributed::report_unattributed_charges(case_facts, purchase, judged);
-    calibration::weaken_verdict_if_uncalibrated(case_facts, purchase, judged);
+fn unasked_keys(ticket: Ticket<'_, '_>) -> Option<Remark> {
+    let unasked = || doubts::unasked_keys(ticket.facts, ticket.purchase);
+    let can_resume = |id: &RecordId| {
+        let mut steps = ticket.facts.case.steps.iter();
+        steps.any(|step| step.belongs_to_record(id) && step.next == Some(SupportNextStep::Resume))
+    };
+    let is_needed = match ticket.found {
+        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders => true,
+        DoubleChargeVerdict::NotCharged => {
+            doubts::step_without_proof(ticket.facts.case, ticket.purchase).is_none()
+        }
+        // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
+        DoubleChargeVerdict::PaidNotRecorded => !unasked().all(can_resume),
+        DoubleChargeVerdict::ChargedTwice
+        | DoubleChargeVerdict::InDoubt
+        | DoubleChargeVerdict::LatentDouble
+        | DoubleChargeVerdict::NotKnown => false,
+    };
+    (is_needed && unasked().next().is_some()).then(|| Remark::silent().needs(Need::Lookup))
+}
+
+fn absence_without_proof(ticket: Ticket<'_, '_>) -> Option<Remark> {
+    let case = ticket.facts.case;
+    let step = doubts::step_without_proof(case, ticket.purchase)
+        .filter(|_| ticket.found == DoubleChargeVerdict::NotCharged)?;
+    let waits = step
+        .look_again
+        .zip(case.now)
+        .is_some_and(|(again, now)| again > now);
+    let until = step
+        .look_again
+        .map(|again| format!(" before {}", format_time_of_day(again)));
+    let text = format!(
+        "The provider found no charge, but that is not proof{}, because one may still appear.",
+        until.unwrap_or_default()
+    );
+    Some(Remark::detail(text).needs(if waits { Need::Time } else { Need::Lookup }))
+}
+
+fn unanswered_look_ups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let steps = ticket.purchase.recovery_steps(ticket.facts.case);
+    let silent =
+        steps.filter(|step| step.why.is_none() && ticket.verdict == DoubleChargeVerdict::NotKnown);
+    let remark = |why: &String| {
+        Remark::detail(format!(
+            "The provider did not respond: {}. Run `unstuck doctor` to check its API key and address.",
+            why.trim_end_matches('.')
+        ))
+        .needs(Need::Lookup)
+    };
+    silent
+        .filter_map(|step| step.unanswered.as_ref())
+        .map(remark)
+        .collect()
+}
+
+fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let case = ticket.facts.case;
     let is_all_clear = matches!(
-        judged.verdict,
+        ticket.verdict,
         DoubleChargeVerdict::ChargedOnce
             | DoubleChargeVerdict::NotCharged
             | DoubleChargeVerdict::TwoOrders
     );
-    match no_other_charge_proof_status(case_facts.case, purchase) {
-        ChargeCompletenessProof::Proven(proofs) => {
-            let blind = proofs
-                .iter()
-                .filter_map(|proof| proof.covered_until_if_provider_lags())
-                .min();
-            if let Some(since) = blind.filter(|_| is_all_clear) {
-                judged.because.push(format!(
-                    "The provider shows new charges late, so an attempt after {} that our \
-                     database does not know would not be seen yet.",
-                    format_timestamp(since)
-                ));
-            }
-        }
-        ChargeCompletenessProof::KnownAttempts
-            if is_all_clear || judged.verdict == DoubleChargeVerdict::PaidNotRecorded =>
-        {
-            judged.lower_confidence_to(Confidence::Medium);
-            judged.because.push(
-                "The provider can neither list its charges nor search them by order. This answer \
-                 covers only the attempts that our database knows."
-                    .to_owned(),
-            );
-        }
-        ChargeCompletenessProof::Missing(why) => {
-            let why = format!("Another charge cannot be ruled out: {why}.");
-            judged.lower_confidence_to(Confidence::Medium);
-            if is_all_clear || judged.verdict == DoubleChargeVerdict::NotKnown {
-                judged.verdict = DoubleChargeVerdict::NotKnown;
-                judged.note = None;
-                judged.needs.insert(SupportFollowUpAction::Lookup);
-                judged.because.insert(0, why);
-            } else {
-                judged.because.push(why);
-            }
-        }
-        ChargeCompletenessProof::KnownAttempts | ChargeCompletenessProof::NotLookedUp => {}
-    }
+    let untested = (case.calibration == Some(LookUpCalibrationResult::NoPaidRows)).then_some(
+        "There is no paid payment with which to test the provider's API key and account, so an \
+         empty response is weaker evidence.",
+    );
+    let is_limited = ticket.balance.basis == Some(Basis::KnownAttempts)
+        && (is_all_clear || ticket.verdict == DoubleChargeVerdict::PaidNotRecorded);
+    let limited = is_limited.then_some(
+        "The provider can neither list its charges nor search them by order. This answer covers \
+         only the attempts that our database knows.",
+    );
+    let covered_until =
+        doubts::order_searches(case, ticket.purchase).filter_map(|search| match search {
+            OrderChargeSearchCoverage::Complete(proof) => proof.covered_until_if_provider_lags(),
+            OrderChargeSearchCoverage::KnownAttempts
+            | OrderChargeSearchCoverage::Incomplete { .. } => None,
+        });
+    let lagging = covered_until.min().filter(|_| is_all_clear && !is_limited).map(|since| {
+        Remark::detail(format!(
+            "The provider shows new charges late, so an attempt after {} that our database does \
+             not know would not be seen yet.",
+            format_timestamp(since)
+        ))
+    });
+    let weak = untested.into_iter().chain(limited);
+    (weak.map(|text| Remark::detail(text).at_most(Confidence::Medium)))
+        .chain(lagging)
+        .collect()
+}
+
+fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let Ticket {
+        facts, purchase, ..
+    } = ticket;
+    let warnings: BTreeSet<&str> = purchase
+        .charges
+        .iter()
+        .filter_map(|one| one.seen.warning)
+        .collect();
+    let warnings = (warnings.into_iter())
+        .map(|warning| Remark::detail(format!("The verdict is not certain, because {warning}.")));
+    let has_money = purchase.unrefunded_charges().next().is_some();
+    let loose = facts
+        .loose_events
+        .first()
+        .filter(|_| has_money)
+        .map(|event| {
+            Remark::detail(format!(
+                "The provider reported {}, but it is not known for which charge. Check with the \
+             provider first.",
+                event.kind.as_deref().unwrap_or("an event")
+            ))
+            .needs(Need::Person)
+        });
+    let stale = doubts::stale_look_up(facts.case, purchase).map(|at| {
+        let at = format_time_of_day(at);
+        Remark::detail(format!(
+            "The last look-up was at {at}. Look the payment up again to be sure."
+        ))
+        .needs(Need::Lookup)
+    });
+    let all = loose.into_iter().chain(warnings).chain(stale);
+    all.map(|remark| remark.at_most(Confidence::Medium))
+        .collect()
 }

@@ -1,10 +1,8 @@
-//! Decides which charge pays the order and which charges have to be refunded.
+//! Words the refunds that the balance of a purchase owes.
 
 use serde::{Deserialize, Serialize};
 
-use super::case_facts::{LinkedCharge, Purchase};
-use super::same_purchase::payment_paid_by_charge;
-use crate::case::money_if_known;
+use super::case_facts::Purchase;
 use payments::ids::ProviderRef;
 use payments::money::Money;
 
@@ -26,49 +24,25 @@ impl ChargeToRefund {
     }
 }
 
-/// Returns every charge except the one that pays the order, which is the earliest that our database
-/// records as paid and that has no refund. Returns none if there is no such charge, or if an amount
-/// is not known.
-pub(super) fn surplus_charges_to_refund(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
-    let whole =
-        |charge: &&LinkedCharge<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);
-    // Providers report whole seconds, so break ties by the payment's creation time.
-    let when = |charge: &LinkedCharge<'_>| {
-        (
-            charge.seen.at.is_none(),
-            charge.seen.at,
-            charge.payment.map(|row| row.created_at),
-        )
-    };
-    let paying = purchase
-        .unrefunded_charges()
-        .filter(whole)
-        .filter_map(|charge| Some((charge, payment_paid_by_charge(charge)?)));
-    let pays = paying.min_by_key(|(charge, _)| when(charge));
-    let Some((pays, payment)) = pays else {
+pub(super) fn charges_to_refund(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
+    let balance = &purchase.balance;
+    let Some(keep) = balance.charge_to_keep() else {
         return Vec::new();
     };
-    let surplus = |charge: &LinkedCharge<'_>| {
-        Some(ChargeToRefund {
-            charge: charge_id_for_refund(charge),
-            money: money_if_known(charge.seen.kept, charge.seen.currency)?,
-            why: format!(
-                "{} already pays {}, as payment {payment}",
-                charge_id_for_refund(pays),
-                purchase.name
-            ),
-        })
-    };
-    let others = purchase
-        .unrefunded_charges()
-        .filter(|charge| charge.seen.name != pays.seen.name);
-    others
-        .map(surplus)
-        .collect::<Option<_>>()
-        .unwrap_or_default()
-}
-
-fn charge_id_for_refund(charge: &LinkedCharge<'_>) -> ProviderRef {
-    let declared = charge.seen.charge.and_then(|row| row.refund_by.clone());
-    declared.unwrap_or_else(|| ProviderRef::new(charge.seen.name.clone()))
+    let row = keep.booked_by.and_then(|index| balance.rows.get(index));
+    let why = format!(
+        "{} already pays {}{}",
+        keep.charge.id_for_refund(),
+        purchase.name,
+        row.map(|row| format!(", as {}", row.name()))
+            .unwrap_or_default()
+    );
+    let owed = balance
+        .refunds_owed()
+        .map(|(charge, money)| ChargeToRefund {
+            charge: charge.id_for_refund().clone(),
+            money,
+            why: why.clone(),
+        });
+    owed.collect()
 }

@@ -176,6 +176,8 @@ impl Judged {
             let is_right = |amount| {
                 if text.contains(" each") {
                     truth.each_took(amount)
+                } else if text.contains(" in all") {
+                    amount == truth.refunded_in_all()
                 } else {
                     amount == truth.kept()
                 }

@@ -31,8 +31,8 @@ pub(super) enum Fault {
 /// Every fault, each with a history that shows it.
 pub(super) const FAULTS: [(Fault, u64); 7] = [
     (Fault::NotFoundAtOnce, 526),
-    (Fault::OrderIsEnough, 50),
-    (Fault::OneIdIsEnough, 1_279),
+    (Fault::OrderIsEnough, 90),
+    (Fault::OneIdIsEnough, 1_527),
     (Fault::RefundOverlooked, 120),
     (Fault::StaleIsFresh, 737),
     (Fault::NoResponseIsNo, 1_319),

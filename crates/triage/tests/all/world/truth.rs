@@ -277,6 +277,11 @@ impl Truth<'_> {
         })
     }
 
+    pub(super) fn refunded_in_all(self) -> i64 {
+        let states = self.charges().filter_map(|charge| charge.at(self.at));
+        states.map(|money| money.returned).sum()
+    }
+
     /// Whether nothing is on its way, in our books or at the provider.
     pub(super) fn is_settled(self) -> bool {
         let new = |(at, turn): &(Time, Turn)| {

@@ -1,0 +1,264 @@
+//! What has to happen next for each verdict, and the steps that the recovery table has chosen.
+
+use super::charge_state::ChargeStateSource;
+use super::conclude::Ticket;
+use super::doubts::{self, MAX_FRESH_LOOKUP_AGE};
+use super::next::SupportFollowUpAction as Need;
+use super::remark::Remark;
+use super::{
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, note,
+};
+use crate::case::RecommendedRecoveryStep;
+use payments::balance::{
+    Charged, OpenEnd, PaymentRowState, RefundObstacle, Role, UnpaidAttemptState,
+};
+use payments::evidence::ChargeStatusClass;
+use payments::time::{age, format_time_of_day};
+
+/// Whether an open end of a purchase without money is settled by waiting.
+pub(super) fn ends_with_time(end: &OpenEnd) -> bool {
+    match end {
+        OpenEnd::Processing(_)
+        | OpenEnd::Hold(_)
+        | OpenEnd::PlacedHold(_)
+        | OpenEnd::Checkout(_)
+        | OpenEnd::AbandonedCheckout(_)
+        | OpenEnd::Worker(_) => true,
+        OpenEnd::Refund(_)
+        | OpenEnd::BookedRefund(_)
+        | OpenEnd::OrderUpdate(_)
+        | OpenEnd::Attempt(_)
+        | OpenEnd::Unclosed(_) => false,
+    }
+}
+
+pub(super) fn remarks(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Vec<Remark> {
+    let own = match ticket.found {
+        DoubleChargeVerdict::ChargedTwice => double_charge(ticket, cause),
+        DoubleChargeVerdict::LatentDouble => vec![latent_double(ticket)],
+        DoubleChargeVerdict::InDoubt => vec![in_doubt(ticket)],
+        DoubleChargeVerdict::PaidNotRecorded => not_recorded(ticket),
+        DoubleChargeVerdict::ChargedOnce
+        | DoubleChargeVerdict::TwoOrders
+        | DoubleChargeVerdict::NotKnown => how_often(ticket),
+        DoubleChargeVerdict::NotCharged => Vec::new(),
+    };
+    // The recovery table knows better than the rows whether to look up, wait or resume.
+    let has_step = ticket.steps().any(|step| step.next.is_some());
+    let unless_decided = |remark: Remark| {
+        let need = (remark.need).filter(|need| !has_step || *need < Need::Lookup);
+        remark.needs(need)
+    };
+    let steps = ticket
+        .steps()
+        .filter_map(|step| recovery_step(ticket, step));
+    (own.into_iter().map(unless_decided))
+        .chain(steps)
+        .chain([by_sources(ticket)])
+        .collect()
+}
+
+impl<'t> Ticket<'t, '_> {
+    /// Returns the recovery steps. In a paid purchase, an abandoned attempt only has to be cancelled, which is reported
+    /// separately and does not delay the answer.
+    pub(super) fn steps(self) -> impl Iterator<Item = &'t RecommendedRecoveryStep> {
+        let is_paid = self.purchase.unrefunded_charges().next().is_some();
+        (self.purchase.recovery_steps(self.facts.case))
+            .filter(move |step| !(is_paid && step.attempt == Some(UnpaidAttemptState::Payable)))
+    }
+
+    /// Asks for a person, unless the recovery table has a step that ends the matter.
+    pub(super) fn person_unless_resumable(self) -> Option<Need> {
+        let can_resume = self
+            .steps()
+            .any(|step| step.next == Some(SupportNextStep::Resume));
+        (!can_resume).then_some(Need::Person)
+    }
+
+    fn has_unconfirmed_charge(self) -> bool {
+        (self.purchase.unrefunded_charges())
+            .any(|one| one.seen.source != ChargeStateSource::Provider)
+    }
+}
+
+/// Limits the confidence unless both our database and the provider were read.
+fn by_sources(ticket: Ticket<'_, '_>) -> Remark {
+    let case = ticket.facts.case;
+    let is_complete =
+        case.charges.is_some() && case.payments.is_some() && !ticket.has_unconfirmed_charge();
+    Remark::silent().at_most(if is_complete {
+        Confidence::High
+    } else {
+        Confidence::Medium
+    })
+}
+
+fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Vec<Remark> {
+    let is_stale = doubts::stale_look_up(ticket.facts.case, ticket.purchase).is_some();
+    let refund = match ticket.balance.refund_obstacle {
+        None => Remark::silent().needs(Need::RefundOne),
+        // The provider has to confirm the charges before anything is refunded.
+        Some(_) if ticket.has_unconfirmed_charge() || is_stale => {
+            Remark::silent().needs(Need::Lookup)
+        }
+        Some(RefundObstacle::NotRead) => Remark::silent().needs(Need::RefundOne),
+        Some(RefundObstacle::RefundPending | RefundObstacle::Dispute | RefundObstacle::Doubt) => {
+            Remark::silent().needs(Need::Person)
+        }
+        Some(
+            obstacle @ (RefundObstacle::RefundBooked
+            | RefundObstacle::Currencies
+            | RefundObstacle::OtherAmount),
+        ) => {
+            let why = obstacle.description();
+            Remark::lead(format!(
+                "A person has to decide what to refund, because {why}."
+            ))
+            .needs(Need::Person)
+        }
+    };
+    let likely = (ticket.balance.charged == Charged::ProbablyTwice).then(|| {
+        Remark::detail(
+            "Equal amounts on one order do not prove a double charge. Check the order's total.",
+        )
+    });
+    // Charges that a calibrated look-up tied to the order by id are a double charge, whatever caused it.
+    let is_unexplained =
+        cause == Some(DoubleChargeCause::Unknown) && ticket.facts.case.calibration.is_none();
+    let weak = likely
+        .into_iter()
+        .chain(is_unexplained.then(Remark::silent));
+    (weak.map(|remark| remark.at_most(Confidence::Medium)))
+        .chain([refund])
+        .collect()
+}
+
+fn latent_double(ticket: Ticket<'_, '_>) -> Remark {
+    let mut ends = ticket.balance.open_ends.iter();
+    let is_pending = ends.any(|end| matches!(end, OpenEnd::Processing(_) | OpenEnd::Checkout(_)));
+    let need = if is_pending { Need::Time } else { Need::Lookup };
+    Remark::silent().needs(need).at_most(Confidence::Medium)
+}
+
+fn in_doubt(ticket: Ticket<'_, '_>) -> Remark {
+    let balance = ticket.balance;
+    let waits = || balance.open_ends.iter().filter(|end| ends_with_time(end));
+    if waits().any(|end| !matches!(end, OpenEnd::Worker(_))) {
+        return Remark::silent().needs(Need::Time);
+    }
+    let statuses = || balance.counted().map(|one| one.charge.status());
+    let need = if waits().next().is_some() {
+        Need::Time
+    } else if statuses().next().is_some() && statuses().all(|one| one == ChargeStatusClass::Failed)
+    {
+        // Every charge was declined, and only our database is out of date.
+        Need::Recovery
+    } else {
+        Need::Lookup
+    };
+    Remark::silent().needs(need).at_most(Confidence::Medium)
+}
+
+fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let Ticket {
+        facts,
+        purchase,
+        balance,
+        ..
+    } = ticket;
+    let mut charges = purchase.charges.iter().zip(&balance.entries);
+    let Some((charge, entry)) =
+        charges.find(|(_, one)| one.role == Role::Pays && one.booked_by.is_none())
+    else {
+        return how_often(ticket);
+    };
+    let row = entry.row.and_then(|index| balance.rows.get(index));
+    let is_open =
+        charge.payment.is_some() && row.is_some_and(|row| row.state == PaymentRowState::Unfinished);
+    let exit = match contradictions::describe_amount_mismatch(charge) {
+        Some(what) => Remark::lead(what)
+            .needs(Need::Person)
+            .at_most(Confidence::Medium),
+        None if ticket.has_unconfirmed_charge() && facts.case.charges.is_some() => {
+            Remark::silent().needs(Need::Lookup)
+        }
+        None if is_open => Remark::silent().needs(Need::Recovery),
+        None => Remark::silent().needs(ticket.person_unless_resumable()),
+    };
+    // Where an order is paid several times, a charge that was not recorded may be a retry of another.
+    let may_be_repeated = matches!(balance.charged, Charged::Separately(_));
+    let timed_out = note::has_timed_out_attempt(facts, purchase);
+    let weak = (timed_out || may_be_repeated).then(|| Remark::silent().at_most(Confidence::Medium));
+    [exit].into_iter().chain(weak).collect()
+}
+
+/// Explains a purchase that has no double charge, or of which that is not known.
+fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let Ticket {
+        facts, purchase, ..
+    } = ticket;
+    let remark = match &ticket.balance.charged {
+        Charged::Unclear(what) => {
+            let text = format!(
+                "This may be one purchase charged twice, or several purchases. To decide, check {what}."
+            );
+            return vec![
+                Remark::lead(text)
+                    .needs(Need::Person)
+                    .at_most(Confidence::Low),
+            ];
+        }
+        _ if ticket.found == DoubleChargeVerdict::NotKnown => Remark::silent().needs(Need::Lookup),
+        Charged::InParts(price) => Remark::detail(format!(
+            "Together the charges do not exceed the price of {price}, so it was paid in parts."
+        )),
+        Charged::Separately(why) => {
+            Remark::lead(format!("{why}, so each charge is a separate purchase."))
+        }
+        Charged::Once if note::has_timed_out_attempt(facts, purchase) => {
+            // A late charge would still appear.
+            let changed = purchase
+                .payments
+                .iter()
+                .filter_map(|row| row.updated_at)
+                .max();
+            let is_recent = (changed.zip(facts.case.now))
+                .is_some_and(|(at, now)| age(at, now) <= MAX_FRESH_LOOKUP_AGE);
+            Remark::detail("Another attempt was marked failed after a timeout. The provider lists no charge for it.")
+                .needs(is_recent.then_some(Need::Lookup))
+        }
+        Charged::Never | Charged::Once | Charged::ProbablyTwice | Charged::Twice => {
+            match doubts::shared_charge(facts, purchase) {
+                Some(shared) => Remark::lead(shared.sentence).needs(Need::Person),
+                None => return Vec::new(),
+            }
+        }
+    };
+    vec![remark.at_most(Confidence::Medium)]
+}
+
+fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Option<Remark> {
+    let need = match step.next? {
+        SupportNextStep::Lookup => Need::Lookup,
+        SupportNextStep::Wait => Need::Time,
+        SupportNextStep::Resume => Need::Recovery,
+        SupportNextStep::Escalate | SupportNextStep::RefundOne => Need::Person,
+        SupportNextStep::TellCustomer => return None,
+    };
+    let is_ahead =
+        |at: &_| need == Need::Time && ticket.facts.case.now.is_some_and(|now| *at > now);
+    let text = match (
+        &step.why,
+        step.look_again.filter(is_ahead).map(format_time_of_day),
+    ) {
+        (Some(why), Some(at)) if !why.contains(&at) => format!("{why} Check again at {at}."),
+        (why, _) => why.clone().unwrap_or_default(),
+    };
+    // A worker is running or a look-up is needed, so the state may change at any moment.
+    let confidence = if matches!(need, Need::Lookup | Need::Time) {
+        Confidence::Medium
+    } else {
+        Confidence::High
+    };
+    Some(Remark::lead(text).needs(need).at_most(confidence))
+}

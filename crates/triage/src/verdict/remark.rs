@@ -1,0 +1,64 @@
+//! One thing that a ticket has to say or ask for, besides its verdict.
+
+use super::Confidence;
+use super::next::SupportFollowUpAction;
+
+/// A sentence, a need, a limit on the confidence, or several of these. A remark never changes the verdict.
+#[derive(Debug, Clone)]
+pub(super) struct Remark {
+    pub place: Place,
+    /// The sentences, which may be empty.
+    pub text: String,
+    pub need: Option<SupportFollowUpAction>,
+    pub confidence: Confidence,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Place {
+    /// The remark decides what has to happen, so it is read first.
+    Lead,
+    /// The remark describes the purchase's rows and charges.
+    Rows,
+    Detail,
+}
+
+impl Remark {
+    pub(super) fn at(place: Place, text: impl Into<String>) -> Self {
+        Self {
+            place,
+            text: text.into(),
+            need: None,
+            confidence: Confidence::High,
+        }
+    }
+
+    pub(super) fn lead(text: impl Into<String>) -> Self {
+        Self::at(Place::Lead, text)
+    }
+
+    pub(super) fn detail(text: impl Into<String>) -> Self {
+        Self::at(Place::Detail, text)
+    }
+
+    pub(super) fn silent() -> Self {
+        Self::detail("")
+    }
+
+    pub(super) fn needs(self, need: impl Into<Option<SupportFollowUpAction>>) -> Self {
+        Self {
+            need: need.into(),
+            ..self
+        }
+    }
+
+    pub(super) fn at_most(self, confidence: Confidence) -> Self {
+        Self { confidence, ..self }
+    }
+}
+
+/// Turns a clause into a sentence.
+pub(super) fn sentence(clause: &str) -> String {
+    let mut letters = clause.chars();
+    let first = letters.next().into_iter().flat_map(char::to_uppercase);
+    first.chain(letters).chain(['.']).collect()
+}
