@@ -19,6 +19,7 @@ pub mod out;
 pub mod provider;
 pub mod query_files;
 pub mod reconcile;
+mod refund_file;
 pub mod rehearse;
 pub mod replay;
 mod report;

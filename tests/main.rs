@@ -51,6 +51,8 @@ mod proof;
 #[cfg(test)]
 mod providers;
 #[cfg(test)]
+mod purchases;
+#[cfg(test)]
 mod queries;
 #[cfg(test)]
 mod reconciliation;

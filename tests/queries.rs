@@ -254,14 +254,14 @@ async fn audit(ground: &mut Ground, rules: &[PreparedRule]) -> BTreeMap<String, 
 async fn every_rule_finds_what_was_planted_for_it_and_nothing_else() {
     let mut ground = Ground::new(Tables::Plain).await;
     let rules = reference_rules();
-    assert_eq!(rules.len(), 16);
+    assert_eq!(rules.len(), 17);
     assert_eq!(
         audit(&mut ground, &rules).await,
         BTreeMap::new(),
         "clean.sql is clean"
     );
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/violations");
-    for number in 1..=16 {
+    for number in (1..=16).chain([20]) {
         let text = fs::read_to_string(format!("{folder}/i{number:02}.sql")).unwrap();
         let header: String = text
             .lines()

@@ -1,6 +1,6 @@
 -- The payments from before a period for which the shop has booked a refund within that period, newest first.
 -- $1, $2 timestamptz: the period; $3 bigint: the row limit.
--- roles: payments.succeeded, payments.provider_ref, refunds or payments.refunded
+-- roles: payments.succeeded, payments.provider_ref
 WITH booked AS MATERIALIZED (
   SELECT b.id, max(b.at) AS at
   FROM (
@@ -20,6 +20,6 @@ SELECT b.at,
 {compared_columns}
 FROM booked b
 JOIN payments p ON p.id_raw = {b.id as payments.id}
-WHERE p.created_at < $1::timestamptz AND p.status IN ('succeeded', 'refunded')
+WHERE p.created_at < $1::timestamptz AND b.at <= $2::timestamptz AND p.status IN ('succeeded', 'refunded')
 ORDER BY b.at DESC
 LIMIT $3::bigint

@@ -2,7 +2,7 @@
 -- source.
 -- $1 text: scope; $2 text: key; $3 bigint: the row limit per source; $4 text: see its_order.sql.
 -- source: request, record, payment, transition, webhook, settlement. data: one row in the fields of a case (`crates/triage/src/case.rs`);
--- nearby: payments with the same customer and amount, made for other orders within minutes;
+-- nearby: payments with the same customer and amount, for other purchases: paid within a day, or begun within minutes;
 -- retention: how long keys are actually kept, from the latest config event ("keys are kept for 5
 -- seconds"). The promised time may be longer.
 -- A line of a loaded report counts unless the service has imported the same line.
@@ -48,24 +48,26 @@ not_placed AS MATERIALIZED (
   SELECT 0 AS many
 -- end
 ),
--- if payments.order_id, payments.amount, payments.customer_id or payments.email or orders.email
+-- if payments.amount, payments.customer_id or payments.email or orders.email
 buyer AS MATERIALIZED (
-  SELECT p.order_id, p.customer_id, lower(p.email) AS email, p.amount, p.currency, p.created_at
+  SELECT p.id, p.order_id, nullif(p.customer_id, '0') AS customer_id, lower(p.email) AS email, p.amount, p.currency, p.created_at
   FROM payments p WHERE {payments p is $1, $2} ORDER BY p.created_at DESC, p.id_raw LIMIT 1
 ),
-same_minutes AS NOT MATERIALIZED (
+same_day AS NOT MATERIALIZED (
   SELECT p.* FROM payments p
-  WHERE p.created_at_raw BETWEEN {(SELECT b.created_at - interval '15 minutes' FROM buyer b) as payments.created_at}
-      AND {(SELECT b.created_at + interval '15 minutes' FROM buyer b) as payments.created_at}
+  WHERE p.created_at_raw BETWEEN {(SELECT b.created_at - interval '24 hours' FROM buyer b) as payments.created_at}
+      AND {(SELECT b.created_at + interval '24 hours' FROM buyer b) as payments.created_at}
     AND p.amount = (SELECT b.amount FROM buyer b) AND p.currency IS NOT DISTINCT FROM (SELECT b.currency FROM buyer b)
-    AND p.order_id <> (SELECT b.order_id FROM buyer b) AND (p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment')
+    AND (p.is_succeeded OR abs(extract(epoch FROM p.created_at - (SELECT b.created_at FROM buyer b))) <= 900)
+    AND coalesce(p.order_id <> (SELECT b.order_id FROM buyer b), p.id <> (SELECT b.id FROM buyer b))
+    AND (p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment')
 ),
   -- if orders.email
 buyer_email AS MATERIALIZED (
   SELECT min(lower(o.email)) AS email FROM orders o WHERE o.id_raw = {(SELECT b.order_id FROM buyer b) as orders.id}
 ),
 same_price AS MATERIALIZED (
-  SELECT p.order_id FROM same_minutes p WHERE (SELECT coalesce(b.customer_id, b.email) FROM buyer b) IS NULL
+  SELECT p.order_id FROM same_day p WHERE (SELECT coalesce(b.customer_id, b.email) FROM buyer b) IS NULL
 ),
 buyer_orders AS MATERIALIZED (
   SELECT o.id FROM same_price p JOIN orders o ON o.id_raw = {p.order_id as orders.id}
@@ -76,17 +78,17 @@ buyer_orders AS MATERIALIZED (
 nearby AS MATERIALIZED (
   SELECT p.id, p.order_id, p.scope, p.key, p.status, p.amount, p.currency, p.provider, p.provider_ref, p.created_at, p.changed_at
   FROM (
-    SELECT m.* FROM same_minutes m WHERE m.customer_id_raw = {(SELECT b.customer_id FROM buyer b) as payments.customer_id}
+    SELECT m.* FROM same_day m WHERE m.customer_id_raw = {(SELECT b.customer_id FROM buyer b) as payments.customer_id}
   -- if payments.email
     UNION ALL
-    SELECT m.* FROM same_minutes m WHERE (SELECT b.customer_id FROM buyer b) IS NULL AND lower(m.email) = (SELECT nullif(b.email, '') FROM buyer b)
+    SELECT m.* FROM same_day m WHERE (SELECT b.customer_id FROM buyer b) IS NULL AND lower(m.email) = (SELECT nullif(b.email, '') FROM buyer b)
   -- end
   -- if orders.email
     UNION ALL
-    SELECT m.* FROM same_minutes m WHERE m.order_id_raw IN (SELECT {o.id as payments.order_id} FROM buyer_orders o)
+    SELECT m.* FROM same_day m WHERE m.order_id_raw IN (SELECT {o.id as payments.order_id} FROM buyer_orders o)
   -- end
   ) p
-  ORDER BY p.created_at, p.id
+  ORDER BY abs(extract(epoch FROM p.created_at - (SELECT b.created_at FROM buyer b))), p.id
   LIMIT 5
 ),
 nearby_codes AS MATERIALIZED (
@@ -247,7 +249,7 @@ there AS (
 seen AS (
   SELECT t.source, t.nth, t.at, t.id, t.data FROM there t
   UNION ALL
-  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'scope', $1::text, 'key', p.key,
+  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'orderless', p.order_id IS NULL, 'scope', $1::text, 'key', p.key,
       'customer', p.customer_id, 'status', p.status, 'amount', p.amount, 'currency', p.currency, 'provider', p.provider, 'provider_ref', p.provider_ref,
       'created_at', p.created_at, 'updated_at', p.changed_at, 'order_code', (SELECT c.code FROM its_code c),
 -- if orders.paid
@@ -260,7 +262,7 @@ seen AS (
       ) IS TRUE,
       'timed_out', (lower(p.failure_reason) LIKE '%time%out%' OR p.key IN (SELECT t.key FROM timed_out t)) IS TRUE)
    FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint)
--- if payments.order_id, payments.amount, payments.customer_id or payments.email or orders.email
+-- if payments.amount, payments.customer_id or payments.email or orders.email
   UNION ALL
   SELECT 'nearby', 1, n.created_at, n.id, jsonb_build_object('id', n.id, 'order', n.order_id, 'scope', n.scope, 'key', n.key,
     'order_code', (SELECT min(c.code) FROM nearby_codes c WHERE c.id = n.order_id), 'status', n.status, 'amount', n.amount,

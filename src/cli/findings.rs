@@ -1,28 +1,35 @@
 //! `unstuck findings` lists where the providers and our database disagree. `unstuck acknowledge`
 //! stops a finding from raising an alarm.
 
+use std::path::{Path, PathBuf};
+
 use clap::Args;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use super::check::summary_json;
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::connect;
+use super::triage::write_new_file;
+use crate::cli::{connect, refund_file};
 use crate::shell::open::ConsoleSetupAndConnections;
+use crate::shell::refund_sheet;
 use config::settings::Settings;
 use console::world::WriteMode;
 use engine::live::ReconciliationRunMode;
 use engine::observer::SnapshotDetailLevel;
+use engine::refunds;
 use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::log::Outcome;
 use guard::plan::OperatorInput;
 use monitor::snapshot::Snapshot;
+use payments::ids::RecordId;
 use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
 use payments::policy::OperatorContext;
-use payments::rule::RuleState;
+use payments::rule::{LOOK_ALIKE_RULE_ID, RuleReport, RuleState};
 use payments::settlement::SettlementBreak;
 use payments::text::safe_text;
 use pgconnect::EnvVarReader;
+use triage::refunds::RefundSheet;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
@@ -32,6 +39,9 @@ pub struct FindingsArgs {
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
+    /// Also write every refund that is owed to this new CSV file; each charge is read again first
+    #[arg(long, value_name = "FILE")]
+    pub refunds: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -74,6 +84,26 @@ impl ReconciledDatabase {
                 one.into(),
             )
         }))
+    }
+
+    /// Returns everything that can be acknowledged, with its id. A look-alike is named by its charge or its payment.
+    fn acknowledgeable(&self) -> impl Iterator<Item = (String, FindingToAcknowledge)> {
+        let rules = self.snapshot.rules.iter();
+        let rule = rules.filter(|report| report.rule.id == LOOK_ALIKE_RULE_ID);
+        let look_alikes = rule.flat_map(RuleReport::violations).flat_map(|one| {
+            let names = (one.reference.clone().into_iter())
+                .chain(one.payment.iter().map(ToString::to_string));
+            names.filter_map(|name| Some((name, FindingToAcknowledge::for_look_alike(one)?)))
+        });
+        let findings: Vec<_> = self.open_findings_with_ids().collect();
+        let has_finding = |name: &String| findings.iter().any(|(known, _)| known == name);
+        let look_alikes: Vec<_> = look_alikes.filter(|(name, _)| !has_finding(name)).collect();
+        findings.into_iter().chain(look_alikes)
+    }
+
+    async fn double_charges(&self) -> Vec<RecordId> {
+        let store = self.console.observer.store();
+        refunds::double_charges_in_findings(store, &self.console.providers).await
     }
 
     /// Returns why there may be more reconciliation findings than are listed.
@@ -128,6 +158,9 @@ pub async fn list_findings(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
+    if let Some(file) = &args.refunds {
+        refund_file::check_name(file)?;
+    }
     let compared = reconcile_all_databases(all, variable).await?;
     if args.json {
         let databases: Value = compared.iter().map(findings_json).collect();
@@ -138,6 +171,24 @@ pub async fn list_findings(
                 out.print_line(&database.console.setup.context.environment.name);
             }
             print_findings(database, out);
+        }
+    }
+    if let Some(file) = &args.refunds {
+        let sheet = Box::pin(write_refunds(&compared, file)).await?;
+        let summary = format!(
+            "{}: {}",
+            file.display(),
+            refund_sheet::refund_count_sentence(&sheet)
+        );
+        for line in [summary]
+            .into_iter()
+            .chain(refund_file::left_out_lines(&sheet))
+        {
+            if args.json {
+                out.print_error(&line);
+            } else {
+                out.print_line(&line);
+            }
         }
     }
     if compared
@@ -153,6 +204,38 @@ pub async fn list_findings(
         Some(why) => Err(Failure::for_undetermined_result(why)),
         None => Ok(ExitCode::Ok),
     }
+}
+
+/// Compares one database with its providers, and returns the records of the double charges that are found.
+pub(super) async fn find_double_charges(
+    settings: &Settings,
+    variable: EnvVarReader<'_>,
+) -> Result<Vec<RecordId>, Failure> {
+    let mut records = Vec::new();
+    for database in reconcile_all_databases(std::slice::from_ref(settings), variable).await? {
+        records.extend(database.double_charges().await);
+    }
+    Ok(records)
+}
+
+/// Writes one sheet with the refunds that all databases owe.
+async fn write_refunds(
+    compared: &[ReconciledDatabase],
+    file: &Path,
+) -> Result<RefundSheet, Failure> {
+    let mut sheet = RefundSheet::default();
+    for database in compared {
+        let console = &database.console;
+        let (store, context) = (console.observer.store(), &console.setup.context);
+        let records = database.double_charges().await;
+        let found = refunds::find_due_refunds(store, &console.providers, context, &[], &records);
+        sheet.merge(found.await.map_err(Failure::for_undetermined_result)?);
+    }
+    write_new_file(
+        file,
+        &refund_sheet::build_refund_export_table(&sheet).masked_csv(),
+    )?;
+    Ok(sheet)
 }
 
 fn print_findings(database: &ReconciledDatabase, out: &mut Out<'_>) {
@@ -258,9 +341,7 @@ fn find_open_finding<'c>(
 ) -> Result<(&'c ReconciledDatabase, FindingToAcknowledge), Failure> {
     let mut found: Vec<(&ReconciledDatabase, FindingToAcknowledge)> = Vec::new();
     for database in compared {
-        let named = database
-            .open_findings_with_ids()
-            .filter(|(name, _)| name == id);
+        let named = database.acknowledgeable().filter(|(name, _)| name == id);
         found.extend(named.map(|(_, subject)| (database, subject)));
     }
     // A charge without a row is shown under every database.

@@ -75,7 +75,7 @@ pub async fn run(
         .find_by_code(&args.language)
         .map_err(Failure::with_not_known_exit_code)?;
     if let Some(file) = &args.refunds {
-        refunds::check_output_file_name(file)?;
+        super::refund_file::check_name(file)?;
     }
     let what = args.what.as_deref().unwrap_or_default();
     // All databases are searched before the provider. A charge counts as having no rows only if
@@ -149,7 +149,10 @@ pub async fn run(
         ));
     }
     let code = match &args.refunds {
-        Some(file) => refunds::write_refunds_file(args, file, &gathered, out).await?,
+        Some(file) => {
+            let known = Box::pin(super::findings::find_double_charges(settings, variable));
+            refunds::write_refunds_file(args, file, &gathered, known, out).await?
+        }
         None if args.others => others::list_affected_orders(args, &gathered, out).await?,
         None => {
             let extras =
@@ -352,7 +355,7 @@ fn exit_code_for_verdict(is: &SupportCaseVerdict) -> ExitCode {
     }
 }
 
-fn write_new_file(file: &Path, text: &str) -> Result<(), Failure> {
+pub(super) fn write_new_file(file: &Path, text: &str) -> Result<(), Failure> {
     let failed = |why| {
         format!(
             "{} was not written: {why}. Choose a new file name in a folder that you can \

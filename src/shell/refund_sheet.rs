@@ -66,11 +66,14 @@ pub fn refund_summary_sentence(
         }
         AffectedCustomerSearchResult::Searched(_) => String::new(),
         AffectedCustomerSearchResult::NotSearched(why) => format!(
-            " Only this order was checked. Whether other orders are affected is NOT KNOWN: \
-             {}.",
+            " Whether more orders have the same cause is NOT KNOWN: {}.",
             why.trim_end_matches('.')
         ),
     };
+    format!("{}{more}", refund_count_sentence(found))
+}
+
+pub fn refund_count_sentence(found: &RefundSheet) -> String {
     let (count, warnings) = (
         found.rows().len(),
         found.excluded_orders(RefundExclusionReason::InDoubt).len(),
@@ -81,5 +84,5 @@ pub fn refund_summary_sentence(
         format!(", {}", found.total_to_refund())
     };
     let plural = if count == 1 { "" } else { "s" };
-    format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.{more}")
+    format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.")
 }

@@ -17,7 +17,7 @@ use unstuck::cli::args::CommonArgs;
 use crate::support::command;
 use crate::support::scene::{Console, Stuck};
 use crate::support::store::{Ground, Tables};
-use crate::support::stripe::{Fault, Stripe, intent};
+use crate::support::stripe::{Fault, Stripe, intent, with_fields};
 
 /// A payment of ours that got no answer, 40 minutes ago.
 struct Row {
@@ -184,7 +184,10 @@ fn cases() -> Vec<Case> {
         case(
             "declined, and the customer may try again",
             vec![row("x", "ord_x")],
-            vec![intent("x", 2_000, "requires_payment_method")],
+            vec![with_fields(
+                intent("x", 2_000, "requires_payment_method"),
+                &json!({"last_payment_error": {"code": "card_declined"}}),
+            )],
             ["in_doubt", "hand_over"],
         ),
         case(

@@ -72,6 +72,9 @@ async fn every_shape_uses_the_indexes_that_init_names() {
                 "get_pulse" => (r#"600, 60, '{"methods": []}'"#, partial.len()),
                 "get_stuck" => ("600, 200", 1),
                 "get_unknown" => ("200, 600, 'null'", 1),
+                _ if file.starts_with("rules") && statement.contains("$3") => {
+                    ("now() - interval '10 seconds', now(), '{}'", 0)
+                }
                 _ if file.starts_with("rules") => ("now() - interval '10 seconds', now()", 0),
                 _ => continue,
             };

@@ -47,7 +47,7 @@ const TOP_UPS: &str = "
     CREATE TABLE payments (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, account_id text NOT NULL, order_id text NOT NULL,
       amount_cents bigint NOT NULL, currency text NOT NULL, status text NOT NULL, gateway_ref text, created_at timestamptz NOT NULL);
     INSERT INTO payments (account_id, order_id, amount_cents, currency, status, gateway_ref, created_at)
-    SELECT 'acct-' || g, 'top-' || g * 2 / 3, 500, 'USD', 'succeeded', 'gw-' || g, now() - interval '1 hour' FROM generate_series(1, 6) g;
+    SELECT 'acct-' || g * 2 / 3, 'top-' || g * 2 / 3, 500, 'USD', 'succeeded', 'gw-' || g, now() - interval '1 hour' FROM generate_series(1, 6) g;
     INSERT INTO idempotent_requests
     SELECT account_id, 'r' || id, 'REPLIED', 200, jsonb_build_object('paymentId', id, 'orderId', order_id), created_at, created_at
     FROM payments;

@@ -378,3 +378,19 @@ async fn the_ids_show_the_provider_even_where_a_method_is_called_paypal() {
         assert!(!text.contains("providers.paypal"), "{text}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_table_whose_rows_wait_for_a_payment_is_the_orders_whatever_its_name() {
+    let tables = "
+        CREATE TABLE permits (id serial PRIMARY KEY, state text NOT NULL);
+        CREATE TABLE payments (id serial PRIMARY KEY, permit_id int REFERENCES permits, status text, amount_cents int,
+          currency text, transaction_id text, created_at timestamptz);
+        INSERT INTO permits (state) SELECT CASE g WHEN 7 THEN 'AWAITING_PAYMENT' ELSE 'ISSUED' END FROM generate_series(1, 7) g;
+        INSERT INTO payments (permit_id, status, amount_cents, currency, transaction_id, created_at)
+        SELECT g, 'paid', 1000 + g, 'EUR', 'pi_T' || g, now() - interval '40 minutes' FROM generate_series(1, 7) g";
+    let (_database, place) = service(tables).await;
+    let expected = "from = \"public.permits\"\norder_id = \"permit_id\"";
+    assert_has_lines(&init(&place), expected);
+    let checked = place.run(&["check"]);
+    assert!(checked.output.contains("no paid order"), "{checked:?}");
+}

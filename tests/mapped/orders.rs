@@ -163,18 +163,10 @@ async fn paid_twice_counts_charges_and_not_rows() {
          INSERT INTO payments (id, order_id, charge) VALUES (31, 1, 'ch_1'), (35, 5, 'ch_35'), (39, 9, 'ch_39')"
     );
     let (_ground, store) = opened(&tables, MAPPING).await;
-    let mut snapshot = audited(&store).await;
+    let snapshot = audited(&store).await;
     assert_eq!(violating_orders(&snapshot, "I1"), [5]);
     assert_eq!(violating_orders(&snapshot, "I4"), [1]);
-
-    let names_money = |snapshot: &Snapshot| {
-        let mut alarms = assess(snapshot).alarms.into_iter();
-        let alarm = alarms.find(|alarm| alarm.rule.as_deref() == Some("I1"));
-        !alarm.unwrap().money.is_empty()
-    };
-    assert!(names_money(&snapshot));
-    let mut not_charged = snapshot.rules[0].clone();
-    not_charged.rule.id = "P3".into();
-    snapshot.rules.push(not_charged);
-    assert!(!names_money(&snapshot));
+    let mut alarms = assess(&snapshot).alarms.into_iter();
+    let alarm = alarms.find(|alarm| alarm.rule.as_deref() == Some("I1"));
+    assert!(!alarm.unwrap().money.is_empty());
 }

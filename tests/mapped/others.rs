@@ -52,7 +52,8 @@ async fn the_sheet_has_the_order_that_was_asked_for_when_others_cannot_be_found(
     let (ran, charges) = refunds(&service, "b-1");
     assert_eq!(charges, ["ch_2"], "{ran:?}");
     assert!(
-        ran.output.contains("Only this order was checked"),
+        ran.output
+            .contains("covers: only the order that you searched for"),
         "{ran:?}"
     );
     assert_eq!(ran.code, 3, "{ran:?}");

@@ -64,7 +64,7 @@ async fn a_poll_shows_the_clean_payment_rows_and_everything_is_known() {
     assert_eq!(snapshot.changes.missing_value_reason(), None);
     assert_eq!(snapshot.log.missing_value_reason(), None);
     assert_eq!(snapshot.escalated.missing_value_reason(), None);
-    assert_eq!(snapshot.rules.len(), 16);
+    assert_eq!(snapshot.rules.len(), 17);
     run_background_work(&store).await;
     let snapshot = store.poll().await.unwrap();
     for report in &snapshot.rules {

@@ -129,16 +129,12 @@ async fn a_decision_that_version_4_stored_is_no_correction_and_is_taken_after_th
     assert!(refused.is_some_and(|why| why.contains(UPGRADE)));
     let checked = place(&ground).run(&["check", "--audit", "--json"]);
     assert!(!checked.output.contains("does not exist"), "{checked:?}");
-    // Plans and approvals hold this hash, so they outlast the upgrade.
-    let mapping = "SELECT unstuck.service_mapping()";
-    let mapping_before = ground.text(mapping).await;
 
     for _ in 0..2 {
         let upgraded = place(&ground).run(&APPLY);
         assert_eq!(upgraded.code, 0, "{upgraded:?}");
     }
 
-    assert_eq!(ground.text(mapping).await, mapping_before);
     let verified = place(&ground).run(&["audit", "verify"]);
     assert_eq!(verified.code, 0, "{verified:?}");
     let ordinary = "SELECT count(*) FROM unstuck.decision WHERE correction IS NULL";

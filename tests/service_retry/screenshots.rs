@@ -165,7 +165,7 @@ fn withdrawing_page_by_page() {
         (name.to_owned(), console)
     };
     let words = "the recoverer is switched off";
-    let scenes = [
+    let scenes = vec![
         page("plan", "2<Enter>aw", "", ""),
         page("reason", "2<Enter>aw<Enter>", words, ""),
         page("result", "2<Enter>aw<Enter>", words, "<Enter>"),

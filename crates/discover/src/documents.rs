@@ -307,7 +307,7 @@ fn map_json_idempotency_table(
     );
     match creation_time_sql(&documents) {
         Some(created) => {
-            records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Sure)
+            records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Sure);
         }
         None => records.guess_unmapped_fields(table, &[&super::roles::CREATED_AT_COLUMN_RULES]),
     }

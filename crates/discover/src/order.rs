@@ -308,7 +308,7 @@ fn classify_order_statuses(
 
 /// Whether the name of an order status, such as `cart` or `awaiting_payment`, says that the order is not paid. Orders
 /// with such a status and a paid payment are stuck, even if the status has no other orders.
-fn is_unpaid_order_status(status: &str) -> bool {
+pub(super) fn is_unpaid_order_status(status: &str) -> bool {
     let parts = split_name_into_words(status);
     let has = |names: &[&str]| parts.iter().any(|part| names.contains(&part.as_str()));
     has(&["unpaid", "cart", "basket", "draft"])

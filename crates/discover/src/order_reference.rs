@@ -1,5 +1,5 @@
 //! Finds the column by which a payment names its order, by values before names: the order is the row that costs what
-//! the payment paid.
+//! the payment paid, or that waits for a payment.
 
 use super::catalogue::{CatalogueColumn, CatalogueForeignKey, ColumnTypeKind, Table};
 use super::evidence::MappingGuessCertainty::Sure;
@@ -8,6 +8,7 @@ use super::field::{self, ParentTable};
 use super::identity::{self, is_same_word_or_plural};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
+use super::order::is_unpaid_order_status;
 use super::proposal::ProposedTableMapping;
 use super::row::{self, Row};
 use super::{DatabaseInspector, DiscoveredDatabase, roles};
@@ -27,6 +28,8 @@ const SEPARATORS: &str = ",:/-_#. ";
 enum Fit {
     /// The rows exist, and the column is named after their table.
     Named,
+    /// Some of the rows have a status such as `awaiting_payment`.
+    AwaitsPayment,
     SameAmount,
 }
 
@@ -78,7 +81,7 @@ impl DatabaseInspector<'_> {
             .proposal
             .payments
             .as_mut()
-            .filter(|_| fit == Fit::SameAmount)
+            .filter(|_| fit > Fit::Named)
         {
             payments.unmap_column(&column);
             payments.set_field_mapping("order_id", ColumnRoleSource::One(column), Sure);
@@ -111,7 +114,18 @@ impl DatabaseInspector<'_> {
             .concat()
             .join(" OR ");
         let has_value = format!("{} IS NOT NULL", hop.value_sql("t"));
-        let expressions = [count("true"), count(&is_same_amount)];
+        let status = best_scoring_column(&roles::STATUS_COLUMN_RULES, parent.table, &[]);
+        let status = status.map_or_else(
+            || "NULL".to_owned(),
+            |(column, _)| {
+                let (from, is_its) = (&hop.table, hop.condition_sql("o", "t"));
+                format!(
+                    "SELECT min(o.{}::text) FROM {from} o WHERE {is_its}",
+                    column.written
+                )
+            },
+        );
+        let expressions = [count("true"), count(&is_same_amount), status];
         let rows = self
             .evaluate_sql_on_newest_rows(table, &expressions, &has_value, COMPARED_PAYMENT_COUNT)
             .await;
@@ -126,6 +140,11 @@ impl DatabaseInspector<'_> {
             None
         } else if rows.len() >= 3 && with_one(1) * 5 >= rows.len() * 4 {
             Some(Fit::SameAmount)
+        } else if rows
+            .iter()
+            .any(|row| row.get(2).is_some_and(is_unpaid_order_status))
+        {
+            Some(Fit::AwaitsPayment)
         } else {
             is_named.then_some(Fit::Named)
         }

@@ -285,7 +285,9 @@ pub const CUSTOMER_ID_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
         (1, &[S::Id]),
         (0, &[S::Reference]),
         (-4, &[S::External]),
-        (-9, &[S::Provider, S::Name]),
+        // The provider's customer serves where the shop has none of its own.
+        (-2, &[S::Provider]),
+        (-9, &[S::Name]),
     ],
     facts: &[(ColumnProperty::RefersTo(S::Customer), 3)],
     sure: 6,

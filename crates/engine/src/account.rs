@@ -5,7 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use payments::calibration::ProviderCalibrationReport;
 use payments::ids::ProviderName;
-use payments::live::{LiveReconciliationSettings, ProviderChargeCache, ReconciliationState};
+use payments::live::{
+    LiveReconciliationSettings, ProviderChargeCache, ReconciliationFinding, ReconciliationState,
+};
 use payments::policy::Policy;
 use payments::time::Instant;
 use provider::HttpProvider;
@@ -107,6 +109,17 @@ impl ProviderAccountContext {
         let mut stores = self.databases.iter();
         let position = stores.position(|(_, one)| std::ptr::eq(Arc::as_ptr(one), store));
         position.unwrap_or_default()
+    }
+
+    /// Returns the findings of live reconciliation whose row is in this database, acknowledged or not.
+    pub(crate) fn findings_in(&self, store: &PgStore) -> Vec<ReconciliationFinding> {
+        let database = Some(self.index_of_database(store));
+        let shared = self.lock_shared_state();
+        let own = shared
+            .state
+            .findings()
+            .filter(|one| one.database == database);
+        own.cloned().collect()
     }
 
     fn lock_shared_state(&self) -> MutexGuard<'_, SharedAccountState> {

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use super::calibration::calibrate_provider;
-use super::clock;
+use super::{clock, payer};
 use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::ObservedCharge;
-use payments::ids::{ProviderName, ProviderRef};
+use payments::ids::{PaymentId, ProviderName, ProviderRef};
 use payments::time::Instant;
 use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;
@@ -23,6 +23,8 @@ pub struct FoundCharge {
     pub asked_at: Instant,
     pub calibration: LookUpCalibrationResult,
     pub candidates: Vec<PaymentSearchMatch>,
+    /// An earlier payment of the charge's customer, if the charge has no row of its own. It shows that the charge is ours.
+    pub payment_of_customer: Option<PaymentId>,
 }
 
 /// The reason why the search for a charge id at the providers could not be completed.
@@ -57,9 +59,16 @@ pub async fn find_charge(
                 store
                     .attribute_charges_to_rows(charges, &provider.charge_fields_holding_our_ids())
                     .await?;
+                let candidates = find_rows_for_charge(store, &charge).await?;
+                let mut payment_of_customer = None;
+                if candidates.is_empty() {
+                    payment_of_customer =
+                        Box::pin(payer::find_payment_of_customer(store, provider, &charge)).await?;
+                }
                 return Ok(Some(FoundCharge {
                     provider: provider.name().clone(),
-                    candidates: find_rows_for_charge(store, &charge).await?,
+                    candidates,
+                    payment_of_customer,
                     charge,
                     asked_at,
                     calibration,

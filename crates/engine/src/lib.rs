@@ -20,6 +20,7 @@ pub mod look_up;
 mod missed_event;
 pub mod observer;
 mod paid_siblings;
+pub mod payer;
 pub mod poller;
 pub mod refunds;
 pub mod rehearse;

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use super::inquiry::{SupportCaseData, look_up_support_case_payments};
 use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
+use payments::balance::FindingKind;
 use payments::ids::RecordId;
+use payments::live::ReconciliationFinding;
 use payments::policy::OperatorContext;
 use payments::time::Instant;
 use store::postgres::PgStore;
@@ -53,14 +55,34 @@ impl AffectedCustomerSearchResult {
     }
 }
 
-/// Checks the purchase of the idempotency record `asked`, and each purchase in `others`, for double charges, and
-/// collects the refunds that are due.
+/// Returns the records of the double charges that live reconciliation has found in a database, unless a person has
+/// acknowledged them.
+pub async fn double_charges_in_findings(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+) -> Vec<RecordId> {
+    let found: Vec<ReconciliationFinding> = (providers.iter())
+        .flat_map(|account| account.findings_in(store))
+        .filter(|finding| finding.kind == FindingKind::ChargedTwice)
+        .collect();
+    let keys: Vec<_> = found
+        .iter()
+        .map(ReconciliationFinding::acknowledgement_key)
+        .collect();
+    // Without the audit log, nothing can have been acknowledged.
+    let acknowledged = store.acknowledged_findings(&keys).await.unwrap_or_default();
+    let open = (found.into_iter()).filter(|one| !acknowledged.contains(&one.acknowledgement_key()));
+    open.filter_map(|finding| finding.record).collect()
+}
+
+/// Checks the purchases of the records `asked`, and each purchase in `others`, for double charges, and collects the
+/// refunds that are due.
 pub async fn find_due_refunds(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
     context: &OperatorContext,
     others: &[AffectedPurchase],
-    asked: &RecordId,
+    asked: &[RecordId],
 ) -> Result<RefundSheet, StoreError> {
     let mut found = RefundSheet::default();
     for other in others.iter().filter(|other| other.id.is_none()) {
@@ -75,7 +97,7 @@ pub async fn find_due_refunds(
     let ids: BTreeSet<RecordId> = others
         .iter()
         .filter_map(|other| other.id.clone())
-        .chain([asked.clone()])
+        .chain(asked.iter().cloned())
         .collect();
     for some in Vec::from_iter(ids).chunks(LOOK_UP_BATCH_SIZE) {
         let mut inquiries = Vec::new();

@@ -173,8 +173,15 @@ impl Worker {
             Some(at) => store.shop_time_zone(at).await.unwrap_or_default(),
             None => None,
         };
+        let payer = Box::pin(crate::payer::list_charges_of_payer(
+            &store,
+            &self.providers,
+            &inquiry,
+        ))
+        .await;
         let keys = inquiry.keys.into_iter();
         Ok(TicketProviderLookups {
+            payer: Some(payer),
             evidence: keys.map(|key| (key.id, key.asked)).collect(),
             zone,
         })
@@ -200,7 +207,7 @@ impl Worker {
     }
 
     /// Finds the duplicate charges to refund, both for the purchase of the record `asked` and for other purchases that
-    /// were charged twice for the same cause.
+    /// were charged twice for the same cause or are among the findings.
     pub async fn find_refunds(
         &self,
         cause: DoubleChargeCause,
@@ -212,12 +219,14 @@ impl Worker {
         };
         let store = self.connected_store()?;
         let covered = AffectedCustomerSearchResult::search(&store, Some(cause), since).await?;
+        let mut known = refunds::double_charges_in_findings(&store, &self.providers).await;
+        known.push(asked.clone());
         let found = refunds::find_due_refunds(
             &store,
             &self.providers,
             &self.context,
             covered.affected_customers(),
-            asked,
+            &known,
         )
         .await?;
         Ok((found, covered))

@@ -9,6 +9,7 @@ use payments::ids::RecordId;
 use payments::live::{FindingAcknowledgementKey, ReconciliationFinding};
 use payments::money::Money;
 use payments::policy::OperatorContext;
+use payments::rule::RuleViolation;
 use payments::settlement::SettlementBreak;
 
 /// The scope under which the audit log stores acknowledgements of reconciliation findings. Each is stored under the key
@@ -36,6 +37,17 @@ impl From<&ReconciliationFinding> for FindingToAcknowledge {
                 finding.provider, finding.charge, finding.detail
             ),
         }
+    }
+}
+
+impl FindingToAcknowledge {
+    /// Returns a violation of the rule about look-alikes, whose query leaves out the payments with this key.
+    pub fn for_look_alike(violation: &RuleViolation) -> Option<Self> {
+        let payment = violation.payment.as_ref()?;
+        Some(Self {
+            key: FindingAcknowledgementKey::new(format!("look_alike:{payment}")),
+            description: format!("payment {payment}: {}", violation.detail),
+        })
     }
 }
 

@@ -130,7 +130,7 @@ impl<'s> GeneratedInstallSql<'s> {
             head: reader.clone(),
             body: row_security_check_function_body(schema, &functions),
         });
-        // Plans of earlier releases hold this hash, so it stays the same while corrections are off.
+        // Plans hold this hash, so a function that is not in use is left out of it.
         let bodies: Vec<&str> = functions
             .iter()
             .filter(|function| function.name != CORRECTION_FUNCTION || schema.allows_corrections())

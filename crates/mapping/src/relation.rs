@@ -3,6 +3,7 @@
 //! A state is a condition over the table's own columns, so that its partial indexes match. An id or a time has a twin
 //! `…_raw` in the column's own type, because a cast would turn an index off. An amount is always in minor units.
 
+use payments::ids::NO_ORDER_PLACEHOLDERS;
 use std::sync::LazyLock;
 
 use super::finish::{
@@ -52,9 +53,6 @@ const FAILED_REFUND_WORDS: &[&str] = &[
     "expired",
     "draft",
 ];
-
-/// The values that applications store in place of an order's id where there is no order.
-const NO_ORDER_PLACEHOLDERS: &[&str] = &["0", "-1", "00000000-0000-0000-0000-000000000000"];
 
 const NULL_TIMESTAMP_SQL: &str = "NULL::timestamptz";
 

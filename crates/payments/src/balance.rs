@@ -8,6 +8,7 @@ mod count;
 mod discrepancy;
 mod holds;
 mod limits;
+mod look_alike;
 mod open_ends;
 mod operation;
 mod owner;
@@ -22,6 +23,7 @@ pub use discrepancy::{Discrepancy, FindingKind};
 pub use limits::{
     CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, ORDER_UPDATE_GRACE, REFUND_SENDING_GRACE,
 };
+pub use look_alike::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
 pub use open_ends::OpenEnd;
 pub use owner::{Owner, Tie};
 pub use purchase::{
@@ -168,6 +170,16 @@ impl Balance {
     pub fn overcharged(&self) -> Totals {
         let extra = self.with_role(Role::Extra);
         extra.filter_map(|entry| entry.charge.kept()).collect()
+    }
+
+    /// Says what ends the purchase's state, in the imperative.
+    pub fn exit(&self) -> Option<String> {
+        match self.refund_obstacle {
+            Some(obstacle) if self.state == State::ChargedTwice => {
+                Some(format!("escalate it, because {}", obstacle.description()))
+            }
+            Some(_) | None => self.state.exit().map(str::to_owned),
+        }
     }
 
     pub fn has(&self, kind: FindingKind) -> bool {

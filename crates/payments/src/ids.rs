@@ -8,6 +8,9 @@ use std::fmt;
 use compact_str::CompactString;
 use serde::{Deserialize, Serialize};
 
+/// The values that applications store in place of an order's id where there is no order.
+pub const NO_ORDER_PLACEHOLDERS: &[&str] = &["0", "-1", "00000000-0000-0000-0000-000000000000"];
+
 macro_rules! text_id {
     ($($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*

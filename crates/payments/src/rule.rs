@@ -44,6 +44,9 @@ pub const PAYMENT_VS_ORDER_RULE_IDS: [&str; 2] = ["I17", "I18"];
 /// The id of the built-in rule that compares Adyen's events with the payments.
 pub const ADYEN_EVENT_RULE_ID: &str = "I19";
 
+/// The id of the built-in rule that finds customers who were billed twice through two purchases.
+pub const LOOK_ALIKE_RULE_ID: &str = "I20";
+
 /// The metadata that a rule's file declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuleMetadata {

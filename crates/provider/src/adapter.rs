@@ -316,6 +316,8 @@ pub struct LookUpDefinition {
     /// The query parameter that selects the merchant location, for a provider that lists the charges of only one
     /// location per request.
     pub location_parameter: Option<String>,
+    /// The query parameter that limits a list by time to one customer.
+    pub customer_parameter: Option<String>,
     /// Headers that only this request has.
     pub headers: HeaderMap,
 }

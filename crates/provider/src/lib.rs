@@ -26,6 +26,7 @@ mod clock;
 mod conclude;
 mod condition;
 mod credentials;
+mod customer;
 mod dashboard;
 pub use ::declared;
 mod events;

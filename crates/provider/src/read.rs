@@ -12,7 +12,7 @@ use payments::evidence::{
     ChargeAmounts, ChargeDetails, ChargeExtras, ChargeStatusClass, DisputeState, LiveOrTestMode,
     ObservedCharge, Refund, RefundState,
 };
-use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
+use payments::ids::{NO_ORDER_PLACEHOLDERS, OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::money::{Currency, Money};
 use payments::query::ProviderLookUpQuery;
@@ -34,6 +34,9 @@ const CHARGE_ID_PREFIXES: &[&str] = &["ch_", "py_"];
 /// The names that providers give a card's brand and last digits, beside its fingerprint.
 const CARD_BRAND_NAMES: &[&str] = &["brand", "card_brand", "scheme", "cardLabel"];
 const CARD_DIGITS_NAMES: &[&str] = &["last4", "last_4", "cardNumber"];
+
+/// The name under which an adapter declares money that goes to the customer.
+const PAYOUT_OBJECT_NAME: &str = "payout";
 
 /// The maximum length of an id or a status.
 const MAX_ID_OR_STATUS_CHARS: usize = 512;
@@ -111,7 +114,7 @@ pub fn parse_charge(
         provider_key: read(fields.provider_key.as_ref())
             .map(|stored| adapter.key_encoding.decode_stored_idempotency_key(stored)),
         reference: read(fields.reference.as_ref()).map(PaymentId::new),
-        order: read(fields.order.as_ref()).map(OrderId::new),
+        order: read(fields.order.as_ref()).and_then(order_id),
         money: money::parse_requested_charge_amount(adapter, fields, json).ok(),
         created_at: timestamp_at_pointer(adapter, json, fields.created.as_ref()),
         updated_at: timestamp_at_pointer(adapter, json, fields.updated.as_ref()),
@@ -227,7 +230,7 @@ fn parse_observed_charge(
         aliases,
         reference: read_id_or_status(json, fields.reference.as_ref(), "reference")?
             .map(PaymentId::new),
-        order: read_id_or_status(json, fields.order.as_ref(), "order")?.map(OrderId::new),
+        order: read_id_or_status(json, fields.order.as_ref(), "order")?.and_then(order_id),
         provider_key: read_id_or_status(json, fields.provider_key.as_ref(), "key")?
             .map(|stored| adapter.key_encoding.decode_stored_idempotency_key(stored)),
         class: reclassify_if_fully_refunded(class, &money),
@@ -249,6 +252,7 @@ fn parse_observed_charge(
                 .into_iter()
                 .collect(),
             refund_by: optional(&fields.refund_by).map(ProviderRef::new),
+            is_payout: object.name == PAYOUT_OBJECT_NAME,
             dashboard,
             checkouts: provider_ids_at_pointers(&fields.checkout, json).collect(),
             ..ChargeDetails::default()
@@ -256,6 +260,10 @@ fn parse_observed_charge(
         money,
     };
     Ok((whole, release))
+}
+
+fn order_id(text: impl Into<String>) -> Option<OrderId> {
+    Some(OrderId::new(text)).filter(|id| !NO_ORDER_PLACEHOLDERS.contains(&id.as_str()))
 }
 
 /// Returns `Reversed` for a succeeded charge that was refunded in full, because many providers keep the status of a

@@ -82,15 +82,33 @@ pub struct SupportCase {
     /// Charges of about the same time that no id ties to any payment or order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unattributed: Vec<Charge>,
-    /// The customer's other orders that have the same amount and were placed within minutes of this one.
+    /// The customer's other purchases that have the same amount. They were paid within a day of this one, or begun
+    /// within minutes of it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nearby: Vec<NearbyCustomerOrder>,
+    /// The payer's charges at the provider. It is absent if the payer was not considered, as in older bundles.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payer: Option<PayerCharges>,
     /// A summary of the provider look-ups that were made for this support case, if any were requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lookup: Option<ProviderLookupSummary>,
     /// The time zone for the dates in the reply to the customer. If it is not set, UTC is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<ShopTimeZone>,
+}
+
+/// What the provider lists for the customer who paid. It is empty where the provider cannot list by customer.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PayerCharges {
+    #[serde(rename = "charge", skip_serializing_if = "Vec::is_empty")]
+    pub charges: Vec<Charge>,
+    /// The later ones among `charges` that no payment row stores, and that name no order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_row: Vec<ProviderRef>,
+    /// The reason why the list could not be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unanswered: Option<String>,
 }
 
 /// A payment that the same customer made for another order, together with the triage verdict on that order.
@@ -203,6 +221,9 @@ pub struct PaymentRow {
     /// authorisation hold.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub holds_order: bool,
+    /// Whether the payment has no order, so that `order` repeats its own id.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub orderless: bool,
     /// The scope, or namespace, of the payment's idempotency key.
     pub scope: Option<Scope>,
     /// The idempotency key under which the payment was made.
@@ -341,6 +362,9 @@ pub struct Charge {
     /// The id that the provider's refund call takes, where that is not the main id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refund_by: Option<ProviderRef>,
+    /// Whether the money went to the customer.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub payout: bool,
     /// The URL of the charge in the provider's dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dashboard: Option<String>,
@@ -484,6 +508,12 @@ impl PaymentRow {
         self.id.as_ref().map_or("without an id", PaymentId::as_str)
     }
 
+    /// Returns the id of the payment's purchase, which is its order or else the payment itself.
+    pub fn purchase_id(&self) -> Option<&str> {
+        let order = self.order.as_ref().map(OrderId::as_str);
+        order.or(self.id.as_ref().map(PaymentId::as_str))
+    }
+
     /// Whether the payment is in the table mapping's `refunded` state. Nothing acts on that state, so it has no
     /// `PaymentStatus` of its own.
     pub fn is_refunded(&self) -> bool {
@@ -530,7 +560,7 @@ impl SupportCase {
     }
 
     /// Returns the idempotency keys to look up at the provider: the support case's own, then those of the customer's
-    /// other orders from the same minutes.
+    /// other purchases of the same amount.
     pub fn keys_to_look_up(&self) -> Vec<RecordId> {
         let own = self.idempotency_keys();
         let nearby: BTreeSet<RecordId> = self
@@ -541,7 +571,7 @@ impl SupportCase {
         own.iter().chain(nearby.difference(&own)).cloned().collect()
     }
 
-    /// Whether the idempotency key belongs only to another order that the customer placed within minutes.
+    /// Whether the idempotency key belongs only to another purchase of the customer.
     pub fn is_key_of_customers_other_order(&self, id: &RecordId) -> bool {
         self.nearby
             .iter()
@@ -585,6 +615,20 @@ impl SupportCase {
         self.not_asked.extend(other.not_asked);
         self.cut.extend(other.cut);
         self.nearby.extend(other.nearby);
+    }
+
+    /// Returns the payer's charges that no row stores, if the question names the customer and not one purchase.
+    pub fn rowless_charges_of_asked_customer(&self) -> Vec<&Charge> {
+        let asked = self.asked.as_deref().map(str::trim);
+        let mut rows = self.payments.iter().flatten();
+        let names_customer = asked.is_some() && rows.any(|row| row.customer.as_deref() == asked);
+        let payer = self.payer.iter().filter(|_| names_customer);
+        let of_payer = payer.flat_map(|payer| {
+            let has_no_row =
+                |charge: &&Charge| payer.without_row.iter().any(|id| charge.has_id(id));
+            payer.charges.iter().filter(has_no_row)
+        });
+        of_payer.collect()
     }
 
     /// Returns the time for which idempotency keys are kept.

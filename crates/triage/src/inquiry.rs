@@ -15,7 +15,7 @@ mod nearby;
 pub use lookup_summary::summarise_provider_lookups;
 
 use super::case::{
-    OTHER_DATABASE_CHARGE_WARNING, OrderStateAfterSuccessfulPayment, PaymentRow,
+    OTHER_DATABASE_CHARGE_WARNING, OrderStateAfterSuccessfulPayment, PayerCharges, PaymentRow,
     RecommendedRecoveryStep, SupportCase,
 };
 use crate::verdict::{
@@ -44,6 +44,8 @@ use payments::time::{Instant, Seconds};
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct TicketProviderLookups {
     pub evidence: Vec<(RecordId, Vec<Evidence>)>,
+    #[serde(default)]
+    pub payer: Option<PayerCharges>,
     pub zone: Option<crate::zone::ShopTimeZone>,
 }
 
@@ -66,7 +68,7 @@ pub fn answer_support_question(
     now: Instant,
 ) -> (SupportCase, SupportCaseVerdict) {
     let mut case = read.clone();
-    nearby::judge_orders_placed_within_minutes(&mut case, keys, context, now);
+    nearby::judge_other_purchases(&mut case, keys, context, now);
     coverage::mark_payments_not_queryable(&mut case, context);
     let is_own = |id: &RecordId| {
         !case.is_key_of_customers_other_order(id) && !case.are_all_payments_of_key_offline(id)

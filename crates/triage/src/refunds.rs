@@ -1,4 +1,4 @@
-//! The refund sheet for one cause. It lists each charge once, and only if the verdict is certain.
+//! The refund sheet. It lists each charge once, and only if the verdict is certain.
 
 use std::collections::BTreeMap;
 
@@ -61,6 +61,14 @@ impl RefundSheet {
                     self.exclude_order(why, name);
                 }
             }
+        }
+    }
+
+    /// Adds the sheet of another database.
+    pub fn merge(&mut self, other: Self) {
+        self.rows.extend(other.rows);
+        for (why, orders) in other.left_out {
+            self.left_out.entry(why).or_default().extend(orders);
         }
     }
 

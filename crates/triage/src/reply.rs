@@ -84,7 +84,8 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
                 SupportNextStep::Resume
             )
         );
-    if listed && is_one_charge && case.steps.iter().any(is_limited) {
+    let is_orderless = case.payments.iter().flatten().any(|row| row.orderless);
+    if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
         return CustomerReplyKind::Found;
     }
     if !listed

@@ -31,6 +31,7 @@ mod not_queried;
 mod note;
 mod order;
 mod other_method;
+mod payer;
 mod place;
 mod proof;
 mod purchase;

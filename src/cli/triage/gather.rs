@@ -10,6 +10,7 @@ use crate::cli::connect;
 use config::settings::Settings;
 use engine::account::ProviderAccountContext;
 use engine::inquiry::{SupportCaseData, look_up_support_case_payments};
+use engine::payer::list_charges_of_payer;
 use payments::ids::RecordId;
 use payments::mask::SensitiveDataMasker;
 use payments::policy::OperatorContext;
@@ -132,6 +133,10 @@ pub(super) async fn find_and_triage_case(
             &mut unanswered,
         )
         .await;
+    }
+    if args.lookup {
+        inquiry.case.payer =
+            Some(Box::pin(list_charges_of_payer(&store, &providers, &inquiry)).await);
     }
     let (mut case, triage) = inquiry.triage_verdict(&context);
     case.lookup = asks.then(|| summarise_new_lookups(&inquiry, &case, &context));

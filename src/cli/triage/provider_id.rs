@@ -52,11 +52,18 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Supp
     let charge = &found.charge;
     let is_kept = charge.class == ChargeStatusClass::Succeeded
         && charge.money.refunded.is_none_or(|back| back == 0);
-    if is_kept && charge.order.is_some() {
-        let warning =
-            "no payment row has this order, so the charge may belong to another application";
+    let warning = match &found.payment_of_customer {
+        Some(payment) => Some(format!(
+            "no payment row stores this charge, but payment {payment} is of the same customer"
+        )),
+        None => charge.order.as_ref().map(|_| {
+            "no payment row has this order, so the charge may belong to another application"
+                .to_owned()
+        }),
+    };
+    if is_kept && warning.is_some() {
         case.charges = Some(vec![Charge {
-            warning: Some(warning.to_owned()),
+            warning,
             ..provider_charge_to_case_charge(found)
         }]);
     } else {

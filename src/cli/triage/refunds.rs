@@ -1,5 +1,5 @@
 //! `unstuck triage WHAT --refunds FILE`: writes the charges to refund, for all orders affected by
-//! the same cause.
+//! the same cause and for the double charges among the findings.
 
 use std::path::Path;
 
@@ -8,33 +8,18 @@ use super::others;
 use super::write_new_file;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use crate::cli::refund_file;
 use crate::shell::refund_sheet;
 use engine::refunds::{self, AffectedCustomerSearchResult};
+use payments::ids::RecordId;
 use triage::refunds::RefundExclusionReason;
 use triage::verdict::DoubleChargeVerdict;
-
-/// The most orders that are listed among those that need no action.
-const MAX_LISTED_ORDERS_NEEDING_NO_ACTION: usize = 10;
-
-/// Refuses a file name that cannot be used. Asking the provider can take minutes, so this comes first.
-pub(super) fn check_output_file_name(file: &Path) -> Result<(), Failure> {
-    let folder = file
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty());
-    if file.exists() || folder.is_some_and(|folder| !folder.is_dir()) {
-        let why = format!(
-            "{} was not written. Choose a new file name in a folder that exists.",
-            file.display()
-        );
-        return Err(Failure::with_not_known_exit_code(why));
-    }
-    Ok(())
-}
 
 pub(super) async fn write_refunds_file(
     args: &TriageArgs,
     file: &Path,
     gathered: &TriagedSupportCase,
+    known: impl Future<Output = Result<Vec<RecordId>, Failure>>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let verdict = gathered.triage.verdict;
@@ -68,7 +53,10 @@ pub(super) async fn write_refunds_file(
         id,
         ..
     } = gathered;
-    let found = refunds::find_due_refunds(store, providers, context, others, id)
+    let mut asked = known.await?;
+    let covers_findings = asked.iter().any(|other| other != id);
+    asked.push(id.clone());
+    let found = refunds::find_due_refunds(store, providers, context, others, &asked)
         .await
         .map_err(Failure::for_undetermined_result)?;
     write_new_file(
@@ -85,31 +73,18 @@ pub(super) async fn write_refunds_file(
             )
         }
         (None, _) | (_, AffectedCustomerSearchResult::NotSearched(_)) => {
-            "only the order that you searched for".to_owned()
+            let only = if covers_findings { "" } else { "only " };
+            format!("{only}the order that you searched for")
         }
     };
-    out.print_line(&format!("{} covers: {covers}.", file.display()));
-    for (why, words, most) in [
-        (
-            RefundExclusionReason::NotTwice,
-            "charged once or already refunded",
-            MAX_LISTED_ORDERS_NEEDING_NO_ACTION,
-        ),
-        (
-            RefundExclusionReason::InDoubt,
-            "in doubt (check each with unstuck triage ORDER --lookup)",
-            usize::MAX,
-        ),
-    ] {
-        let left = found.excluded_orders(why);
-        if !left.is_empty() {
-            let dots = if left.len() > most { ", …" } else { "" };
-            out.print_line(&format!(
-                "Left out because {words}: {} ({}{dots})",
-                left.len(),
-                left.get(..most).unwrap_or(left).join(", ")
-            ));
-        }
+    let more = if covers_findings {
+        ", and the double charges in unstuck findings"
+    } else {
+        ""
+    };
+    out.print_line(&format!("{} covers: {covers}{more}.", file.display()));
+    for line in refund_file::left_out_lines(&found) {
+        out.print_line(&line);
     }
     Ok(
         if matches!(covered, AffectedCustomerSearchResult::NotSearched(_)) {

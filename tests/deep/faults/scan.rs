@@ -60,6 +60,21 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "a look-up for a ticket, which is no action",
     ),
     (
+        "crates/engine/src/worker.rs",
+        "list_charges_of_payer",
+        "a look-up for a ticket, which is no action",
+    ),
+    (
+        "crates/engine/src/worker.rs",
+        "double_charges_in_findings",
+        "a read for a refund sheet, which is no action",
+    ),
+    (
+        "crates/engine/src/ask_provider/from_lists.rs",
+        "finish_needs_whole_charge",
+        "reads the mapping, which changes nothing",
+    ),
+    (
         "crates/store/src/postgres.rs",
         "run_poll_queries",
         "a poll, which is no action",

@@ -135,10 +135,7 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
     let RecoveryAttemptResult::Left(why) = &left else {
         panic!("{left:?}")
     };
-    assert!(
-        why.starts_with("row 8: This order has two charges"),
-        "{why}"
-    );
+    assert!(why.starts_with("row 8: This is a double charge"), "{why}");
     assert_eq!(scene.text(version).await, before, "not even taken");
     scene.close().await;
 }

@@ -76,7 +76,7 @@ impl Shop {
             .post(format!("{url}/payments"))
             .header("idempotency-key", key)
             .header("x-scope", scope)
-            .json(&json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"}));
+            .json(&json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": format!("cus_{order}")}));
         let answer = request.send().await.ok()?;
         let header = |name: &str| {
             answer

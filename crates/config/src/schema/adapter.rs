@@ -200,7 +200,7 @@ pub(super) fn adapter_file_keys() -> Vec<TomlKeySpec> {
             "objects",
             ValueType::map_with_user_keys("NAME", Table(objects_section_keys())),
             "Other kinds of object that the provider returns for a payment, such as a \
-             checkout session.",
+             checkout session. One with the name `payout` is never advised to be refunded.",
         ),
         describe_key(
             "events",
@@ -879,6 +879,12 @@ fn lookup_request_keys() -> Vec<TomlKeySpec> {
             Text,
             "The query parameter of a list by time that covers one location. The list is read for \
              each `fields.location` of your paid payments.",
+        ),
+        describe_key(
+            "customer_parameter",
+            Text,
+            "The query parameter that limits a list by time to one `fields.customer`. A ticket \
+             lists the payer's other charges with it.",
         ),
         describe_key(
             "headers",

@@ -78,6 +78,12 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
     profile
         .rules_off
         .retain(|(rule, _)| rule.id != payments::rule::ADYEN_EVENT_RULE_ID);
+    // A service that keeps only idempotency records knows no payer.
+    if schema.table(Relation::Payments).is_none() {
+        profile
+            .rules_off
+            .retain(|(rule, _)| rule.id != payments::rule::LOOK_ALIKE_RULE_ID);
+    }
     for file in &mut profile.rules {
         file.proof = file
             .proof

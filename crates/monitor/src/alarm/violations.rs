@@ -28,6 +28,7 @@ const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("I17", "paid payment has no paid order", "paid payments have no paid order", ""),
     ("I18", "paid payment has an order of unknown status", "paid payments have orders of unknown status", ""),
     ("I19", "capture or reversal in the provider's events differs from our payments", "captures or reversals in the provider's events differ from our payments", ""),
+    ("I20", "payment repeats one that the same customer made shortly before", "payments repeat ones that the same customers made shortly before", ""),
     ("P1", "charge is not recorded as paid in our database", "charges are not recorded as paid in our database", ""),
     ("P2", "extra charge was made for an order that is already paid", "extra charges were made for orders that are already paid", "too much"),
     ("P3", "paid payment has no charge of its amount", "paid payments have no charge of their amount", ""),

@@ -52,6 +52,7 @@ impl Charged {
 /// The reason why no charge of a double charge is named for a refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RefundObstacle {
+    Payout,
     Dispute,
     RefundPending,
     RefundBooked,
@@ -66,6 +67,7 @@ pub enum RefundObstacle {
 impl RefundObstacle {
     pub fn description(self) -> &'static str {
         match self {
+            Self::Payout => "these are payouts, and a payout cannot be refunded",
             Self::Dispute => "a charge is disputed, and a refund on top would pay twice",
             Self::RefundPending => "a refund is already on its way",
             Self::RefundBooked => {
@@ -272,6 +274,10 @@ impl Count {
             )
         };
         let obstacles = [
+            (
+                RefundObstacle::Payout,
+                holding().any(|one| one.charge.details.is_payout),
+            ),
             (
                 RefundObstacle::RefundPending,
                 has(ChargeStatusClass::Refunding),

@@ -11,6 +11,9 @@ impl Ledger<'_> {
         let is_paid = self.has_paying_charge()
             || (self.purchase.rows.iter()).any(|row| row.state == PaymentRowState::Paid);
         let has_paid_row = self.has_paid_row();
+        let rows = &self.purchase.rows;
+        let have_all_failed =
+            !rows.is_empty() && rows.iter().all(|row| row.state == PaymentRowState::Failed);
         let judge = |one @ (_, entry): (usize, &Entry)| {
             let (charge, row) = (&entry.charge, self.row(entry.row));
             let name = row.map_or_else(|| "the order".to_owned(), Row::name);
@@ -34,6 +37,10 @@ impl Ledger<'_> {
             } else if is_paid && !row.is_some_and(Row::is_open) {
                 let detail = "the order is paid, but this hold still reserves money".to_owned();
                 (FindingKind::HoldLeftBehind, detail)
+            } else if row.is_none() && have_all_failed {
+                let detail =
+                    "every payment of the order has failed, but this hold still reserves money";
+                (FindingKind::HoldLeftBehind, detail.to_owned())
             } else {
                 return None;
             };

@@ -96,10 +96,12 @@ impl Ledger<'_> {
             one.role == Role::Extra && !one.charge.is_being_refunded_in_full()
         };
         self.counted().filter(is_owed).filter_map(move |one| {
-            let detail = format!(
-                "the order is already paid by {}",
-                paying?.1.charge.provider_ref
-            );
+            let keep = &paying?.1.charge.provider_ref;
+            let detail = if one.1.charge.details.is_payout {
+                format!("{keep} has already paid this out, and a payout cannot be refunded")
+            } else {
+                format!("the order is already paid by {keep}")
+            };
             let money = one.1.charge.kept();
             Some(Discrepancy::about(
                 one,
@@ -230,7 +232,7 @@ impl Ledger<'_> {
                 *slot = Some(one);
             }
         }
-        let judge = |(index, (row, own)): (usize, (&Row, Option<(usize, &Entry)>))| {
+        let judge = |index: usize, row: &Row, own: Option<(usize, &Entry)>| {
             let is_free = row.money.as_ref().is_some_and(|money| money.minor == 0);
             if !row.was_paid() || row.reading != RowReading::Read || is_free {
                 return None;
@@ -263,7 +265,9 @@ impl Ledger<'_> {
             let detail = format!("{}, but its charge did not succeed ({reason})", row.says());
             (!is_booked).then(|| Discrepancy::about(one, FindingKind::NotCharged, money, detail))
         };
-        rows.iter().zip(own).enumerate().filter_map(judge).collect()
+        let rows = rows.iter().zip(own).enumerate();
+        rows.filter_map(|(index, (row, own))| judge(index, row, own))
+            .collect()
     }
 
     /// Returns the charge that is booked as paid although its order is not served, and until when the application

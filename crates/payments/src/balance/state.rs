@@ -49,7 +49,7 @@ impl State {
     }
 
     /// Says what ends the state, in the imperative.
-    pub fn exit(self) -> Option<&'static str> {
+    pub(super) fn exit(self) -> Option<&'static str> {
         Some(match self {
             Self::NotKnown => "check it with unstuck triage",
             Self::Disputed | Self::NotCollected | Self::OtherAmount => "escalate it",

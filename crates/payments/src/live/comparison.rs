@@ -196,9 +196,14 @@ impl ChargeComparer<'_> {
                     .unwrap_or(&one.best);
                 self.finding(one.charge, Some((database, &hit.row)), what)
             });
-            let may_pay = entry.map_or_else(Vec::new, |entry| {
-                open_rows_it_may_pay(one.charge, entry, rows)
-            });
+            let may_pay = match entry {
+                Some(entry) => open_rows_it_may_pay(one.charge, entry, rows),
+                // An id that the provider does not know may be that of a charge on another account.
+                None if one.best.row.state == PaymentRowState::Unfinished => {
+                    vec![one.best.row.payment.clone()]
+                }
+                None => Vec::new(),
+            };
             is_watched |= finding.is_some()
                 || !may_pay.is_empty()
                 || entry.is_some_and(|entry| self.must_keep_tracking_charge(one.charge, entry));

@@ -89,6 +89,7 @@ impl TrackedCharge {
             hold_expires_at: details.hold_expires_at,
             caveats: details.caveats,
             refund_visibility: details.refund_visibility,
+            is_payout: details.is_payout,
             dashboard: details.dashboard,
             ..ChargeDetails::default()
         };
@@ -161,7 +162,10 @@ impl TrackedCharge {
     /// costs few requests.
     pub fn is_due_for_refetch(&self, now: Instant) -> bool {
         let pause = Seconds(age(self.made_at(), now).0 / 10).min(MAX_CHARGE_REFETCH_INTERVAL);
-        self.read_at < now && pause.after(self.read_at) <= now
+        // No list shows that a hold was captured or released, which is what ends its finding.
+        let is_awaited =
+            self.finding.is_some() && self.charge.class == ChargeStatusClass::Authorised;
+        self.read_at < now && (is_awaited || pause.after(self.read_at) <= now)
     }
 
     /// Whether part of the charged amount is neither refunded nor being refunded.

@@ -330,3 +330,22 @@ fn an_unread_paid_row_neither_accuses_nor_clears() {
         State::NotKnown
     );
 }
+
+#[test]
+fn a_payout_that_was_sent_twice_is_never_named_for_a_refund() {
+    let mut payouts = [charge(1, Succeeded, 5_000), extra(2, Succeeded, 5_000)];
+    for payout in &mut payouts {
+        payout.details.is_payout = true;
+    }
+    let balance = judge(&[row(1, Paid, 5_000)], &payouts);
+    assert_eq!(balance.state, State::ChargedTwice);
+    assert_eq!(balance.refund_obstacle, Some(RefundObstacle::Payout));
+    assert_eq!(refunds(&balance), []);
+}
+
+#[test]
+fn holds_that_name_only_an_order_whose_rows_have_all_failed_were_left_behind() {
+    let rows = [1, 2].map(|number| row(number, PaymentRowState::Failed, 5_000));
+    let holds = [1, 2].map(|number| extra(number, Authorised, 5_000));
+    assert_eq!(judge(&rows, &holds).state, State::HoldLeftBehind);
+}

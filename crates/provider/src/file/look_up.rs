@@ -167,6 +167,7 @@ pub fn parse_look_up(
             }),
         absent,
         location_parameter: optional_text(&mut section, "location_parameter"),
+        customer_parameter: optional_text(&mut section, "customer_parameter"),
         headers: section
             .read_subtable("headers")
             .map(|section| headers::parse_headers(section, secret_header))
@@ -209,6 +210,12 @@ fn validate_period_list_settings(look_up: &LookUpDefinition, section: &TomlSecti
         section.report_error(
             &section.source_span(),
             "`location_parameter` is for a list with match = \"any\"",
+        );
+    }
+    if look_up.customer_parameter.is_some() && look_up.matched.is_some() {
+        section.report_error(
+            &section.source_span(),
+            "`customer_parameter` is for a list with match = \"any\"",
         );
     }
     if look_up.sorting != ChargeListTimeFilter::Filtered && look_up.matched.is_some() {

@@ -134,6 +134,7 @@ impl From<&ObservedCharge> for Charge {
                 .collect(),
             refund_visibility: seen.details.refund_visibility,
             refund_by: seen.details.refund_by.clone(),
+            payout: seen.details.is_payout,
             dashboard: seen.details.dashboard.clone(),
         }
     }
@@ -165,6 +166,7 @@ impl Charge {
                 caveats: self.caveats.clone(),
                 refund_visibility: self.refund_visibility,
                 refund_by: self.refund_by.clone(),
+                is_payout: self.payout,
                 dashboard: self.dashboard.clone(),
                 ..ChargeDetails::default()
             },

@@ -136,6 +136,7 @@ impl SupportCase {
             .iter_mut()
             .flatten()
             .chain(&mut self.unattributed)
+            .chain(self.payer.iter_mut().flat_map(|payer| &mut payer.charges))
         {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
                 ProviderRef row.refund_by);
@@ -161,6 +162,7 @@ impl SupportCase {
             .iter_mut()
             .flatten()
             .chain(&mut self.unattributed)
+            .chain(self.payer.iter_mut().flat_map(|payer| &mut payer.charges))
             .flat_map(|row| &mut row.aliases);
         for alias in charges.chain(
             self.settlements
@@ -184,6 +186,13 @@ impl SupportCase {
             for text in texts.into_iter().flatten() {
                 *text = masks.mask_text(text).into_owned();
             }
+        }
+        if let Some(payer) = &mut self.payer {
+            for id in &mut payer.without_row {
+                *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
+            }
+            payer.unanswered =
+                (payer.unanswered.as_ref()).map(|why| masks.mask_text(why).into_owned());
         }
         if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();

@@ -1,13 +1,12 @@
-//! Computes a separate verdict for each other order that the customer placed within minutes.
+//! Computes a separate verdict for each of the customer's other purchases of the same amount.
 
 use super::{IdempotencyKeyEvidence, answer_support_question};
 use crate::case::{NearbyCustomerOrder, SupportCase};
 use payments::policy::OperatorContext;
 use payments::time::Instant;
 
-/// Computes a separate verdict for each other order that the customer placed within minutes. An order is skipped if it
-/// still has to be looked up at its provider.
-pub(super) fn judge_orders_placed_within_minutes(
+/// A purchase is skipped if it still has to be looked up at its provider.
+pub(super) fn judge_other_purchases(
     case: &mut SupportCase,
     keys: &[IdempotencyKeyEvidence<'_>],
     context: &OperatorContext,
@@ -15,7 +14,9 @@ pub(super) fn judge_orders_placed_within_minutes(
 ) {
     let all = case.nearby.clone();
     for nearby in &mut case.nearby {
-        let same_order = |other: &&NearbyCustomerOrder| other.payment.order == nearby.payment.order;
+        let same_order = |other: &&NearbyCustomerOrder| {
+            other.payment.purchase_id() == nearby.payment.purchase_id()
+        };
         let rows = all
             .iter()
             .filter(same_order)

@@ -192,6 +192,9 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         purchase.name = purchase
             .order_code
             .map_or_else(|| at.name(), |code| format!("order {code}"));
+        if let Some(id) = purchase.order.as_ref().filter(|_| purchase.is_orderless()) {
+            purchase.name = format!("payment {id}");
+        }
         purchase.attempts = purchase
             .recovery_steps(case)
             .filter_map(|step| step.record_id().zip(step.attempt))
@@ -404,6 +407,12 @@ impl<'a> Purchase<'a> {
         self.by_payment
             .get(&std::ptr::from_ref(payment))
             .and_then(|nth| self.charges.get(*nth))
+    }
+
+    /// Whether the purchase is one payment, to which no order is linked.
+    pub(super) fn is_orderless(&self) -> bool {
+        let mut rows = self.payments.iter().chain(&self.other_methods).peekable();
+        rows.peek().is_some() && rows.all(|row| row.orderless)
     }
 
     pub(super) fn charge_by_provider_id(&self, name: &str) -> Option<&LinkedCharge<'a>> {

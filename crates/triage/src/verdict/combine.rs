@@ -10,7 +10,7 @@ use super::remark::Remark;
 use super::to_refund::charges_to_refund;
 use super::{
     Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
-    unattributed,
+    payer, unattributed,
 };
 use crate::case::{LoggedApiRequest, money_if_known};
 use payments::calibration::LookUpCalibrationResult;
@@ -54,6 +54,16 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
             Totals::default(),
         );
     };
+    let rowless = payer::judge_rowless_charges(case_facts.case);
+    let is_more_urgent =
+        |one: &PurchaseVerdict| verdict_urgency_rank(one.verdict) < verdict_urgency_rank(verdict);
+    if rowless.first().is_some_and(is_more_urgent) {
+        return case_verdict_from_purchase_verdict(
+            merge_equal_verdicts(rowless),
+            Vec::new(),
+            Totals::default(),
+        );
+    }
     let (same, _): (Vec<_>, Vec<_>) = ones
         .into_iter()
         .partition(|(_, one)| one.verdict == verdict);
@@ -70,13 +80,19 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         .collect();
     let several =
         verdict == DoubleChargeVerdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
-    let merged = merge_equal_verdicts(same);
+    let merged = merge_equal_verdicts(same.into_iter().map(|(_, one)| one).collect());
     let one = if several {
         several_paid_purchases(&paid, merged)
     } else {
         merged
     };
-    let remarks = [nearby::remarks(case_facts.case, one.verdict), one.remarks].concat();
+    let case = case_facts.case;
+    let remarks = [
+        nearby::remarks(case, one.verdict),
+        payer::remarks(case, &paid, one.verdict),
+        one.remarks,
+    ]
+    .concat();
     case_verdict_from_purchase_verdict(PurchaseVerdict { remarks, ..one }, orders, too_much)
 }
 
@@ -141,7 +157,9 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
         money_if_known(whole, row.currency.as_ref())
     });
     OrderVerdict {
-        order: purchase.order.clone().map(payments::ids::OrderId::new),
+        order: (purchase.order.clone())
+            .filter(|_| !purchase.is_orderless())
+            .map(payments::ids::OrderId::new),
         order_code: purchase.order_code.cloned(),
         verdict: judged.verdict,
         charges: judged.charges.clone(),
@@ -158,8 +176,8 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
 }
 
 /// Merges the verdicts on several purchases, which all have the same conclusion, into one verdict.
-fn merge_equal_verdicts(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseVerdict {
-    let mut all = all.into_iter().map(|(_, one)| one);
+fn merge_equal_verdicts(all: Vec<PurchaseVerdict>) -> PurchaseVerdict {
+    let mut all = all.into_iter();
     let Some(mut first) = all.next() else {
         return PurchaseVerdict::not_known(String::new());
     };

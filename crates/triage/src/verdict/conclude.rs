@@ -157,6 +157,8 @@ fn verdict_on_what_was_found(
         Charged::Never if has_end(exits::ends_with_time) || (has_open_row && !was_refunded) => {
             DoubleChargeVerdict::InDoubt
         }
+        // The application may still capture the hold.
+        Charged::Never if balance.has(FindingKind::HoldLeftBehind) => DoubleChargeVerdict::InDoubt,
         _ if balance.basis.is_none() => DoubleChargeVerdict::NotKnown,
         Charged::Never => DoubleChargeVerdict::NotCharged,
         _ if (is_unrecorded && facts.case.payments.is_some())

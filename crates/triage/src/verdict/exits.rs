@@ -96,17 +96,17 @@ fn by_sources(ticket: Ticket<'_, '_>) -> Remark {
 fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Vec<Remark> {
     let is_stale = doubts::stale_look_up(ticket.facts.case, ticket.purchase).is_some();
     let refund = match ticket.balance.refund_obstacle {
-        None => Remark::silent().needs(Need::RefundOne),
         // The provider has to confirm the charges before anything is refunded.
         Some(_) if ticket.has_unconfirmed_charge() || is_stale => {
             Remark::silent().needs(Need::Lookup)
         }
-        Some(RefundObstacle::NotRead) => Remark::silent().needs(Need::RefundOne),
+        None | Some(RefundObstacle::NotRead) => Remark::silent().needs(Need::RefundOne),
         Some(RefundObstacle::RefundPending | RefundObstacle::Dispute | RefundObstacle::Doubt) => {
             Remark::silent().needs(Need::Person)
         }
         Some(
-            obstacle @ (RefundObstacle::RefundBooked
+            obstacle @ (RefundObstacle::Payout
+            | RefundObstacle::RefundBooked
             | RefundObstacle::Currencies
             | RefundObstacle::OtherAmount),
         ) => {

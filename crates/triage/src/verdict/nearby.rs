@@ -1,5 +1,4 @@
-//! Adds to the verdict the customer's other orders of the same amount that were placed within
-//! minutes.
+//! Adds to the verdict the customer's other purchases of the same amount.
 //!
 //! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
 
@@ -16,43 +15,47 @@ pub(super) fn remarks(case: &SupportCase, verdict: DoubleChargeVerdict) -> Vec<R
     // orders.
     orders.retain(|nearby| {
         let mut rows = case.payments.iter().flatten();
-        !rows.any(|row| row.order == nearby.payment.order)
+        !rows.any(|row| row.purchase_id() == nearby.payment.purchase_id())
     });
-    orders.sort_by_key(|nearby| (&nearby.payment.order, nearby.payment.created_at));
-    orders.dedup_by_key(|nearby| nearby.payment.order.clone());
+    orders.sort_by_key(|nearby| (nearby.payment.purchase_id(), nearby.payment.created_at));
+    orders.dedup_by(|one, other| one.payment.purchase_id() == other.payment.purchase_id());
     let mut all = Vec::new();
     for nearby in orders {
         let row = &nearby.payment;
         let order = row.order_code.as_ref().or(row.order.as_ref());
         let opening = format!(
-            "The same customer also has order {} for the same amount, created at {}.",
-            order.map_or("without a number", |order| order.as_str()),
+            "The same customer also has {} for the same amount, created at {}.",
+            order.map_or_else(
+                || format!("payment {}", row.id_for_display()),
+                |order| format!("order {order}")
+            ),
             format_optional_time(row.created_at)
         );
+        let unit = if order.is_some() { "order" } else { "payment" };
         let charges: Vec<&str> = nearby.charges.iter().map(ProviderRef::as_str).collect();
         let (finding, need) = match nearby.verdict {
             Some(DoubleChargeVerdict::NotCharged) => {
-                ("That order was not charged.".to_owned(), None)
+                (format!("That {unit} was not charged."), None)
             }
             Some(DoubleChargeVerdict::InDoubt) => (
-                "That order has not been charged so far, and is still open.".to_owned(),
+                format!("That {unit} has not been charged so far, and is still open."),
                 None,
             ),
             Some(verdict) if verdict != DoubleChargeVerdict::NotKnown => (
                 format!(
-                    "That order was charged with {} ({}). The customer may not have wanted \
-                     both orders.",
+                    "That {unit} was charged with {} ({}). The customer may not have wanted \
+                     both {unit}s.",
                     charges.join(", "),
                     verdict.as_str().replace('_', " ")
                 ),
                 Some(SupportFollowUpAction::Person),
             ),
             Some(_) => (
-                "It is not known whether that order was charged.".to_owned(),
+                format!("It is not known whether that {unit} was charged."),
                 Some(SupportFollowUpAction::Person),
             ),
             None => (
-                "That order was not looked up at the provider.".to_owned(),
+                format!("That {unit} was not looked up at the provider."),
                 Some(SupportFollowUpAction::Lookup),
             ),
         };

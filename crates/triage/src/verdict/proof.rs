@@ -137,7 +137,11 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             format_timestamp(since)
         ))
     });
-    let weak = untested.into_iter().chain(limited);
+    let unlinked = (is_all_clear && ticket.purchase.is_orderless()).then_some(
+        "No order is linked to this payment, so another payment for the same purchase would not be \
+         seen. Map `order_id` on the payments.",
+    );
+    let weak = untested.into_iter().chain(limited).chain(unlinked);
     (weak.map(|text| Remark::detail(text).at_most(Confidence::Medium)))
         .chain(lagging)
         .collect()

@@ -57,8 +57,12 @@ impl SupportCaseWithVerdict {
             .filter_map(|id| Some(world.records.get(id)?.at))
             .chain(read.now);
         let now = readings.chain(latest).max().unwrap_or(Instant::MIN_UTC);
+        let with_payer = SupportCase {
+            payer: look_up.and_then(|look_up| look_up.payer.clone()),
+            ..read.clone()
+        };
         let (mut case, triage) =
-            inquiry::answer_support_question(&read, &keys, &world.setup.context, now);
+            inquiry::answer_support_question(&with_payer, &keys, &world.setup.context, now);
         case.zone = look_up.and_then(|look_up| look_up.zone.clone());
         Self {
             id,

@@ -2,7 +2,7 @@
 
 use monitor::store_error::StoreError;
 use payments::record::Record;
-use payments::rule::{PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
+use payments::rule::{LOOK_ALIKE_RULE_ID, PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
 use payments::time::{Instant, Seconds};
 use serde_json::json;
 
@@ -39,6 +39,8 @@ impl PgStore {
             .filter(|file| why_rule_cannot_run(file, policy).is_none())
             // The application may update the order some time after the payment.
             .filter(|file| !PAYMENT_VS_ORDER_RULE_IDS.contains(&file.rule.id.as_str()))
+            // It is about the whole shop, and recording a charge makes no second one.
+            .filter(|file| file.rule.id != LOOK_ALIKE_RULE_ID)
         {
             let around = |at: &Instant| {
                 let given = [

@@ -1,0 +1,139 @@
+//! Adds the payer's other charges to the verdict. A look-alike forbids "no second charge" and goes to a person.
+
+use std::collections::BTreeSet;
+
+use super::case_facts::{Purchase, group_into_purchases};
+use super::conclude::{PurchaseVerdict, judge_purchase};
+use super::next::SupportFollowUpAction as Need;
+use super::remark::Remark;
+use super::{Confidence, DoubleChargeVerdict};
+use crate::case::{Charge, PayerCharges, SupportCase};
+use payments::balance::{Charged, Role, look_alikes};
+use payments::evidence::ObservedCharge;
+use payments::ids::ProviderRef;
+use payments::time::format_timestamp;
+
+/// The most charges that are listed only for information.
+const MAX_LISTED_CHARGES: usize = 5;
+
+pub(super) fn remarks(
+    case: &SupportCase,
+    purchases: &[&Purchase<'_>],
+    verdict: DoubleChargeVerdict,
+) -> Vec<Remark> {
+    let Some(payer) = &case.payer else {
+        return Vec::new();
+    };
+    // A verdict that already needs action is not delayed by another purchase.
+    let is_all_clear = matches!(
+        verdict,
+        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders
+    );
+    let doubt = |text: String, need: Need| {
+        if is_all_clear {
+            Remark::lead(text).needs(need).at_most(Confidence::Medium)
+        } else {
+            Remark::detail(text)
+        }
+    };
+    let listed = listed_charges(payer, purchases);
+    let mut named: BTreeSet<&ProviderRef> =
+        case.nearby.iter().flat_map(|one| &one.charges).collect();
+    let mut all = Vec::new();
+    let series = series_of_payer(purchases, &listed);
+    for own in paying_charges(purchases) {
+        for other in look_alikes(own, &series) {
+            if named.insert(&other.provider_ref) {
+                named.insert(&own.provider_ref);
+                let text = format!(
+                    "The same payer was also charged {}, like {}. Ask whether the customer \
+                     wanted both.",
+                    describe(other),
+                    own.provider_ref
+                );
+                all.push(doubt(text, Need::Person));
+            }
+        }
+    }
+    let rest = listed
+        .iter()
+        .filter(|one| one.holds_money() && !named.contains(&one.provider_ref));
+    all.extend(rest.take(MAX_LISTED_CHARGES).map(|other| {
+        let has_no_row = payer.without_row.contains(&other.provider_ref);
+        let row = if has_no_row {
+            ", which no payment row stores"
+        } else {
+            ""
+        };
+        Remark::detail(format!(
+            "The same customer was also charged {}{row}.",
+            describe(other)
+        ))
+    }));
+    all.extend(payer.unanswered.iter().map(|why| {
+        let text = format!("The customer's other charges could not be listed: {why}.");
+        doubt(text, Need::Lookup)
+    }));
+    all
+}
+
+fn paying_charges<'p>(purchases: &'p [&Purchase<'_>]) -> impl Iterator<Item = &'p ObservedCharge> {
+    let entries = purchases
+        .iter()
+        .flat_map(|one| one.balance.with_role(Role::Pays));
+    entries.map(|entry| &entry.charge)
+}
+
+/// Returns the customer's charges that belong to none of these purchases, the newest first.
+fn listed_charges(payer: &PayerCharges, purchases: &[&Purchase<'_>]) -> Vec<ObservedCharge> {
+    let counted = || purchases.iter().flat_map(|one| one.balance.counted());
+    let others = (payer.charges.iter())
+        .filter(|charge| !counted().any(|own| charge.has_id(&own.charge.provider_ref)));
+    let mut others: Vec<ObservedCharge> = others
+        .filter_map(|charge| Some(charge.to_observed(charge.provider_ref.as_ref()?.as_str())))
+        .collect();
+    others.sort_by_key(|charge| std::cmp::Reverse(charge.made_at()));
+    others
+}
+
+/// Returns the payer's charges of other purchases. An order that is paid several times stands for its payer.
+fn series_of_payer(purchases: &[&Purchase<'_>], listed: &[ObservedCharge]) -> Vec<ObservedCharge> {
+    let repeated: Vec<&Purchase<'_>> = (purchases.iter().copied())
+        .filter(|one| matches!(one.balance.charged, Charged::Separately(_)))
+        .collect();
+    paying_charges(&repeated).chain(listed).cloned().collect()
+}
+
+fn describe(charge: &ObservedCharge) -> String {
+    let money = charge.kept().unwrap_or_else(|| charge.money());
+    let at = charge
+        .made_at()
+        .map(|at| format!(" at {}", format_timestamp(at)));
+    format!(
+        "{money} with {}{}",
+        charge.provider_ref,
+        at.unwrap_or_default()
+    )
+}
+
+/// Returns the verdicts on the asked customer's charges that have no row. Each is a purchase of its own, and is never
+/// taken for a second charge of one that the case has.
+pub(super) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> {
+    let judge = |charge: &Charge| {
+        let alone = SupportCase {
+            now: case.now,
+            calibration: case.calibration.clone(),
+            payments: Some(Vec::new()),
+            charges: Some(vec![charge.clone()]),
+            ..SupportCase::default()
+        };
+        let facts = group_into_purchases(&alone);
+        let purchase = facts.purchases.first()?;
+        Some(judge_purchase(&facts, purchase))
+    };
+    let charges = case.rowless_charges_of_asked_customer().into_iter();
+    charges
+        .filter_map(judge)
+        .filter(|one| !one.charges.is_empty())
+        .collect()
+}
