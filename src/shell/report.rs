@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 use super::export::MAILING_LIST_SUFFIX;
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
-use monitor::report::{AffectedPayment, IncidentReport, OperatorActionGroup};
+use monitor::report::{
+    AffectedPayment, AffectedPaymentOutcome, IncidentReport, OperatorActionGroup,
+};
 use payments::ids::{OrderId, RecordId};
 use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
@@ -41,6 +43,11 @@ pub fn incident_status_sentence(report: &IncidentReport) -> String {
             .map(|(count, what)| format!("{what}: {count}"))
             .collect();
         format!("NOT CLOSED ({}).", counts.join("; "))
+    } else if !report.acknowledged.is_empty() {
+        format!(
+            "Closed, with findings that a person has acknowledged ({}).",
+            report.acknowledged.len()
+        )
     } else if all == 0 {
         "Closed. No payment of this time is open or was resumed.".to_owned()
     } else {
@@ -266,20 +273,29 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
     );
     let open = report.open_payments().take(MAX_PAYMENTS_IN_MARKDOWN).map(
         |AffectedPayment {
-             record, outcome, ..
+             record,
+             outcome,
+             state,
+             next,
+             ..
          }| {
             vec![
                 masked_order_or_record_id(report, &record.id, &mut masks),
                 format_timestamp(record.created_at),
                 text_or_dash(record.money.as_ref()),
-                outcome.label(),
+                if *outcome == AffectedPaymentOutcome::Disagrees {
+                    state.label().to_owned()
+                } else {
+                    outcome.label()
+                },
+                text_or_dash(next.as_ref()),
             ]
         },
     );
     add_table_section(
         &mut page,
         "Open payments",
-        &["Payment", "Created", "Amount", "State"],
+        &["Payment", "Created", "Amount", "State", "Next"],
         open.collect(),
     );
     if report.open_payments().count() > MAX_PAYMENTS_IN_MARKDOWN {
@@ -291,6 +307,17 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
     page.add_list(
         "Other problems",
         &mask_customer_details(&report.problems, &mut masks),
+    );
+    let acknowledged = report.acknowledged.iter().map(|finding| {
+        format!(
+            "{} ({})",
+            finding.sentence(),
+            text_or_dash(finding.money.as_ref())
+        )
+    });
+    page.add_list(
+        "Acknowledged",
+        &mask_customer_details(&acknowledged.collect::<Vec<_>>(), &mut masks),
     );
     page.add_list(
         "Findings from before the incident",
@@ -352,6 +379,18 @@ pub fn incident_report_json(report: &IncidentReport) -> Value {
         .open_payments()
         .map(|one| affected_payment_json(one, &mut masks))
         .collect();
+    let acknowledged: Value = report
+        .acknowledged
+        .iter()
+        .map(|finding| {
+            json!({
+                "charge": finding.charge,
+                "amount_minor": finding.money.as_ref().map(|money| money.minor),
+                "currency": finding.money.as_ref().map(|money| money.currency.code()),
+                "why": masks.mask_text(&finding.detail),
+            })
+        })
+        .collect();
     let payments = report.payments.iter();
     let payments: Value = payments
         .map(|one| affected_payment_json(one, &mut masks))
@@ -370,6 +409,7 @@ pub fn incident_report_json(report: &IncidentReport) -> Value {
         "changes": changes,
         "actions": actions,
         "refunds_owed": refunds,
+        "acknowledged": acknowledged,
         "open": open,
         "payments": payments,
         "customers": count_customers(report),
@@ -390,6 +430,8 @@ fn affected_payment_json(one: &AffectedPayment, masks: &mut SensitiveDataMasker)
         "amount_minor": record.money.as_ref().map(|money| money.minor),
         "currency": record.money.as_ref().map(|money| money.currency.code()),
         "outcome": one.outcome.as_str(),
+        "state": one.state.label(),
+        "next": one.next,
     })
 }
 

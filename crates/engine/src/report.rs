@@ -1,6 +1,8 @@
 //! Gathers an incident report: finds the affected payments, reads them again and looks them up.
 //! Nothing is changed or stored.
 
+mod findings;
+
 use crate::ask_provider::EvidenceFreshness;
 use std::collections::BTreeSet;
 
@@ -13,12 +15,11 @@ use monitor::report::{
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
-use payments::balance::{Balance, FindingKind, State};
+use payments::balance::{Balance, State};
 use payments::ids::RecordId;
-use payments::live::LiveReconciliationStatus;
 use payments::query::TimeWindow;
 use payments::record::Record;
-use payments::time::{self, Instant, Seconds};
+use payments::time::{Instant, Seconds};
 
 use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
 use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
@@ -89,6 +90,7 @@ pub async fn gather_incident_report(
         refunds: Vec::new(),
         problems: Vec::new(),
         earlier: Vec::new(),
+        acknowledged: Vec::new(),
         limits: Vec::new(),
     };
     let actions = match session
@@ -123,12 +125,13 @@ pub async fn gather_incident_report(
     open.retain(|id| ids.insert(id.clone()));
     Box::pin(add_looked_up_payments(session, &open, &mut report)).await?;
     let incident = report.incident_period().filter(|_| starts_with_incident);
-    let mut found = add_reconciliation_findings(
+    let findings = findings::of_period(
         snapshot,
         incident.map(|one| widen_period_by_margin(one).from),
         &mut report,
     );
-    found.retain(|id| ids.insert(id.clone()));
+    let named = findings.iter().filter_map(|finding| finding.record.clone());
+    let found: BTreeSet<RecordId> = named.filter(|id| ids.insert(id.clone())).collect();
     Box::pin(add_looked_up_payments(session, &found, &mut report)).await?;
     Box::pin(add_declined_and_abandoned_payments(
         session,
@@ -136,6 +139,8 @@ pub async fn gather_incident_report(
         &mut report,
     ))
     .await?;
+    findings::list_acknowledged_apart(snapshot, &mut report);
+    findings::add_unexplained(&findings, &mut report);
     if let Some(incident) = report.incident_period().filter(|_| starts_with_incident) {
         report.range.from = incident.from;
     }
@@ -233,79 +238,6 @@ async fn add_declined_and_abandoned_payments(
     Ok(())
 }
 
-/// Adds the findings of live reconciliation in the report's period to the report, and returns their idempotency record
-/// ids. If `start` is given, all findings before it, however old, are listed separately and their ids are not returned.
-fn add_reconciliation_findings(
-    snapshot: &Snapshot,
-    start: Option<Instant>,
-    report: &mut IncidentReport,
-) -> BTreeSet<RecordId> {
-    let listed = TimeWindow {
-        from: start.map_or(report.range.from, |_| Instant::UNIX_EPOCH),
-        to: report.range.to,
-    };
-    let start = start.map_or(report.range.from, |start| start.max(report.range.from));
-    let mut ids = BTreeSet::new();
-    for summary in &snapshot.live {
-        let is_compared = summary.status == LiveReconciliationStatus::Compared
-            && summary.compared.is_some_and(|window| window.from <= start);
-        if !is_compared {
-            let from = summary.compared.map_or_else(
-                || "none were".to_owned(),
-                |window| {
-                    format!(
-                        "only those since {} were",
-                        time::format_timestamp(window.from)
-                    )
-                },
-            );
-            report.limits.push(format!(
-                "A charge at {} without a payment row may be missing here, because not all charges of this time were compared with the database ({from}).",
-                summary.provider
-            ));
-        }
-        for gap in &summary.not_covered {
-            report.limits.push(format!(
-                "The comparison with {} does not cover {}.",
-                summary.provider,
-                gap.describe()
-            ));
-        }
-        for finding in summary
-            .findings
-            .iter()
-            .filter(|finding| time_window_contains(listed, finding.at))
-        {
-            let sentence = format!(
-                "Charge {} at {}: {}.",
-                finding.charge, finding.provider, finding.detail
-            );
-            if finding.at < start {
-                let owed = finding
-                    .money
-                    .as_ref()
-                    .filter(|_| finding.kind == FindingKind::ChargedTwice);
-                report.earlier.push(match owed {
-                    Some(money) => format!("{sentence} A refund of {money} may be owed."),
-                    None => sentence,
-                });
-                continue;
-            }
-            ids.extend(finding.record.clone());
-            // An unrecorded or second charge of a known record shows in that record's own look-up.
-            let is_examined = finding.record.is_some()
-                && matches!(
-                    finding.kind,
-                    FindingKind::NotRecorded | FindingKind::ChargedTwice
-                );
-            if !is_examined {
-                report.problems.push(sentence);
-            }
-        }
-    }
-    ids
-}
-
 /// Reads and looks up these payments, and adds them and their refunds to the report.
 async fn add_looked_up_payments(
     session: &OperatorSession,
@@ -348,10 +280,12 @@ async fn add_looked_up_payments(
             }
             report.payments.push(AffectedPayment {
                 outcome: AffectedPaymentOutcome::from_balance(&record, balance.as_ref()),
-                state: balance.map_or(State::NotKnown, |balance| balance.state),
+                state: (balance.as_ref()).map_or(State::NotKnown, |balance| balance.state),
+                next: balance.as_ref().and_then(Balance::exit),
                 record,
                 names,
                 is_set_aside: false,
+                is_acknowledged: false,
             });
         }
     }
@@ -373,12 +307,6 @@ fn add_refunds_owed(id: &RecordId, balance: &Balance, report: &mut IncidentRepor
                 why: format!("{} already pays the order", keep.charge.id_for_refund()),
             });
         }
-    }
-    if let Some(obstacle) = balance.refund_obstacle.filter(|_| !balance.state.is_over()) {
-        report.problems.push(format!(
-            "The order of {id} was charged twice, and a person has to decide what to refund: {}.",
-            obstacle.description()
-        ));
     }
 }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use guard::log::LogEntry;
 use payments::balance::{Balance, State};
 use payments::ids::{ProviderRef, RecordId};
+use payments::live::ReconciliationFinding;
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
 use payments::query::TimeWindow;
@@ -85,6 +86,13 @@ impl AffectedPaymentOutcome {
             return Self::Unconfirmed;
         };
         let own = || balance.counted().filter(|entry| entry.row == Some(0));
+        let has_only_its_booked_charge = || {
+            let mut holding = own().filter(|entry| entry.charge.holds_money());
+            holding
+                .next()
+                .is_some_and(|entry| entry.booked_by == Some(0))
+                && holding.next().is_none()
+        };
         match balance.state {
             State::NotKnown => Self::Unconfirmed,
             State::Clear(_) | State::NotFinal | State::Stuck => {
@@ -95,6 +103,12 @@ impl AffectedPaymentOutcome {
                 } else {
                     Self::NotPaid
                 }
+            }
+            // The refund that is owed keeps the incident open.
+            State::ChargedTwice
+                if balance.refunds_owed().next().is_some() && has_only_its_booked_charge() =>
+            {
+                Self::Paid
             }
             State::Disputed
             | State::NotCollected
@@ -117,8 +131,12 @@ pub struct AffectedPayment {
     pub outcome: AffectedPaymentOutcome,
     /// The state of the payment's purchase.
     pub state: State,
+    /// What ends that state, in the imperative.
+    pub next: Option<String>,
     /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
     pub is_set_aside: bool,
+    /// Whether a person has acknowledged every finding about the payment's purchase.
+    pub is_acknowledged: bool,
 }
 
 impl AffectedPayment {
@@ -127,8 +145,10 @@ impl AffectedPayment {
     pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
             !self.state.is_over()
+                && !self.is_acknowledged
+                && self.outcome != AffectedPaymentOutcome::Paid
         } else {
-            !(self.is_set_aside && self.outcome.is_open_and_uncharged())
+            !(self.is_set_aside && (self.is_acknowledged || self.outcome.is_open_and_uncharged()))
         }
     }
 }
@@ -170,13 +190,15 @@ pub struct IncidentReport {
     /// The mismatches that live reconciliation found and that date from before the incident. They do not keep the
     /// incident open.
     pub earlier: Vec<String>,
+    /// The findings of the period that a person has acknowledged. They do not keep the incident open.
+    pub acknowledged: Vec<ReconciliationFinding>,
     /// Descriptions of what the incident report could not cover.
     pub limits: Vec<String>,
 }
 
 impl IncidentReport {
-    /// Whether the incident is fully resolved: every affected payment was read again and agrees with the provider, and
-    /// no refund is owed.
+    /// Whether the incident is fully resolved: every affected payment was read again, and its purchase is clear, not
+    /// final or acknowledged.
     pub fn is_closed(&self) -> bool {
         self.open_payments().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
     }

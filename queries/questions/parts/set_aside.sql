@@ -1,9 +1,9 @@
--- The reason why an unfinished payment `p` has no money at risk: abandoned, processing or offline.
+-- The reason why an unfinished payment `p` has no money at risk: abandoned, processing, offline or acknowledged.
 -- It is NULL if money may be at risk.
 -- $3 jsonb is the result of live reconciliation (`HarmlessOpenPaymentCriteria`), or JSON null. A payment with
--- unknown outcome, or whose record is still open, is never set aside.
+-- unknown outcome is set aside only by an acknowledgement, and one whose record still blocks its client never is.
   CASE
-    WHEN (SELECT $3::jsonb -> 'methods') IS NULL OR p.is_unknown THEN NULL
+    WHEN (SELECT $3::jsonb -> 'methods') IS NULL OR (p.is_unknown AND NOT (SELECT $3::jsonb -> 'acknowledged') ? p.id) THEN NULL
     WHEN (SELECT $3::jsonb -> 'except') ? p.id THEN NULL
 -- if idempotency_keys.in_progress or idempotency_keys.unknown, payments.record
     WHEN EXISTS (
@@ -15,6 +15,7 @@
       WHERE p.has_record AND {idempotency_keys k of p.scope, p.key} AND k.is_open
     ) THEN NULL
 -- end
+    WHEN (SELECT $3::jsonb -> 'acknowledged') ? p.id THEN 'acknowledged'
     WHEN (SELECT $3::jsonb -> 'processing') ? p.id THEN 'processing'
     WHEN (SELECT $3::jsonb -> 'offline_methods') ? lower(p.provider) THEN 'offline'
     WHEN (SELECT $3::jsonb -> 'unattributed') ? concat(p.amount, ':', floor(extract(epoch FROM p.created_at) / 86400)) THEN NULL

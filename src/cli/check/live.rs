@@ -23,7 +23,7 @@ pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 5] = [
     (
         "open_not_at_risk",
         "The number of overdue open payments that raise no alarm, because they are abandoned \
-         or declined, processing at the provider, or paid offline.",
+         or declined, processing at the provider, paid offline, or acknowledged.",
     ),
     (
         "live_findings",
@@ -76,6 +76,7 @@ pub(super) fn no_risk_payment_counts_json(open: &OpenPaymentCountsWithoutRisk) -
         "abandoned_money": currency_totals_json(&open.abandoned_money),
         "processing": open.processing,
         "offline": open.offline,
+        "acknowledged": open.acknowledged,
     })
 }
 
@@ -137,6 +138,7 @@ pub(super) fn emit_reconciliation_metrics(
             ("abandoned", open.abandoned),
             ("processing", open.processing),
             ("offline", open.offline),
+            ("acknowledged", open.acknowledged),
         ] {
             put("open_not_at_risk", &[("kind", kind)], Some(count.into()));
         }

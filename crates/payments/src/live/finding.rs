@@ -75,6 +75,13 @@ impl ReconciliationFinding {
         self.record.clone().unwrap_or_else(of_charge)
     }
 
+    pub fn sentence(&self) -> String {
+        format!(
+            "Charge {} at {}: {}.",
+            self.charge, self.provider, self.detail
+        )
+    }
+
     /// Converts the reconciliation finding into a rule violation.
     pub fn to_rule_violation(&self) -> RuleViolation {
         let id = self.record_id();

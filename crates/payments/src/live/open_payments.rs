@@ -57,6 +57,8 @@ pub struct HarmlessOpenPaymentCriteria {
     /// The payments whose charge the provider is still processing, such as a direct debit, or for which it keeps an
     /// authorisation hold for a placed order.
     pub processing: BTreeSet<PaymentId>,
+    /// The payments whose finding a person has acknowledged.
+    pub acknowledged: BTreeSet<PaymentId>,
     /// The payment methods that do not go through a payment provider.
     pub offline_methods: BTreeSet<String>,
 }
@@ -74,6 +76,7 @@ impl HarmlessOpenPaymentCriteria {
         self.except.extend(other.except);
         self.unattributed.extend(other.unattributed);
         self.processing.extend(other.processing);
+        self.acknowledged.extend(other.acknowledged);
         self.offline_methods.extend(other.offline_methods);
     }
 }
@@ -87,6 +90,9 @@ pub struct OpenPaymentCountsWithoutRisk {
     pub processing: u64,
     /// The number of open payments that await an offline payment, such as a bank transfer or cash.
     pub offline: u64,
+    /// The number of open payments whose finding a person has acknowledged.
+    #[serde(default)]
+    pub acknowledged: u64,
 }
 
 impl OpenPaymentCountsWithoutRisk {
@@ -97,6 +103,7 @@ impl OpenPaymentCountsWithoutRisk {
             (self.abandoned, "abandoned or declined"),
             (self.processing, "processing at the provider"),
             (self.offline, "awaiting a transfer or cash"),
+            (self.acknowledged, "acknowledged"),
         ]
         .into_iter()
         .filter(|(count, _)| *count > 0)

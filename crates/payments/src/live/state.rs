@@ -669,6 +669,7 @@ impl ReconciliationState {
             requests: self.requests,
             findings,
             acknowledged: known.len(),
+            acknowledged_findings: known.into_iter().cloned().collect(),
             not_covered: self.blind_spots(scope, database),
         }
     }
@@ -788,6 +789,13 @@ impl ReconciliationState {
                 Some(purchase) if purchase.database_index() != database => {}
                 Some(_) if one.charge.class == ChargeStatusClass::Pending || one.is_placed_hold => {
                     open.processing.extend(payments);
+                }
+                Some(_) if has_acknowledged_finding(one, acknowledged) => {
+                    let own = one
+                        .finding
+                        .iter()
+                        .filter_map(|finding| finding.payment.clone());
+                    open.acknowledged.extend(payments.chain(own));
                 }
                 Some(_) => open.except.extend(payments),
                 None if one.presence == ChargePresenceAtProvider::UnknownId

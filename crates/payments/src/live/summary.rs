@@ -49,6 +49,9 @@ pub struct LiveReconciliationSummary {
     /// The findings that nobody has acknowledged, oldest first.
     pub findings: Vec<ReconciliationFinding>,
     pub acknowledged: usize,
+    /// The findings that `acknowledged` counts. Recordings of earlier releases have only their number.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub acknowledged_findings: Vec<ReconciliationFinding>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_covered: Vec<ReconciliationBlindSpot>,
 }
@@ -68,6 +71,7 @@ impl LiveReconciliationSummary {
             requests: 0,
             findings: Vec::new(),
             acknowledged: 0,
+            acknowledged_findings: Vec::new(),
             not_covered: Vec::new(),
         }
     }

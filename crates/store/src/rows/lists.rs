@@ -18,6 +18,7 @@ enum HealthSignalRowKind {
     Abandoned,
     Processing,
     Offline,
+    Acknowledged,
 }
 
 /// One result row of the query `get_pulse`: the count and the total amount of one health signal, such as stuck
@@ -39,6 +40,7 @@ impl Field for HealthSignalCountRow {
             "abandoned" => HealthSignalRowKind::Abandoned,
             "processing" => HealthSignalRowKind::Processing,
             "offline" => HealthSignalRowKind::Offline,
+            "acknowledged" => HealthSignalRowKind::Acknowledged,
             signal => {
                 let wrong = |_| reader.column_mismatch_error("signal", "a signal", signal);
                 HealthSignalRowKind::Signal(signal.parse().map_err(wrong)?)
@@ -148,6 +150,7 @@ pub(crate) fn count_payments_not_at_risk(
             .collect(),
         processing: count(HealthSignalRowKind::Processing),
         offline: count(HealthSignalRowKind::Offline),
+        acknowledged: count(HealthSignalRowKind::Acknowledged),
     }
 }
 
