@@ -2,8 +2,30 @@
 //! runs hundreds more.
 
 use crate::support::simulator::judge_shops;
+use crate::support::simulator::obeying::obey_until_the_incident_ends;
+use crate::support::simulator::shop::{Provider, Shop};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_answer_about_a_simulated_shop_is_false() {
-    judge_shops(0..8).await;
+    judge_shops((0..6).map(Shop::draw)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_answers_agree_in_a_shop_with_every_story() {
+    judge_shops([Shop::with_every_story(Provider::Stripe, 1)]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn obeying_the_product_ends_an_incident_at_stripe() {
+    obey_until_the_incident_ends(Shop::with_every_story(Provider::Stripe, 2)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn obeying_the_product_ends_an_incident_at_mollie() {
+    obey_until_the_incident_ends(Shop::with_every_story(Provider::Mollie, 3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn obeying_the_product_ends_an_incident_at_razorpay() {
+    obey_until_the_incident_ends(Shop::with_every_story(Provider::Razorpay, 4)).await;
 }

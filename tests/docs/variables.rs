@@ -24,8 +24,9 @@ const OUTSIDE_SETTINGS: [&str; 6] = [
 ];
 
 /// The variables that only the tests read.
-const FOR_TESTS: [&str; 4] = [
+const FOR_TESTS: [&str; 5] = [
     "UNSTUCK_BLESS",
+    "UNSTUCK_EARLIER_BINARY",
     "UNSTUCK_FAULTS_DEEP",
     "UNSTUCK_WORLD_HISTORIES",
     "UNSTUCK_WORLD_SEED",

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-use super::launch::binary;
+use super::launch::{Launch, binary};
 
 /// A folder and an environment of its own: nothing of the tester's configuration or databases comes along.
 pub struct Place {
@@ -36,7 +36,19 @@ impl Place {
     }
 
     pub fn command(&self, words: &[&str]) -> Command {
-        let mut command = Command::new(binary());
+        self.command_of(binary(), words)
+    }
+
+    /// Returns the console as it starts in this place.
+    pub fn console(&self) -> Launch {
+        let launch = Launch::unstuck(&[])
+            .folder(self.path())
+            .env("HOME", self.path());
+        (self.variables.iter()).fold(launch, |launch, (name, value)| launch.env(name, value))
+    }
+
+    pub fn command_of(&self, program: &Path, words: &[&str]) -> Command {
+        let mut command = Command::new(program);
         command
             .args(words)
             .env_clear()

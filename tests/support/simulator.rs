@@ -1,11 +1,12 @@
 //! Draws a shop from a seed, builds its database and its provider, and compares the answers of the
 //! binary with what really happened.
 
+mod agreement;
+mod earlier;
 mod gateway;
-mod shop;
+pub mod obeying;
+pub mod shop;
 mod tables;
-
-use std::ops::Range;
 
 use serde_json::Value;
 use tokio::runtime::Handle;
@@ -29,9 +30,9 @@ struct Score {
     false_answers: Vec<String>,
 }
 
-pub async fn judge_shops(seeds: Range<u64>) {
-    let seeds: Vec<u64> = seeds.collect();
-    let threads: Vec<_> = seeds.chunks(SHOPS_PER_THREAD).map(start_judging).collect();
+pub async fn judge_shops(shops: impl IntoIterator<Item = Shop>) {
+    let shops: Vec<Shop> = shops.into_iter().collect();
+    let threads: Vec<_> = shops.chunks(SHOPS_PER_THREAD).map(start_judging).collect();
     let mut score = Score::default();
     for thread in threads {
         let part = thread.await.unwrap();
@@ -45,7 +46,7 @@ pub async fn judge_shops(seeds: Range<u64>) {
         score.unhelpful.len(),
         score.false_answers.len()
     );
-    assert_eq!(score.false_answers, Vec::<String>::new());
+    assert!(score.false_answers.is_empty(), "{score:#?}");
     let asked = score.right + score.unhelpful.len();
     assert!(
         score.right * 100 >= asked * LEAST_RIGHT_PERCENT,
@@ -53,12 +54,12 @@ pub async fn judge_shops(seeds: Range<u64>) {
     );
 }
 
-fn start_judging(seeds: &[u64]) -> JoinHandle<Score> {
-    let seeds = seeds.to_vec();
+fn start_judging(shops: &[Shop]) -> JoinHandle<Score> {
+    let shops = shops.to_vec();
     spawn_blocking(move || {
         let mut score = Score::default();
-        for seed in seeds {
-            Handle::current().block_on(judge_shop(&Shop::draw(seed), &mut score));
+        for shop in shops {
+            Handle::current().block_on(judge_shop(&shop, &mut score));
         }
         score
     })
@@ -69,18 +70,54 @@ async fn judge_shop(shop: &Shop, score: &mut Score) {
     ground.run(&tables::script(shop)).await;
     let gateway = Gateway::start(shop).await;
     let configuration = format!("{}\n{}", gateway.section(), tables::mapping(shop));
-    let place = Place::new()
-        .with("UNSTUCK_DATABASE_URL", &ground.url())
-        .with("KEY", gateway.key())
-        .file("unstuck.toml", &configuration);
+    let place = machine(&gateway, &ground.url(), &configuration);
     // Tickets must be true with and without the evidence that `check` saves.
     if shop.checks_first {
         judge_check(shop, &place, score);
     }
+    let mut tickets = Vec::new();
     for order in shop.orders.iter().skip(shop::USUAL_ORDERS - 1) {
-        judge_ticket(shop, order, &place, score);
+        let answer = printed(&place, &["triage", &order.code(), "--lookup", "--json"]);
+        judge_ticket(shop, order, &answer, score);
+        tickets.push((order, answer));
     }
     judge_check(shop, &place, score);
+    if shop.weather != Weather::Outage {
+        score
+            .false_answers
+            .extend(agreement::disagreements(shop, &place, &tickets));
+    }
+    let elsewhere = machine(&gateway, &ground.url(), &configuration);
+    earlier::print_changed_answers(shop, &place, &elsewhere, &tickets);
+}
+
+fn machine(gateway: &Gateway, database: &str, configuration: &str) -> Place {
+    let place = Place::new()
+        .with("UNSTUCK_DATABASE_URL", database)
+        .file("unstuck.toml", configuration);
+    let variables = gateway.variables().into_iter();
+    variables.fold(place, |place, (name, value)| place.with(name, value))
+}
+
+#[track_caller]
+fn printed(place: &Place, words: &[&str]) -> Value {
+    let ran = place.run(words);
+    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{words:?}: {ran:?}"))
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+/// Returns the items of `findings --json`.
+fn findings_in(answer: &Value) -> impl Iterator<Item = &Value> {
+    items(&answer["databases"][0]["live_reconciliation"][0]["findings"])
+}
+
+/// Returns the name of the attempt that a provider's id or a row's id was made from.
+fn attempt_named(id: &Value) -> &str {
+    let parts = id.as_str().and_then(|id| id.split_once('_'));
+    parts.map_or("", |(_, name)| name)
 }
 
 fn judge_check(shop: &Shop, place: &Place, score: &mut Score) {
@@ -100,9 +137,7 @@ fn judge_check(shop: &Shop, place: &Place, score: &mut Score) {
     }
 }
 
-fn judge_ticket(shop: &Shop, order: &Order, place: &Place, score: &mut Score) {
-    let ran = place.run(&["triage", &order.code(), "--lookup", "--json"]);
-    let answer: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+fn judge_ticket(shop: &Shop, order: &Order, answer: &Value, score: &mut Score) {
     let verdict = answer["verdict"].as_str().unwrap();
     let said = format!(
         "{}: {} {:?}: {verdict}, {}: {}",
@@ -114,14 +149,17 @@ fn judge_ticket(shop: &Shop, order: &Order, place: &Place, score: &mut Score) {
     );
     let is_all_clear = answer["next"] == "tell_customer";
     let is_false = match verdict {
-        "charged_once" => order.standing_charges() != 1,
-        "not_charged" => order.standing_charges() != 0,
-        "charged_twice" => order.standing_charges() < 2,
-        "paid_not_recorded" => order.standing_charges() == 0,
+        "charged_once" => order.kept() == 0 || order.extra_charge().is_some(),
+        "not_charged" => order.kept() != 0 && order.story != Story::Disputed,
+        "charged_twice" => order.extra_charge().is_none(),
+        "paid_not_recorded" => order.kept() == 0,
         _ => false,
     };
     let needs_a_person = order.story.exit_code() != 0
-        && !matches!(order.story, Story::HoldExpiring | Story::HoldLapsed);
+        && !matches!(
+            order.story,
+            Story::HoldExpiring | Story::HoldLapsed | Story::RefundedWhileOpen
+        );
     let is_unfounded = shop.weather == Weather::Outage && answer["confidence"] == "high";
     if is_false || (is_all_clear && (needs_a_person || is_unfounded)) {
         score.false_answers.push(said);

@@ -13,6 +13,8 @@ pub enum Provider {
     Stripe,
     /// It has only a list without a filter.
     Mollie,
+    /// It has a filtered list, and keeps its disputes in a list of their own.
+    Razorpay,
 }
 
 /// The kind of id that the shop's rows store.
@@ -54,16 +56,46 @@ pub enum Story {
     PaidAgainJustNow,
     PaidButCancelled,
     ChargedBack,
+    /// The shop has no place to book a refund.
+    Refunded,
+    RefundedAndCancelled,
+    /// Two rows are paid, and the second charge was refunded long ago.
+    OldDoubleRefunded,
+    PaidInParts,
+    /// A further charge of EUR 1 tested the card.
+    CardVerified,
+    PaidAgainLess,
+    /// The row is open, and one of its order's two charges is larger than the price.
+    OpenAndChargedTwice,
+    PaidTwiceInRows,
+    TimeoutBookedAsDecline,
+    OrderWaits,
+    RefundedWhileOpen,
+    HoldOnFailedRow,
+    Disputed,
 }
 
-const HEALTHY: [Story; 4] = [
+const HEALTHY: [Story; 8] = [
+    Story::Refunded,
+    Story::RefundedAndCancelled,
+    Story::OldDoubleRefunded,
+    Story::PaidInParts,
     Story::Paid,
     Story::PaidAfterDecline,
     Story::Declined,
     Story::Held,
 ];
 
-const TROUBLED: [Story; 8] = [
+const TROUBLED: [Story; 17] = [
+    Story::CardVerified,
+    Story::PaidAgainLess,
+    Story::OpenAndChargedTwice,
+    Story::PaidTwiceInRows,
+    Story::TimeoutBookedAsDecline,
+    Story::OrderWaits,
+    Story::RefundedWhileOpen,
+    Story::HoldOnFailedRow,
+    Story::Disputed,
     Story::HoldExpiring,
     Story::HoldLapsed,
     Story::LostWebhook,
@@ -78,9 +110,26 @@ impl Story {
     /// The exit code of `check` in a shop where only this has happened.
     pub fn exit_code(self) -> i32 {
         match self {
-            Self::Paid | Self::PaidAfterDecline | Self::Declined | Self::Held => 0,
-            Self::HoldExpiring | Self::ChargedBack => 1,
+            Self::Paid
+            | Self::PaidAfterDecline
+            | Self::Declined
+            | Self::Held
+            | Self::Refunded
+            | Self::RefundedAndCancelled
+            | Self::OldDoubleRefunded
+            | Self::PaidInParts => 0,
+            Self::HoldExpiring
+            | Self::ChargedBack
+            | Self::HoldOnFailedRow
+            | Self::Disputed
+            | Self::RefundedWhileOpen => 1,
             Self::HoldLapsed
+            | Self::CardVerified
+            | Self::PaidAgainLess
+            | Self::OpenAndChargedTwice
+            | Self::PaidTwiceInRows
+            | Self::TimeoutBookedAsDecline
+            | Self::OrderWaits
             | Self::LostWebhook
             | Self::PaidByLink
             | Self::PaidAgainHoursLater
@@ -92,11 +141,29 @@ impl Story {
     /// The verdicts that help support.
     pub fn verdicts(self) -> &'static [&'static str] {
         match self {
-            Self::Paid | Self::PaidAfterDecline => &["charged_once"],
-            Self::Declined | Self::HoldLapsed | Self::ChargedBack => &["not_charged"],
-            Self::Held | Self::HoldExpiring => &["in_doubt", "not_charged"],
-            Self::LostWebhook | Self::PaidByLink | Self::PaidButCancelled => &["paid_not_recorded"],
-            Self::PaidAgainHoursLater | Self::PaidAgainJustNow => &["charged_twice"],
+            Self::Paid
+            | Self::PaidAfterDecline
+            | Self::OldDoubleRefunded
+            | Self::PaidInParts
+            | Self::CardVerified => &["charged_once"],
+            Self::Declined
+            | Self::HoldLapsed
+            | Self::ChargedBack
+            | Self::Refunded
+            | Self::RefundedAndCancelled
+            | Self::RefundedWhileOpen => &["not_charged"],
+            Self::Held | Self::HoldExpiring | Self::HoldOnFailedRow => &["in_doubt", "not_charged"],
+            Self::Disputed => &["charged_once", "not_charged"],
+            Self::LostWebhook
+            | Self::PaidByLink
+            | Self::PaidButCancelled
+            | Self::TimeoutBookedAsDecline
+            | Self::OrderWaits => &["paid_not_recorded"],
+            Self::PaidAgainHoursLater
+            | Self::PaidAgainJustNow
+            | Self::PaidAgainLess
+            | Self::OpenAndChargedTwice
+            | Self::PaidTwiceInRows => &["charged_twice"],
         }
     }
 }
@@ -105,8 +172,15 @@ impl Story {
 pub enum ChargeState {
     Paid,
     Cancelled,
-    Held { expires_in: i64 },
+    Held {
+        expires_in: i64,
+    },
     ChargedBack,
+    Disputed,
+    Refunded,
+    /// Only Stripe shows a refund that is not final.
+    RefundPending,
+    RefundFailed,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,6 +197,7 @@ pub struct Attempt {
     /// A name that is unique in the shop. The ids of the row and the charge are made from it.
     pub name: String,
     pub seconds_ago: i64,
+    pub cents: i64,
     pub state: ChargeState,
     pub trace: Trace,
 }
@@ -139,7 +214,7 @@ pub struct Order {
 
 impl Order {
     fn draw(number: usize, story: Story, rng: &mut Rng) -> Self {
-        use ChargeState::{Cancelled, ChargedBack, Held, Paid};
+        use ChargeState::{Cancelled, ChargedBack, Disputed, Held, Paid, Refunded};
         use Trace::{NoRow, RowWithoutId, Stored};
         let ago = rng.i64(12 * HOUR..60 * HOUR);
         let later = ago - rng.i64(2 * HOUR..11 * HOUR);
@@ -159,8 +234,42 @@ impl Order {
             Story::PaidAgainJustNow => ("paid", vec![paid, (40, Paid, NoRow)]),
             Story::PaidButCancelled => ("cancelled", vec![paid]),
             Story::ChargedBack => ("paid", vec![(ago, ChargedBack, Stored("paid"))]),
+            Story::Disputed => ("paid", vec![(ago, Disputed, Stored("paid"))]),
+            Story::Refunded => ("paid", vec![(ago, Refunded, Stored("paid"))]),
+            Story::RefundedAndCancelled => ("cancelled", vec![(ago, Refunded, Stored("paid"))]),
+            Story::OldDoubleRefunded => ("paid", vec![paid, (later, Refunded, Stored("paid"))]),
+            Story::PaidInParts | Story::CardVerified | Story::PaidAgainLess => {
+                ("paid", vec![paid, (ago - 90, Paid, NoRow)])
+            }
+            Story::OpenAndChargedTwice => (
+                "unpaid",
+                vec![(ago, Paid, RowWithoutId), (ago - 90, Paid, NoRow)],
+            ),
+            Story::PaidTwiceInRows => ("paid", vec![paid, (later, Paid, Stored("paid"))]),
+            Story::TimeoutBookedAsDecline => ("unpaid", vec![(ago, Paid, Stored("failed"))]),
+            Story::OrderWaits => ("unpaid", vec![paid]),
+            Story::RefundedWhileOpen => ("unpaid", vec![(ago, Refunded, RowWithoutId)]),
+            Story::HoldOnFailedRow => (
+                "unpaid",
+                vec![(
+                    ago,
+                    Held {
+                        expires_in: 96 * HOUR,
+                    },
+                    Stored("failed"),
+                )],
+            ),
         };
+        // Few prices, so that many orders cost the same.
+        let price = rng.choice([1_900, 4_900]).unwrap();
         let attempt = |(nth, (seconds_ago, state, trace))| Attempt {
+            cents: match (story, nth) {
+                (Story::PaidInParts, 0) => price - 900,
+                (Story::PaidInParts | Story::PaidAgainLess, 1) => 900,
+                (Story::CardVerified, 1) => 100,
+                (Story::OpenAndChargedTwice, 1) => price + 500,
+                _ => price,
+            },
             name: format!("o{number}a{nth}"),
             seconds_ago,
             state,
@@ -169,24 +278,36 @@ impl Order {
         Self {
             number,
             story,
-            // Few prices, so that many orders cost the same.
-            cents: rng.choice([1_900, 4_900]).unwrap(),
+            cents: price,
             seconds_ago: ago + 60,
             status,
             attempts: attempts.into_iter().enumerate().map(attempt).collect(),
         }
     }
 
+    pub fn id(&self) -> usize {
+        self.number + 1
+    }
+
     pub fn code(&self) -> String {
         format!("ORD-7{:03}", self.number)
     }
 
-    /// The number of charges whose money the shop still has.
-    pub fn standing_charges(&self) -> usize {
-        let attempts = self.attempts.iter();
-        attempts
-            .filter(|one| one.state == ChargeState::Paid)
-            .count()
+    /// The money that the shop still has.
+    pub fn kept(&self) -> i64 {
+        let holding = self.attempts.iter().filter(|one| {
+            matches!(
+                one.state,
+                ChargeState::Paid | ChargeState::RefundFailed | ChargeState::Disputed
+            )
+        });
+        holding.map(|one| one.cents).sum()
+    }
+
+    /// The charge that pays a second time, if there is one.
+    pub fn extra_charge(&self) -> Option<&Attempt> {
+        let is_twice = self.story.verdicts() == ["charged_twice"];
+        self.attempts.last().filter(|_| is_twice)
     }
 }
 
@@ -204,30 +325,49 @@ pub struct Shop {
 impl Shop {
     pub fn draw(seed: u64) -> Self {
         let mut rng = Rng::with_seed(seed);
-        let provider = rng.choice([Provider::Stripe, Provider::Mollie]).unwrap();
+        let provider = rng
+            .choice([Provider::Stripe, Provider::Mollie, Provider::Razorpay])
+            .unwrap();
         let weather = match rng.u8(..8) {
             0 => Weather::Outage,
             1 if provider == Provider::Stripe => Weather::NoSearch,
             _ => Weather::Fine,
         };
-        let mut stories = vec![Story::Paid; USUAL_ORDERS];
-        stories.extend(rng.choose_multiple(HEALTHY, 2));
+        let mut stories = rng.choose_multiple(HEALTHY, 2);
         let troubles = rng.usize(..4);
         stories.extend(rng.choose_multiple(TROUBLED, troubles));
-        let orders = stories.into_iter().enumerate();
         Self {
             seed,
-            provider,
             weather,
+            ..Self::telling(provider, &stories, &mut rng)
+        }
+    }
+
+    /// Returns a shop in fine weather that has every story at once.
+    pub fn with_every_story(provider: Provider, seed: u64) -> Self {
+        let stories = [HEALTHY.as_slice(), TROUBLED.as_slice()].concat();
+        Self {
+            seed,
+            ..Self::telling(provider, &stories, &mut Rng::with_seed(seed))
+        }
+    }
+
+    fn telling(provider: Provider, stories: &[Story], rng: &mut Rng) -> Self {
+        let usual = [Story::Paid; USUAL_ORDERS].into_iter();
+        let orders = usual.chain(stories.iter().copied()).enumerate();
+        Self {
+            seed: 0,
+            provider,
+            weather: Weather::Fine,
             records: rng
                 .choice([Records::None, Records::IdempotencyKeys])
                 .unwrap(),
             checks_first: rng.bool(),
             orders: orders
-                .map(|(number, story)| Order::draw(number, story, &mut rng))
+                .map(|(number, story)| Order::draw(number, story, rng))
                 .collect(),
             stored_id: match (rng.u8(..3), provider) {
-                (1, _) => StoredId::Checkout,
+                (1, Provider::Stripe | Provider::Mollie) => StoredId::Checkout,
                 (2, Provider::Mollie) => StoredId::Link,
                 _ => StoredId::Payment,
             },

@@ -63,7 +63,7 @@ pub fn script(shop: &Shop) -> String {
     let ago = |seconds: i64| format!("now() - interval '{seconds} seconds'");
     let mut script = TABLES.to_owned();
     for order in &shop.orders {
-        let (number, code, made) = (order.number, order.code(), ago(order.seconds_ago));
+        let (number, code, made) = (order.id(), order.code(), ago(order.seconds_ago));
         let status = order.status;
         writeln!(
             script,
@@ -78,13 +78,34 @@ pub fn script(shop: &Shop) -> String {
             Trace::NoRow => continue,
         };
         let (name, made) = (&attempt.name, ago(attempt.seconds_ago + 2));
-        let (number, cents) = (order.number, order.cents);
+        let (number, cents) = (order.id(), order.cents);
         writeln!(
             script,
-            "INSERT INTO shop.payments VALUES ('pay_{name}', {number}, {cents}, '{status}', {id}, 'key_{name}', {made});
+            "INSERT INTO shop.payments VALUES ('row_{name}', {number}, {cents}, '{status}', {id}, 'key_{name}', {made});
              INSERT INTO shop.requests VALUES ('key_{name}', '{request}', {made});"
         )
         .unwrap();
     }
     script
+}
+
+/// Returns the section that lets a resume, and its corrections, write the shop's rows.
+pub fn finish(shop: &Shop) -> String {
+    let record = match shop.records {
+        Records::None => "",
+        Records::IdempotencyKeys => "idempotency_keys = { state = 'done' }",
+    };
+    format!(
+        "[schemas.shop.finish]
+         corrections = true
+         late_worker = 'guarded'
+         [schemas.shop.finish.adopt]
+         payments = {{ state = 'paid', psp_id = '{{ref}}' }}
+         orders = {{ state = 'paid' }}
+         {record}
+         [schemas.shop.finish.fail]
+         payments = {{ state = 'failed' }}
+         {record}
+        "
+    )
 }
