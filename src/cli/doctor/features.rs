@@ -40,6 +40,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_find_paid" => "search by amount",
         "get_case" => "triage",
         "get_booked" => "live reconciliation of charges",
+        "get_booked_refunds" => "live reconciliation of booked refunds",
         "get_paid_rows" => "live reconciliation of paid payments",
         "get_open_rows" => "live reconciliation of open payments",
         "get_rows_to_ask" => "live reconciliation without a list of charges",
