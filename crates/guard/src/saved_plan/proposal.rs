@@ -151,8 +151,8 @@ impl ProposedRecoveryStep {
             | RecoveryStep::FinishAsNotCharged => ("refuse", refused.to_string()),
         };
         Self {
-            instruction,
             withheld,
+            instruction,
             ..Self::excluded_from_plan(facts.detail.record, step, why)
         }
     }
