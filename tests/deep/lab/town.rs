@@ -164,8 +164,7 @@ impl Town {
     }
 
     pub async fn pay(&self, key: &str, order: &str, amount: i64) -> ClientResponse {
-        let body =
-            json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"});
+        let body = json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": format!("cus_{order}")});
         self.send(reqwest::Method::POST, "/payments", Some(key), &body)
             .await
     }
