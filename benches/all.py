@@ -21,6 +21,7 @@ sys.dont_write_bytecode = True
 import compared
 import cost
 import distant
+import monitor
 import reconcile
 import unrecorded
 from server import temporary_server
@@ -32,6 +33,7 @@ BENCHMARKS: dict[str, Callable[[Bench], Figures]] = {
     "distant": distant.measure,
     "unrecorded": unrecorded.measure,
     "reconcile": reconcile.measure,
+    "monitor": monitor.measure,
     "cost": cost.measure,
 }
 PAGES = [ROOT / "docs/measured.md", ROOT / "README.md"]

@@ -1,11 +1,13 @@
 """The parts of Stripe's API that the benchmarks read, on the loopback interface. Every sale has succeeded."""
 
 import json
+import math
 import re
 import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from fractions import Fraction
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
@@ -23,7 +25,7 @@ class Sales:
     """Sales with the numbers 0 to `count` - 1, at a steady rate from the Unix time `start`."""
 
     start: int
-    per_second: int
+    per_second: int | Fraction
     count: int
 
     def created(self, number: int) -> int:
@@ -31,7 +33,7 @@ class Sales:
 
     def first_at(self, moment: int) -> int:
         """Returns the number of the first sale at or after `moment`, or `count` if there is none."""
-        return min(max(0, (moment - self.start) * self.per_second), self.count)
+        return min(max(0, math.ceil((moment - self.start) * self.per_second)), self.count)
 
     def shared_fields(self, number: int) -> Json:
         return {
@@ -85,6 +87,7 @@ def number_of(identifier: str) -> int:
 
 class StripeMock(ThreadingHTTPServer):
     request_queue_size = 128
+    response_seconds = RESPONSE_SECONDS
 
     def __init__(self, sales: Sales) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
@@ -139,7 +142,7 @@ class Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def do_GET(self) -> None:
-        due = time.monotonic() + RESPONSE_SECONDS
+        due = time.monotonic() + self.server.response_seconds
         self.server.requests.append(self.path)
         url = urlsplit(self.path)
         status, document = self.server.respond_to(url.path, dict(parse_qsl(url.query)))

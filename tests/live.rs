@@ -6,6 +6,7 @@ mod console;
 mod databases;
 mod findings;
 mod gateways;
+mod open_items;
 mod recheck;
 mod saved_state;
 mod states;

@@ -1,4 +1,4 @@
--- Live reconciliation: its state between runs, and the acknowledgement of a finding.
+-- Live reconciliation: its progress between runs, the open items, and the acknowledgement of a finding.
 
 CREATE TABLE IF NOT EXISTS unstuck.live_state (
   key          text        PRIMARY KEY CHECK (key ~ '^[0-9a-f]{64}$'),   -- a hash of database, mapping, provider address and key
@@ -6,7 +6,7 @@ CREATE TABLE IF NOT EXISTS unstuck.live_state (
   at           timestamptz NOT NULL,
   session_role text        NOT NULL
 );
-COMMENT ON TABLE unstuck.live_state IS 'Calibration, positions and open findings of live reconciliation. Each run replaces its row.';
+COMMENT ON TABLE unstuck.live_state IS 'Calibration and progress of live reconciliation. Each run replaces its row.';
 REVOKE ALL ON unstuck.live_state FROM PUBLIC;
 GRANT SELECT ON unstuck.live_state TO unstuck_reader;
 GRANT SELECT, INSERT, UPDATE ON unstuck.live_state TO unstuck_definer;
@@ -27,6 +27,62 @@ BEGIN
     INSERT INTO unstuck.live_state (key, state, at, session_role) VALUES (o ->> 'key', o -> 'state', pg_catalog.clock_timestamp(), session_user)
       ON CONFLICT (key) DO UPDATE SET state = excluded.state, at = excluded.at, session_role = excluded.session_role;
     outcome := 'done';
+  END IF;
+  RETURN NEXT;
+END
+$body$;
+
+CREATE TABLE IF NOT EXISTS unstuck.live_item (
+  subject      text        NOT NULL,   -- provider:NAME, or rules
+  id           text        NOT NULL,   -- the charge, or the rule and the payment
+  is_open      boolean     NOT NULL,
+  read_at      timestamptz NOT NULL,
+  judged_at    timestamptz NOT NULL,
+  entry        jsonb       NOT NULL,
+  session_role text        NOT NULL,
+  PRIMARY KEY (subject, id)
+);
+COMMENT ON TABLE unstuck.live_item IS 'The problems that stay open until somebody has seen them end. All who watch this database share them.';
+
+CREATE TABLE IF NOT EXISTS unstuck.live_position (
+  subject     text        PRIMARY KEY,
+  compared_to timestamptz NOT NULL
+);
+COMMENT ON TABLE unstuck.live_position IS 'The time up to which live_item is complete.';
+REVOKE ALL ON unstuck.live_item, unstuck.live_position FROM PUBLIC;
+GRANT SELECT ON unstuck.live_item, unstuck.live_position TO unstuck_reader;
+GRANT SELECT, INSERT, UPDATE ON unstuck.live_item, unstuck.live_position TO unstuck_definer;
+
+-- Merges items into those that are stored. An entry replaces only one that rests on an older reading,
+-- so two processes never lose each other's items. Like the state, this is not logged.
+CREATE OR REPLACE FUNCTION unstuck.do_save_open_items(o jsonb)
+RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '3s'
+AS $body$
+BEGIN
+  outcome := 'refused';
+  IF coalesce(o ->> 'subject', '') = '' OR pg_catalog.jsonb_typeof(o -> 'entries') IS DISTINCT FROM 'object' THEN
+    why := 'The items need a subject, and their entries must be a JSON object.';
+  ELSIF pg_catalog.length(o::text) > 50000000 THEN
+    why := 'The items are longer than 50,000,000 characters.';
+  ELSE
+    BEGIN
+      INSERT INTO unstuck.live_item AS i (subject, id, is_open, read_at, judged_at, entry, session_role)
+        SELECT o ->> 'subject', e.key, coalesce(pg_catalog.jsonb_typeof(e.value -> 'content') = 'object', false),
+          (e.value ->> 'read_at')::timestamptz, (e.value ->> 'judged_at')::timestamptz, e.value, session_user
+        FROM pg_catalog.jsonb_each(o -> 'entries') e
+        ORDER BY e.key
+        ON CONFLICT (subject, id) DO UPDATE SET is_open = excluded.is_open, read_at = excluded.read_at,
+          judged_at = excluded.judged_at, entry = excluded.entry, session_role = excluded.session_role
+        WHERE (i.read_at, i.judged_at) < (excluded.read_at, excluded.judged_at);
+      INSERT INTO unstuck.live_position AS c (subject, compared_to)
+        SELECT o ->> 'subject', least((o ->> 'compared_to')::timestamptz, pg_catalog.clock_timestamp())
+        WHERE o ->> 'compared_to' IS NOT NULL
+        ON CONFLICT (subject) DO UPDATE SET compared_to = greatest(c.compared_to, excluded.compared_to);
+      outcome := 'done';
+    EXCEPTION WHEN data_exception OR not_null_violation THEN
+      why := 'Each entry needs the times read_at and judged_at.';
+    END;
   END IF;
   RETURN NEXT;
 END

@@ -1,5 +1,6 @@
--- The payments from before a period for which the shop has booked a refund within that period, newest first.
--- $1, $2 timestamptz: the period; $3 bigint: the row limit.
+-- The payments for which the shop has booked a refund within a period, oldest first.
+-- $1, $2 timestamptz: booked after the first and up to the second; $3 bigint: the row limit.
+-- $4 timestamptz, $5 text: the time and the payment after which to continue. The time is within the period.
 -- roles: payments.succeeded, payments.provider_ref
 WITH booked AS MATERIALIZED (
   SELECT b.id, max(b.at) AS at
@@ -20,6 +21,6 @@ SELECT b.at,
 {compared_columns}
 FROM booked b
 JOIN payments p ON p.id_raw = {b.id as payments.id}
-WHERE p.created_at < $1::timestamptz AND b.at <= $2::timestamptz AND p.status IN ('succeeded', 'refunded')
-ORDER BY b.at DESC
+WHERE (b.at, b.id) > ($4::timestamptz, $5::text) AND b.at <= $2::timestamptz AND p.status IN ('succeeded', 'refunded')
+ORDER BY b.at, b.id
 LIMIT $3::bigint

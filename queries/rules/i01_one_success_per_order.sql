@@ -43,5 +43,10 @@ SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.
   p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail
 FROM paid p
 WHERE p.n > 1 AND p.nth = p.n
+-- if installed
+  AND NOT EXISTS (
+    SELECT 1 FROM unstuck.action_log l
+    WHERE l.scope = 'finding' AND l.key = 'I1:' || p.id AND l.action = 'acknowledge' AND l.entry = 'outcome' AND l.result = 'done')
+-- end
 ORDER BY p.changed_at DESC, p.order_id
 LIMIT 10000

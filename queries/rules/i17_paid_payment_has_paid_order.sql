@@ -11,10 +11,20 @@ SELECT s.scope, s.key, s.order_id, s.id AS payment_id, s.provider_ref AS ref, s.
   'the payment succeeded, but its order is ' || s.order_state || coalesce(' (status ' || nullif(s.order_status, '') || ')', '') AS detail
 FROM order_states s
 WHERE s.order_state IN ('unpaid', 'cancelled', 'missing')
+-- if installed
+  AND NOT EXISTS (
+    SELECT 1 FROM unstuck.action_log l
+    WHERE l.scope = 'finding' AND l.key = 'I17:' || s.id AND l.action = 'acknowledge' AND l.entry = 'outcome' AND l.result = 'done')
+-- end
 UNION ALL
 SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at, 'the payment succeeded, but it has no order'
 FROM paid_rows p
 WHERE p.order_id IS NULL AND (p.amount > 0) IS NOT FALSE AND
   {paid_have_orders}
+-- if installed
+  AND NOT EXISTS (
+    SELECT 1 FROM unstuck.action_log l
+    WHERE l.scope = 'finding' AND l.key = 'I17:' || p.id AND l.action = 'acknowledge' AND l.entry = 'outcome' AND l.result = 'done')
+-- end
 ORDER BY at DESC, payment_id
 LIMIT 10000

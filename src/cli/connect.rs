@@ -13,8 +13,10 @@ use console::world::team::TeamSettings;
 use console::world::{ApproverConsoleAvailability, ConsoleSettings};
 use engine::account::ProviderAccountContext;
 use engine::changes::DeployChangeFeed;
+use engine::item_storage::LocalState;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::observer::Observer;
+use engine::open_violations::ViolationMemory;
 use engine::responses::HttpResponseCountFeed;
 use engine::sources::ExternalDataSources;
 use payments::ids::ProviderName;
@@ -143,6 +145,13 @@ pub fn build_consoles(
                 .responses
                 .as_ref()
                 .map(|config| HttpResponseCountFeed::start(config, variable)),
+            violations: store.clone().ok().map(|store| {
+                ViolationMemory::new(
+                    &local_state(settings, variable),
+                    settings.environment_name(),
+                    store,
+                )
+            }),
             ..ExternalDataSources::default()
         };
         for adapter in &settings.providers {
@@ -251,7 +260,6 @@ fn build_provider_account(
     variable: EnvVarReader<'_>,
 ) -> Arc<ProviderAccountContext> {
     let names = settings.providers.iter().map(|other| other.name.clone());
-    let directory = state_directory(variable).map(|state| state.join("live"));
     let mut unselected_databases = settings.environments_sharing_provider(provider.name());
     unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
     ProviderAccountContext::new(engine::account::ProviderAccountSetup {
@@ -260,8 +268,18 @@ fn build_provider_account(
         policy: settings.policy.clone(),
         databases,
         unselected_databases,
-        persistence: ReconciliationPersistence::Stored { directory },
+        persistence: ReconciliationPersistence::Stored(local_state(settings, variable)),
     })
+}
+
+fn local_state(settings: &Settings, variable: EnvVarReader<'_>) -> LocalState {
+    LocalState {
+        directory: state_directory(variable).map(|state| state.join("live")),
+        configuration: settings
+            .file
+            .as_ref()
+            .and_then(|file| file.canonicalize().ok()),
+    }
 }
 
 /// The directory `$XDG_STATE_HOME/unstuck`, by default under `~/.local/state`.

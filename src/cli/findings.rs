@@ -25,7 +25,7 @@ use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
 use payments::policy::OperatorContext;
-use payments::rule::{LOOK_ALIKE_RULE_ID, RuleReport, RuleState};
+use payments::rule::RuleState;
 use payments::settlement::SettlementBreak;
 use payments::text::safe_text;
 use pgconnect::EnvVarReader;
@@ -46,7 +46,7 @@ pub struct FindingsArgs {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct AcknowledgeArgs {
-    /// The id of the charge, or of a settlement mismatch (rb_12), as `unstuck findings` prints it
+    /// The id of the charge, or of a settlement mismatch (rb_12), as `unstuck findings` prints it, or of a payment that violates rule I1, I17 or I20
     pub id: String,
     /// Why the finding needs no further action; this is stored in the audit log
     #[arg(long, value_name = "TEXT")]
@@ -86,19 +86,26 @@ impl ReconciledDatabase {
         }))
     }
 
-    /// Returns everything that can be acknowledged, with its id. A look-alike is named by its charge or its payment.
+    /// Returns everything that can be acknowledged, with its id. A violation of a rule is named by its charge or its
+    /// payment.
     fn acknowledgeable(&self) -> impl Iterator<Item = (String, FindingToAcknowledge)> {
-        let rules = self.snapshot.rules.iter();
-        let rule = rules.filter(|report| report.rule.id == LOOK_ALIKE_RULE_ID);
-        let look_alikes = rule.flat_map(RuleReport::violations).flat_map(|one| {
-            let names = (one.reference.clone().into_iter())
-                .chain(one.payment.iter().map(ToString::to_string));
-            names.filter_map(|name| Some((name, FindingToAcknowledge::for_look_alike(one)?)))
-        });
-        let findings: Vec<_> = self.open_findings_with_ids().collect();
-        let has_finding = |name: &String| findings.iter().any(|(known, _)| known == name);
-        let look_alikes: Vec<_> = look_alikes.filter(|(name, _)| !has_finding(name)).collect();
-        findings.into_iter().chain(look_alikes)
+        let mut all: Vec<_> = self.open_findings_with_ids().collect();
+        for report in &self.snapshot.rules {
+            for one in report.violations() {
+                let Some(subject) = FindingToAcknowledge::for_violation(&report.rule.id, one)
+                else {
+                    continue;
+                };
+                let is_free = |name: &String| all.iter().all(|(known, _)| known != name);
+                // The charge of a finding is acknowledged through that finding.
+                if one.reference.as_ref().is_none_or(is_free) {
+                    let names = (one.reference.clone().into_iter())
+                        .chain(one.payment.iter().map(ToString::to_string));
+                    all.extend(names.map(|name| (name, subject.clone())));
+                }
+            }
+        }
+        all.into_iter()
     }
 
     async fn double_charges(&self) -> Vec<RecordId> {

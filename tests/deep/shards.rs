@@ -132,6 +132,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
             } else {
                 "k-102"
             }),
+            "TEXT[]" if is("get_paid_checksums") => query.bind(vec!["2000-01-01T00:00:00Z"]),
             "TEXT[]" => query.bind(vec!["pay:acme:k-102"]),
             "TIMESTAMPTZ" if is("get_key_owners") => query.bind(now),
             "TIMESTAMPTZ" => query.bind(times.next()),
@@ -169,9 +170,9 @@ async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
         &mapping::built_in::reference_schema(),
         SchemaInstallLevel::Current,
     );
-    // These tables have no orders, so that query reads none of them.
+    // These tables have neither orders nor refunds, so those queries read none of them.
     let queries = NamedQuery::all()
-        .filter(|query| *query != NamedQuery::LaterStatuses)
+        .filter(|query| ![NamedQuery::LaterStatuses, NamedQuery::BookedRefunds].contains(query))
         .map(|query| profile.query_statement(query).unwrap());
     // One transaction has one now().
     ground.run("BEGIN; SET LOCAL jit = off").await;
@@ -216,7 +217,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
         .filter(|report| !matches!(report.state, RuleState::Off { .. }));
     assert_eq!(
         asked.clone().count(),
-        if options.mapping.is_some() { 3 } else { 16 }
+        if options.mapping.is_some() { 3 } else { 17 }
     );
     let broken = asked.filter(|report| !matches!(report.state, RuleState::Holds { .. }));
     let broken: Vec<_> = broken

@@ -160,8 +160,12 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(payments::live::MAX_TRACKED_CHARGES),
                 ),
                 (
-                    "Age below which a charge without a payment is not a finding.",
-                    seconds(payments::live::NEW_CHARGE_GRACE_PERIOD.0),
+                    "Shortest time that a shop gets to record a new charge.",
+                    seconds(payments::live::SHORTEST_GRACE.0),
+                ),
+                (
+                    "Longest time that a shop with slow webhooks gets for it.",
+                    seconds(payments::live::LONGEST_GRACE.0),
                 ),
                 (
                     "Findings of one provider in `check --json`. `findings --json` lists all.",

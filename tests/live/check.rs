@@ -7,7 +7,7 @@ use super::{HOUR, MAPPING, Shop};
 use crate::support::command::{Place, Ran};
 use crate::support::stripe::Fault;
 
-const ACKNOWLEDGE: [&str; 4] = [
+pub(super) const ACKNOWLEDGE: [&str; 4] = [
     "--reason",
     "paid back in cash at the door",
     "--ticket",
@@ -15,7 +15,7 @@ const ACKNOWLEDGE: [&str; 4] = [
 ];
 
 impl Shop {
-    fn machine(&self, policy: &str) -> Place {
+    pub(super) fn machine(&self, policy: &str) -> Place {
         let configuration = format!(
             "[environments.shop]\nkind = 'staging'\n[policy]\n{policy}\n[providers.stripe]\nbase_url = '{}'\n{MAPPING}",
             self.stripe.url()
@@ -27,7 +27,7 @@ impl Shop {
     }
 
     /// Installs schema `unstuck`, and returns a machine with an operator's login.
-    async fn operators_machine(&mut self) -> Place {
+    pub(super) async fn operators_machine(&mut self) -> Place {
         let owner = self.ground.database.admin_options().to_url_lossy();
         let installer = self
             .machine("")
@@ -52,14 +52,14 @@ impl Shop {
 }
 
 #[track_caller]
-fn run(place: &Place, words: &[&str], code: i32) -> Ran {
+pub(super) fn run(place: &Place, words: &[&str], code: i32) -> Ran {
     let ran = tokio::task::block_in_place(|| place.run(words));
     assert_eq!(ran.code, code, "{ran:?}");
     ran
 }
 
 #[track_caller]
-fn check(place: &Place, code: i32) -> Value {
+pub(super) fn check(place: &Place, code: i32) -> Value {
     serde_json::from_str(&run(place, &["check", "--json"], code).output).unwrap()
 }
 
@@ -186,8 +186,11 @@ async fn a_state_file_is_private_and_a_damaged_one_is_replaced() {
     let shop = Shop::open().await;
     let place = shop.machine("");
     check(&place, 0);
-    let mut files = std::fs::read_dir(place.path().join(".local/state/unstuck/live")).unwrap();
-    let file = files.next().unwrap().unwrap().path();
+    let files = std::fs::read_dir(place.path().join(".local/state/unstuck/live")).unwrap();
+    let file = files
+        .map(|entry| entry.unwrap().path())
+        .find(|path| path.is_file())
+        .unwrap();
     assert_eq!(file.metadata().unwrap().permissions().mode() & 0o077, 0);
     let stored = std::fs::read_to_string(&file).unwrap();
     assert!(
@@ -303,4 +306,46 @@ async fn an_open_mismatch_of_a_settlement_report_counts_until_it_is_acknowledged
         0,
     );
     check(&place, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_key_can_come_from_a_file_or_a_command() {
+    let shop = Shop::open().await;
+    let machine = |setting: &str| {
+        let place = shop
+            .machine("")
+            .with("UNSTUCK_STRIPE_KEY", "")
+            .file("key", "rk_test_1\n");
+        let configuration = std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap();
+        place.file(
+            "unstuck.toml",
+            &configuration.replace("base_url", &format!("{setting}\nbase_url")),
+        )
+    };
+    check(&machine("secret_file = 'key'"), 0);
+    check(&machine("secret_command = '/bin/cat key'"), 0);
+    check(
+        &machine("secret_file = 'none'").with("UNSTUCK_STRIPE_KEY", "rk_test_1"),
+        0,
+    );
+    for (setting, expected) in [
+        ("secret_file = 'none'", "none cannot be read"),
+        ("secret_command = '/bin/false'", "secret_command failed"),
+        (
+            "secret_file = 'key'\nsecret_command = '/bin/true'",
+            "not both",
+        ),
+    ] {
+        let ran = run(&machine(setting), &["check"], 3);
+        assert!(format!("{ran:?}").contains(expected), "{ran:?}");
+    }
+    let strong = run(
+        &machine("secret_file = 'key'").file("key", "sk_live_12345"),
+        &["check"],
+        3,
+    );
+    assert!(
+        strong.output.contains("read-only key") && !strong.output.contains("12345"),
+        "{strong:?}"
+    );
 }

@@ -5,16 +5,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use engine::live::{ReconciliationPersistence, storage_key};
-use payments::live::{ProviderChargeCache, ReconciliationState, ReconciliationStateKeyFormat};
+use engine::live::storage_key;
+use payments::live::{ProviderChargeCache, ReconciliationState};
 use pgconnect::PgConnectionSettings;
 use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
-use super::{HOUR, Shop, found, setup};
-
-/// A configuration with every way to write a role. Its line numbers are part of the first format.
+/// A configuration with every way to write a role.
 const CONFIGURATION: &str = include_str!("../fixtures/live_state/unstuck.toml");
 
 /// Returns the provider and the database of a configuration, without connecting to either.
@@ -39,35 +37,23 @@ fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
     (provider.unwrap(), Arc::new(PgStore::new(options)))
 }
 
-fn key(format: ReconciliationStateKeyFormat, configuration: &str) -> String {
+fn key(configuration: &str) -> String {
     let (provider, store) = open(configuration);
-    storage_key(format, &provider, [&store])
+    storage_key(&provider, [&store])
 }
 
-/// The first value is the name of the file that release 0.2.0 wrote for this configuration.
+/// This is the name of the file that release 0.3.0 wrote for the configuration.
 #[tokio::test]
-async fn the_keys_never_change() {
+async fn the_key_never_changes() {
     assert_eq!(
-        [
-            ReconciliationStateKeyFormat::V1,
-            ReconciliationStateKeyFormat::V2
-        ]
-        .map(|format| key(format, CONFIGURATION)),
-        [
-            "8d4e0b67cdbb6a8d2e1a06988f6539863e7a14d0e67e8217af483aa402d0b882",
-            "a0033e876bc97cc51b254088ef274a849438fbc28b79beb52a5b569725efa4a1"
-        ]
+        key(CONFIGURATION),
+        "a0033e876bc97cc51b254088ef274a849438fbc28b79beb52a5b569725efa4a1"
     );
 }
 
 #[tokio::test]
 async fn the_key_and_the_settings_follow_values_and_not_layout() {
-    let identity = |text: &str| {
-        (
-            key(ReconciliationStateKeyFormat::V2, text),
-            open(text).0.canonical_settings_text(),
-        )
-    };
+    let identity = |text: &str| (key(text), open(text).0.canonical_settings_text());
     let (key, settings) = identity(CONFIGURATION);
     let commented = CONFIGURATION.replace("]\n", "]\n# A comment.\n");
     assert_eq!(identity(&commented), (key.clone(), settings.clone()));
@@ -92,35 +78,4 @@ fn a_released_state_keeps_its_findings_and_proves_no_period() {
         serde_json::to_value(state).unwrap()["tracked"],
         serde_json::from_str::<Value>(stored).unwrap()["tracked"]
     );
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_finding_under_the_earlier_key_moves_to_the_current_one() {
-    let shop = Shop::open().await;
-    shop.pay("77", None, HOUR);
-    let directory = tempfile::tempdir().unwrap();
-    let stored = || {
-        let mut setup = setup(&shop.stripe, vec![("shop".to_owned(), shop.store())]);
-        setup.persistence = ReconciliationPersistence::Stored {
-            directory: Some(directory.path().to_owned()),
-        };
-        setup
-    };
-    let [earlier, current] = [
-        ReconciliationStateKeyFormat::V1,
-        ReconciliationStateKeyFormat::V2,
-    ]
-    .map(|format| {
-        let key = storage_key(format, &stored().provider, [&shop.store()]);
-        directory.path().join(format!("{key}.json"))
-    });
-    let findings = found(&mut super::once(stored()), 0).await;
-    assert_eq!(findings.len(), 1);
-    std::fs::rename(&current, &earlier).unwrap();
-
-    // A week later the charge has left the window, so only the saved state knows of it.
-    let week = 7 * 86_400;
-    assert_eq!(found(&mut super::once(stored()), week).await, findings);
-    std::fs::remove_file(earlier).unwrap();
-    assert_eq!(found(&mut super::once(stored()), week).await, findings);
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use pgconnect::{PasswordCommand, PgConnectionSettings};
+use pgconnect::{PgConnectionSettings, SecretCommand};
 use secrecy::SecretString;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -118,7 +118,7 @@ async fn whatever_psql_takes_leads_in() {
             "{way}"
         );
     }
-    let command = PasswordCommand::new(&format!("echo {password}")).unwrap();
+    let command = SecretCommand::new(&format!("echo {password}")).unwrap();
     let expired = address(
         &format!("postgres://{user}:expired@127.0.0.1:{port}/{name}"),
         &[],

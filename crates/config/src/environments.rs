@@ -6,7 +6,7 @@ use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
 use declared::TomlSection;
 use mapping::built_in;
 use payments::environment::{Environment, EnvironmentKind};
-use pgconnect::PasswordCommand;
+use pgconnect::SecretCommand;
 
 /// Reads every `[environments.NAME]` section. `providers` and `schemas` are the names that an environment may refer to.
 pub fn read_environments(
@@ -63,7 +63,7 @@ fn read_environment(
              Put it into an environment variable, and name that variable in \
              `database_url_env`",
     );
-    let password_command = section.parse_string("password_command", PasswordCommand::new);
+    let password_command = section.parse_string("password_command", SecretCommand::new);
     let known = |name: &str| {
         let known = [
             built_in::REFERENCE_MAPPING_NAME,

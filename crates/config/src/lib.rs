@@ -28,7 +28,7 @@ use payments::environment::Environment;
 use payments::evidence::LiveOrTestMode;
 use payments::policy::Policy;
 use payments::time::Seconds;
-use pgconnect::PasswordCommand;
+use pgconnect::SecretCommand;
 use provider::Adapter;
 
 use engine::responses::ResponseCountsConfig;
@@ -76,7 +76,7 @@ pub struct EnvironmentConfig {
     /// The variable that holds the database address. The default is `UNSTUCK_DATABASE_URL`.
     pub database_url_variable: Option<String>,
     /// A command that prints the database password. It runs before every connection.
-    pub password_command: Option<PasswordCommand>,
+    pub password_command: Option<SecretCommand>,
     /// The name of the environment's table mapping. If it is not set, the only mapping is used, or else the demo's
     /// tables.
     pub schema: Option<String>,

@@ -49,6 +49,7 @@ fn read_provider(
         provider::check_address(text).map(|_| text.to_owned())
     });
     let variable = section.parse_string("secret_env", secrets::parse_env_var_name);
+    let secret_source = secrets::read_secret_source(config, &mut section);
     let user_variable = section.parse_string("user_env", secrets::parse_env_var_name);
     let key_retention = section.read_duration("key_retention");
     let settle_key = section.resolve_key_alias(aliases::VISIBILITY_DELAY_KEY_ALIAS);
@@ -83,6 +84,9 @@ fn read_provider(
     }
     if let Some(variable) = variable {
         adapter = adapter.with_secret_variable(variable.into_inner());
+    }
+    if let Some(source) = secret_source {
+        adapter = adapter.with_secret_source(source);
     }
     if let Some(retention) = key_retention {
         adapter.terms.key_retention = Some(retention.into_inner());

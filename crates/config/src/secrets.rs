@@ -1,6 +1,49 @@
-//! Finds secrets that were written into the configuration. Messages never repeat them.
+//! Reads the settings that say where a secret is, and finds secrets that were written into the configuration itself.
+//! Messages never repeat them.
 
-use declared::TomlReader;
+use std::path::{Path, PathBuf};
+
+use declared::{TomlReader, TomlSection};
+use pgconnect::SecretCommand;
+use provider::SecretSource;
+use secrecy::SecretString;
+
+/// Reads `secret_file` or `secret_command` of a provider's section. Neither the file nor the command is touched yet.
+pub fn read_secret_source(config: &Path, section: &mut TomlSection<'_>) -> Option<SecretSource> {
+    let file = section.read_string("secret_file");
+    let command = section.parse_string("secret_command", SecretCommand::new);
+    match (file, command) {
+        (Some(file), Some(_)) => {
+            section.report_error(
+                &file.span(),
+                "give either `secret_file` or `secret_command`, not both",
+            );
+            None
+        }
+        (Some(file), None) => Some(file_source(config.with_file_name("").join(file.get_ref()))),
+        (None, Some(command)) => {
+            let command = command.into_inner();
+            let place = "the output of secret_command".to_owned();
+            Some(SecretSource::new(place, move || {
+                command.run_blocking("secret_command")
+            }))
+        }
+        (None, None) => None,
+    }
+}
+
+fn file_source(path: PathBuf) -> SecretSource {
+    SecretSource::new(path.display().to_string(), move || {
+        let name = path.display();
+        match std::fs::read_to_string(&path) {
+            Ok(text) if text.trim().is_empty() => {
+                Err(format!("secret_file {name} is empty. Put the key into it"))
+            }
+            Ok(text) => Ok(SecretString::from(text.trim())),
+            Err(why) => Err(format!("secret_file {name} cannot be read: {why}")),
+        }
+    })
+}
 
 /// Parses the name of an environment variable. An address or a key in its place is refused without
 /// being repeated.

@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use payments::calibration::ProviderCalibrationReport;
 use payments::ids::ProviderName;
 use payments::live::{
-    LiveReconciliationSettings, ProviderChargeCache, ReconciliationFinding, ReconciliationState,
+    ChargeItems, LiveReconciliationSettings, ProviderChargeCache, ReconciliationFinding,
+    ReconciliationState,
 };
 use payments::policy::Policy;
 use payments::time::Instant;
@@ -56,7 +57,8 @@ pub struct ProviderAccountContext {
     pub(crate) scope: LiveReconciliationSettings,
     databases: Vec<(String, Arc<PgStore>)>,
     pub(crate) unselected_databases: Vec<String>,
-    storage: ReconciliationStorage,
+    /// `None` if the state is kept only in memory.
+    storage: Option<ReconciliationStorage>,
     shared: Mutex<SharedAccountState>,
 }
 
@@ -76,10 +78,18 @@ impl ProviderAccountContext {
             filter: policy.compare_filter,
             settings: settings.to_string(),
             capabilities: setup.provider.listing_capabilities(),
+            change_lists: setup.provider.change_list_names(),
+            mode: setup.provider.mode_of_key(),
         };
-        let databases = DatabasesSharingProvider::new(setup.databases.clone());
         Arc::new(Self {
-            storage: ReconciliationStorage::new(setup.persistence, &setup.provider, &databases),
+            storage: match &setup.persistence {
+                ReconciliationPersistence::Memory => None,
+                ReconciliationPersistence::Stored(local) => Some(ReconciliationStorage::new(
+                    local,
+                    &setup.provider,
+                    &setup.databases,
+                )),
+            },
             provider: setup.provider,
             databases: setup.databases,
             unselected_databases: setup.unselected_databases,
@@ -132,12 +142,29 @@ impl ProviderAccountContext {
         databases: &mut DatabasesSharingProvider,
         now: Instant,
     ) {
-        let copies = self.storage.load(databases).await;
-        let mut shared = self.lock_shared_state();
-        for stored in copies {
-            shared.state.restore_from_stored(stored, &self.scope, now);
+        let Some(storage) = &self.storage else {
+            return;
+        };
+        let mut loaded = storage.load(databases).await;
+        if !self.unselected_databases.is_empty() {
+            // An item names its database by its place among all that share the provider.
+            loaded.items = ChargeItems::default();
         }
+        let mut shared = self.lock_shared_state();
+        shared
+            .state
+            .restore(loaded.progress, &loaded.items, &self.scope, now);
         shared.is_loaded = true;
+    }
+
+    /// Has the next round read the findings of earlier releases and of other configurations.
+    pub(crate) async fn inherit_items(&self, databases: &mut DatabasesSharingProvider) {
+        if let Some(storage) = &self.storage {
+            let items = storage.load_items_of_others(databases).await;
+            self.lock_shared_state()
+                .state
+                .inherit_items(&items, &self.scope);
+        }
     }
 
     pub(crate) async fn ensure_state_loaded(&self) {
@@ -220,12 +247,24 @@ impl ProviderAccountContext {
     }
 
     pub(crate) async fn save_state(&self, databases: &DatabasesSharingProvider) {
-        let state = self.lock_shared_state().state.clone();
-        self.storage.save(databases, &state).await;
+        if let Some(storage) = &self.storage {
+            let state = self.lock_shared_state().state.clone();
+            storage.save(databases, state).await;
+        }
+    }
+
+    pub(crate) async fn save_items(
+        &self,
+        databases: &DatabasesSharingProvider,
+        items: &ChargeItems,
+    ) {
+        if let Some(storage) = &self.storage {
+            storage.save_items(databases, items).await;
+        }
     }
 
     /// Returns a warning if the last attempt to save the reconciliation state failed. The text has no final full stop.
     pub(crate) fn state_save_failure_warning(&self) -> Option<String> {
-        self.storage.save_failure_warning()
+        self.storage.as_ref()?.save_failure_warning()
     }
 }

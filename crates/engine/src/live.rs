@@ -6,7 +6,6 @@
 //! not know may belong to another.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use tokio::sync::watch;
 
 use super::account::ProviderAccountContext;
 use super::clock;
+use super::item_storage::LocalState;
 pub(crate) use databases::DatabasesSharingProvider;
 pub use databases::MAX_CLOCK_SKEW;
 use databases::SlowDatabasePolicy;
@@ -24,13 +24,16 @@ pub(crate) use listing::list_charges_for_look_up;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::live::{
     FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
-    LiveReconciliationSummary, ReconciliationFailure, ReconciliationFinding, ReconciliationRound,
-    ReconciliationState, ReconciliationStep, RemainingReconciliationWork, RuleCandidate,
+    LiveReconciliationSummary, PartialReconciliationPolicy, ReconciliationFailure,
+    ReconciliationFinding, ReconciliationRound, ReconciliationState, ReconciliationStep,
+    RemainingReconciliationWork, RuleCandidate,
 };
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
 pub use steps::MAX_PAGES_PER_WINDOW;
-use steps::{INITIAL_ROWS_PER_COMPARISON, MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
+use steps::{
+    INITIAL_ROWS_PER_COMPARISON, ListingUser, MAX_ROWS_PER_COMPARISON, ReconciliationWorker,
+};
 pub(crate) use storage::ReconciliationStorage;
 pub use storage::storage_key;
 use store::postgres::PgStore;
@@ -57,6 +60,17 @@ const RECENT_CHARGE_MAX_AGE: Seconds = Seconds(900);
 const MIN_RECONCILIATION_PAUSE: Seconds = Seconds(5);
 const MAX_RECONCILIATION_PAUSE: Seconds = Seconds(60);
 
+const FIRST_RUN_REMARK: &str = "No stored progress was found, so problems from before the window are not known. If every run \
+    says this, keep the state directory, as docs/monitoring.md shows";
+
+/// What a reconciler has found of earlier runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum EarlierRuns {
+    NotLoaded,
+    None,
+    Found,
+}
+
 /// Selects whether reconciliation runs once or keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReconciliationRunMode {
@@ -73,11 +87,9 @@ pub enum ReconciliationRunMode {
 #[derive(Debug, Clone)]
 pub enum ReconciliationPersistence {
     Memory,
-    /// The reconciliation state is stored in the database schema `unstuck`, or in `directory` if the database user
+    /// The reconciliation state is stored in the database schema `unstuck`, or locally if the database user
     /// lacks the privileges for that.
-    Stored {
-        directory: Option<PathBuf>,
-    },
+    Stored(LocalState),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,6 +121,7 @@ pub struct Reconciler {
     /// The violations of the rules about money that each database offers, and those that were last taken.
     candidates: watch::Sender<Vec<Vec<RuleCandidate>>>,
     taken_candidates: Vec<Vec<RuleCandidate>>,
+    earlier_runs: EarlierRuns,
 }
 
 impl Reconciler {
@@ -121,6 +134,7 @@ impl Reconciler {
             databases,
             candidates: watch::Sender::new(no_candidates.clone()),
             taken_candidates: no_candidates,
+            earlier_runs: EarlierRuns::NotLoaded,
             state: account.copy_state_for_reconciliation(),
             scope: account.scope.clone(),
             account,
@@ -215,8 +229,20 @@ impl Reconciler {
         self.account
             .load_saved_state(&mut self.databases, now)
             .await;
+        let is_first =
+            self.earlier_runs == EarlierRuns::NotLoaded && self.databases.any_responding();
+        if is_first {
+            self.account.inherit_items(&mut self.databases).await;
+        }
         self.account.reuse_saved_calibration();
         self.state = self.account.copy_state_for_reconciliation();
+        if is_first {
+            self.earlier_runs = if self.state.has_position() {
+                EarlierRuns::Found
+            } else {
+                EarlierRuns::None
+            };
+        }
         let has_candidates = self.queue_rule_candidates(now).await;
         let is_due = has_candidates || self.next_reconciliation_time(now).is_none();
         self.reconcile_or_recheck_mismatches(now, is_due).await;
@@ -267,6 +293,9 @@ impl Reconciler {
                 .await;
             self.state.compare_tracked_charges(&self.scope, &rows, now);
             self.account.share_reconciliation_state(&self.state);
+            self.account
+                .save_items(&self.databases, self.state.items())
+                .await;
             self.read_acknowledged_findings().await;
         }
     }
@@ -339,7 +368,7 @@ impl Reconciler {
         self.state = state;
         self.read_acknowledged_findings().await;
         self.state
-            .untrack_acknowledged_charges(&self.scope, &self.acknowledged, now);
+            .close_acknowledged_items(&self.scope, &self.acknowledged, now);
         self.publish_and_save_state(&self.state).await;
         end
     }
@@ -357,9 +386,9 @@ impl Reconciler {
         ReconciliationWorker {
             provider: self.account.provider(),
             databases: &mut self.databases,
-            scope: &self.scope,
             now,
             stretch,
+            user: ListingUser::Reconciliation,
         }
     }
 
@@ -397,6 +426,14 @@ impl Reconciler {
         }
     }
 
+    /// A job that gets an empty state directory for each run cannot notice that, but its reader can.
+    fn first_run_remark(&self, now: Instant) -> Option<String> {
+        let is_needed = self.earlier_runs == EarlierRuns::None
+            && self.cadence == ReconciliationRunMode::Once
+            && self.state.has_paid_rows_before_window(&self.scope, now);
+        is_needed.then(|| FIRST_RUN_REMARK.to_owned())
+    }
+
     fn publish_summaries(
         &self,
         now: Instant,
@@ -417,9 +454,20 @@ impl Reconciler {
             let problem = self.databases.failure_of_database(index).or(of_another);
             let scope = &self.scope;
             let acknowledged = &self.acknowledged;
-            let open =
-                self.state
-                    .criteria_for_payments_not_at_risk(scope, index, acknowledged, now);
+            // A console lists the payments that are not compared yet, because somebody may have to act on them.
+            let unfinished = match self.cadence {
+                ReconciliationRunMode::Continuous => PartialReconciliationPolicy::HoldsSoFar,
+                ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete => {
+                    PartialReconciliationPolicy::IsNotKnown
+                }
+            };
+            let open = (self.state).criteria_for_payments_not_at_risk(
+                scope,
+                index,
+                acknowledged,
+                unfinished,
+                now,
+            );
             store.set_criteria_for_payments_not_at_risk(&scope.provider, open);
             summaries.push(
                 self.state
@@ -436,7 +484,10 @@ impl Reconciler {
         self.published.send_replace(PublishedSummaries {
             summaries: summaries.clone(),
             waiting,
-            warning: self.account.state_save_failure_warning(),
+            warning: self
+                .account
+                .state_save_failure_warning()
+                .or_else(|| self.first_run_remark(now)),
             progress: (0..summaries.len())
                 .map(|index| self.state.candidate_progress(index))
                 .collect(),

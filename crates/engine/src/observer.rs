@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 
 use super::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
+use super::open_violations::Recalled;
 use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
 use super::survey::BackgroundProviderLookUpHandle;
@@ -166,6 +167,7 @@ impl Observer {
             SnapshotDetailLevel::Reconciled => {
                 let mut snapshot = self.store.poll().await?;
                 self.sources.live.wait_for_first_results().await;
+                self.recall_violations(&mut snapshot).await;
                 self.sources.live.wait_for_rule_candidates(&snapshot).await;
                 self.sources.live.add_results_to_snapshot(
                     &mut snapshot,
@@ -221,23 +223,45 @@ impl Observer {
             self.await_reconciliation_then_poll(first),
             self.sources.wait_for_first_log_reads()
         );
-        Ok(self.add_background_results(reconciled?))
+        let (reconciled, recalled) = reconciled?;
+        let mut snapshot = self.add_background_results(reconciled);
+        if let Some((memory, recalled)) = self.sources.violations.as_ref().zip(recalled) {
+            let remarks = snapshot.remarks.len();
+            Box::pin(memory.remember(recalled, &mut snapshot)).await;
+            if let Some((_, Ok(partial))) = &mut *self.lock_progress() {
+                partial
+                    .remarks
+                    .extend(snapshot.remarks.iter().skip(remarks).cloned());
+            }
+        }
+        Ok(snapshot)
+    }
+
+    /// Adds the violations of the rules about money that `check` remembers to a snapshot.
+    async fn recall_violations(&self, snapshot: &mut Snapshot) -> Option<Recalled> {
+        Box::pin(self.sources.violations.as_ref()?.recall(snapshot)).await
     }
 
     /// Waits for live reconciliation and then polls again, because only reconciliation shows which
     /// open payments were abandoned by the customer.
-    async fn await_reconciliation_then_poll(&self, first: Snapshot) -> PollResult {
+    async fn await_reconciliation_then_poll(
+        &self,
+        first: Snapshot,
+    ) -> Result<(Snapshot, Option<Recalled>), StoreError> {
         self.sources.live.wait_for_first_results().await;
-        let polled = if self.sources.live.subscriptions.is_empty() {
+        let mut polled = if self.sources.live.subscriptions.is_empty() {
             Ok(first)
         } else {
             self.store.poll().await
         };
+        let recalled = match &mut polled {
+            Ok(snapshot) => self.recall_violations(snapshot).await,
+            Err(_) => None,
+        };
         *self.lock_progress() = Some((SnapshotStage::Reconciled, polled.clone()));
-        if let Ok(snapshot) = &polled {
-            self.sources.live.wait_for_rule_candidates(snapshot).await;
-        }
-        polled
+        let snapshot = polled?;
+        self.sources.live.wait_for_rule_candidates(&snapshot).await;
+        Ok((snapshot, recalled))
     }
 
     fn add_background_results(&self, mut snapshot: Snapshot) -> Snapshot {

@@ -2,6 +2,7 @@
 
 use super::changes::DeployChangeFeed;
 use super::live::ReconciliationFeed;
+use super::open_violations::ViolationMemory;
 use super::responses::HttpResponseCountFeed;
 use monitor::snapshot::Snapshot;
 use payments::live::PartialReconciliationPolicy;
@@ -17,6 +18,8 @@ pub struct ExternalDataSources {
     /// The counts of HTTP 409 and 422 responses, from the access log or Prometheus server
     /// configured in `[responses]`.
     pub responses: Option<HttpResponseCountFeed>,
+    /// The violations of the rules about money that earlier runs of `check` have found.
+    pub violations: Option<ViolationMemory>,
 }
 
 impl ExternalDataSources {

@@ -6,10 +6,10 @@ use super::plan::{
 };
 use super::server::DatabaseServerInfo;
 use payments::ids::RecordId;
-use payments::live::{FindingAcknowledgementKey, ReconciliationFinding};
+use payments::live::{FindingAcknowledgementKey, MoneyRule, ReconciliationFinding};
 use payments::money::Money;
 use payments::policy::OperatorContext;
-use payments::rule::RuleViolation;
+use payments::rule::{LOOK_ALIKE_RULE_ID, RuleViolation};
 use payments::settlement::SettlementBreak;
 
 /// The scope under which the audit log stores acknowledgements of reconciliation findings. Each is stored under the key
@@ -41,11 +41,16 @@ impl From<&ReconciliationFinding> for FindingToAcknowledge {
 }
 
 impl FindingToAcknowledge {
-    /// Returns a violation of the rule about look-alikes, whose query leaves out the payments with this key.
-    pub fn for_look_alike(violation: &RuleViolation) -> Option<Self> {
+    /// Returns a violation of a rule whose query leaves out the payments with such a key. Those of other rules cannot be
+    /// acknowledged.
+    pub fn for_violation(rule: &str, violation: &RuleViolation) -> Option<Self> {
         let payment = violation.payment.as_ref()?;
+        let kind = match rule {
+            LOOK_ALIKE_RULE_ID => "look_alike",
+            _ => MoneyRule::with_id(rule).map(|_| rule)?,
+        };
         Some(Self {
-            key: FindingAcknowledgementKey::new(format!("look_alike:{payment}")),
+            key: FindingAcknowledgementKey::new(format!("{kind}:{payment}")),
             description: format!("payment {payment}: {}", violation.detail),
         })
     }

@@ -26,6 +26,7 @@ pub const GUARDED_FUNCTIONS: &[&str] = &[
     "do_settle",
     "do_acknowledge",
     "do_save_live_state",
+    "do_save_open_items",
 ];
 
 /// Returns the SQL statement that calls one of the guarded database functions.

@@ -49,10 +49,12 @@ pub enum NamedQuery {
     FindPaid,
     /// Finds the payments that the given provider charges belong to.
     Booked,
-    /// Lists the older payments whose refund was booked in a time range.
+    /// Lists the payments whose refund was booked in a time range.
     BookedRefunds,
     /// Lists the paid payments in a time range.
     PaidRows,
+    /// Computes a checksum of the paid payments in each of several periods.
+    PaidChecksums,
     /// Reads the newest unfinished payments that store a provider's id.
     OpenRows,
     /// Selects the payments to look up one by one at a provider that cannot list its charges by time.
@@ -63,6 +65,10 @@ pub enum NamedQuery {
     Acknowledged,
     /// Reads the state that live reconciliation saved after it last compared our payments with the provider's charges.
     LiveState,
+    /// Reads the states of earlier releases, which hold their findings.
+    EarlierStates,
+    /// Reads the open items that all who watch the database share.
+    OpenItems,
     /// Reads the database rows that concern one order, for a support case.
     Case,
     /// Finds the order statuses that come after payment, but that the table mapping does not list as paid.
@@ -124,7 +130,12 @@ impl NamedQuery {
     pub fn required_install_level(self) -> SchemaInstallLevel {
         if matches!(
             self,
-            Self::Requests | Self::Acknowledged | Self::LiveState | Self::Contradictions
+            Self::Requests
+                | Self::Acknowledged
+                | Self::LiveState
+                | Self::EarlierStates
+                | Self::OpenItems
+                | Self::Contradictions
         ) {
             SchemaInstallLevel::Current
         } else if matches!(self, Self::Reports | Self::Breaks) {

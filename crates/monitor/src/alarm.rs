@@ -71,6 +71,9 @@ pub struct Alarm {
     pub what: String,
     /// One or two sentences on what the alarm's problem leads to. The text may be empty.
     pub consequence: String,
+    /// The number of payments, rows or findings that the alarm concerns. It is 1 for an alarm that counts nothing.
+    #[serde(default)]
+    pub count: u64,
     /// The total amount of money that the alarm concerns, by currency.
     pub money: Totals,
     pub since: Option<Instant>,
@@ -89,6 +92,7 @@ impl Alarm {
             level,
             what,
             consequence,
+            count: 1,
             money,
             since: None,
             signal: None,
@@ -308,6 +312,7 @@ fn alarm_for_signal_count(
     };
     Some(Alarm {
         consequence: consequence.to_owned(),
+        count: counted.count.lower_bound(),
         money: counted.money.clone(),
         since: counted.oldest,
         signal: Some(counted.signal),
@@ -332,6 +337,7 @@ fn unclaimed_retries_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     Some(Alarm {
         consequence: "Your service's recoverer may not be running.".to_owned(),
         money: open.iter().filter_map(|one| one.money.clone()).collect(),
+        count: u64::try_from(n).unwrap_or(u64::MAX),
         since: Some(since),
         ..Alarm::new(
             "recoverer",

@@ -1,10 +1,11 @@
 //! Live reconciliation compares a provider's charges with our payment rows, in both directions.
 //!
-//! [`ReconciliationState`] is the state machine, and holds everything that is saved between runs. A [`ReconciliationRound`] is
+//! [`ReconciliationState`] is the state machine, and holds its progress and the [`OpenItems`]. A [`ReconciliationRound`] is
 //! one series of requests to the provider. It returns its next [`ReconciliationStep`], and the caller performs
 //! the IO and passes in the results. Every listing adds to the [`ProviderChargeCache`] in that state, which
 //! look-ups share. Nothing here does IO or reads a clock.
 
+mod accounts;
 mod asked_rows;
 mod capabilities;
 mod charge_evidence;
@@ -12,10 +13,14 @@ mod comparison;
 mod coverage;
 mod filter;
 mod finding;
+mod grace;
 mod key;
 mod list_check;
 mod listed_periods;
+mod open_items;
 mod open_payments;
+mod open_violations;
+mod periods;
 mod purchases;
 mod round;
 mod rows;
@@ -38,23 +43,30 @@ pub use charge_evidence::{
 pub use coverage::merge_touching_windows;
 pub use filter::ChargeFilter;
 pub use finding::{FindingAcknowledgementKey, ReconciliationFinding};
-pub use key::{ReconciliationStateKeyFormat, join_length_prefixed};
+pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
+pub use key::join_length_prefixed;
 pub use listed_periods::ChargeListingOrigin;
-pub use open_payments::{HarmlessOpenPaymentCriteria, OpenPaymentCountsWithoutRisk};
+pub use open_items::{OpenItem, OpenItems};
+pub use open_payments::{
+    AbandonedPeriod, HarmlessOpenPaymentCriteria, OpenPaymentCountsWithoutRisk,
+};
+pub use open_violations::{OpenViolations, RememberedViolation};
+pub use periods::PaidRowChecksum;
 pub use round::{
-    ChargeListingPurpose, ChargePeriodToList, ListedCharge, ReconciliationRound, ReconciliationStep,
+    ChangeListPage, ChangeListRequest, ChargeListingPurpose, ChargePeriodToList, ListedCharge,
+    ListedPeriod, ListingReach, ReconciliationRound, ReconciliationStep,
 };
 pub use rows::{
-    BookedRefund, ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, PaymentRow,
-    RowMatchStrength, is_offline_payment_method,
+    BookedRefund, BookedRefundSelection, ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup,
+    PaymentRow, RowMatchStrength, is_offline_payment_method,
 };
 pub use rule_candidates::{CandidateProgress, MoneyRule, RuleCandidate, report_decided_by_balance};
 pub use state::{
-    LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
+    ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
     ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
 };
 pub use summary::{
     LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
     is_live_reconciliation_rule, reconciliation_rule_reports,
 };
-pub use tracked::{ChargeId, NEW_CHARGE_GRACE_PERIOD};
+pub use tracked::{ChargeId, TrackedCharge};

@@ -1,4 +1,4 @@
-//! `password_command`: a program that prints the password, for tokens that expire.
+//! `password_command` and `secret_command`: a program that prints a password or a provider's key.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -14,14 +14,14 @@ const SHELL_METACHARACTERS: &[char] = &[
     '|', '&', ';', '<', '>', '(', ')', '$', '`', '*', '?', '~', '{', '#', '\n',
 ];
 
-/// A parsed command that prints the database password. Parsing it does not run it.
+/// A parsed command that prints a secret. Parsing it does not run it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PasswordCommand {
+pub struct SecretCommand {
     program: String,
     arguments: Vec<String>,
 }
 
-impl PasswordCommand {
+impl SecretCommand {
     /// Reads a command line. A shell runs it only when it uses one: a pipe, a variable.
     ///
     /// # Errors
@@ -30,7 +30,7 @@ impl PasswordCommand {
         let words = shlex::split(line).ok_or("the command has a quote that is not closed")?;
         let (program, arguments) = words
             .split_first()
-            .ok_or("the command is empty. Name the program that prints the password")?;
+            .ok_or("the command is empty. Name the program that prints the secret")?;
         if line.contains(SHELL_METACHARACTERS) || program.contains('=') {
             return Ok(Self {
                 program: "sh".to_owned(),
@@ -43,8 +43,27 @@ impl PasswordCommand {
         })
     }
 
-    /// Runs the command. An error message includes its stderr, but never its stdout.
-    pub(super) async fn run(&self) -> Result<SecretString, String> {
+    /// Runs the command like [`Self::run`], for a caller that cannot await. It may be called inside a runtime.
+    ///
+    /// # Errors
+    /// The command cannot be started, fails, takes too long or prints nothing.
+    pub fn run_blocking(&self, setting: &str) -> Result<SecretString, String> {
+        let cannot_run =
+            |why: &dyn std::fmt::Display| format!("{setting}: cannot run {}: {why}", self.program);
+        let run = || {
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build();
+            runtime
+                .map_err(|why| cannot_run(&why))?
+                .block_on(self.run(setting))
+        };
+        std::thread::scope(|scope| scope.spawn(run).join())
+            .unwrap_or_else(|_| Err(cannot_run(&"the thread failed")))
+    }
+
+    /// Runs the command. An error message names `setting` and includes the command's stderr, but never its stdout.
+    pub(super) async fn run(&self, setting: &str) -> Result<SecretString, String> {
         let mut command = Command::new(&self.program);
         command
             .args(&self.arguments)
@@ -53,14 +72,11 @@ impl PasswordCommand {
         let ran = match tokio::time::timeout(PASSWORD_COMMAND_TIMEOUT, command.output()).await {
             Ok(Ok(ran)) => ran,
             Ok(Err(why)) => {
-                return Err(format!(
-                    "password_command: cannot run {}: {why}",
-                    self.program
-                ));
+                return Err(format!("{setting}: cannot run {}: {why}", self.program));
             }
             Err(_) => {
                 return Err(format!(
-                    "password_command was stopped because it took more than {} s",
+                    "{setting} was stopped because it took more than {} s",
                     PASSWORD_COMMAND_TIMEOUT.as_secs()
                 ));
             }
@@ -68,13 +84,10 @@ impl PasswordCommand {
         let printed = String::from_utf8_lossy(&ran.stdout).trim().to_owned();
         let complaint = redacted_stderr_line(&String::from_utf8_lossy(&ran.stderr), &printed);
         if !ran.status.success() {
-            return Err(format!(
-                "password_command failed ({}): {complaint}",
-                ran.status
-            ));
+            return Err(format!("{setting} failed ({}): {complaint}", ran.status));
         }
         if printed.is_empty() {
-            return Err(format!("password_command printed no password: {complaint}"));
+            return Err(format!("{setting} printed no password or key: {complaint}"));
         }
         Ok(SecretString::from(printed))
     }
@@ -109,34 +122,40 @@ mod tests {
 
     #[tokio::test]
     async fn password_command_uses_a_shell_only_for_shell_syntax() {
-        let plain = PasswordCommand::new("printf '%s\\n' 'a secret'").unwrap();
+        let plain = SecretCommand::new("printf '%s\\n' 'a secret'").unwrap();
         assert_eq!(plain.program, "printf");
-        assert_eq!(plain.run().await.unwrap().expose_secret(), "a secret");
-        let piped = PasswordCommand::new("TOKEN=abc; printf \"$TOKEN\" | tr a-z A-Z").unwrap();
+        assert_eq!(
+            plain.run("password_command").await.unwrap().expose_secret(),
+            "a secret"
+        );
+        let piped = SecretCommand::new("TOKEN=abc; printf \"$TOKEN\" | tr a-z A-Z").unwrap();
         assert_eq!(piped.program, "sh");
-        assert_eq!(piped.run().await.unwrap().expose_secret(), "ABC");
-        assert!(PasswordCommand::new("aws 'rds").is_err());
-        assert!(PasswordCommand::new(" ").is_err());
+        assert_eq!(
+            piped.run("password_command").await.unwrap().expose_secret(),
+            "ABC"
+        );
+        assert!(SecretCommand::new("aws 'rds").is_err());
+        assert!(SecretCommand::new(" ").is_err());
     }
 
     #[tokio::test]
     async fn failed_password_command_reports_stderr_without_the_password() {
         let failed =
-            PasswordCommand::new("echo hunter2; echo 'token hunter2 expired' >&2; exit 3").unwrap();
-        let why = failed.run().await.unwrap_err();
+            SecretCommand::new("echo hunter2; echo 'token hunter2 expired' >&2; exit 3").unwrap();
+        let why = failed.run("password_command").await.unwrap_err();
         assert!(
             why.contains("token … expired") && !why.contains("hunter2"),
             "{why}"
         );
-        let timed_out = PasswordCommand::new("true")
+        let timed_out = SecretCommand::new("true")
             .unwrap()
-            .run()
+            .run("password_command")
             .await
             .unwrap_err();
         assert!(timed_out.contains("printed no password"), "{timed_out}");
-        let gone = PasswordCommand::new("no-such-program-here")
+        let gone = SecretCommand::new("no-such-program-here")
             .unwrap()
-            .run()
+            .run("password_command")
             .await
             .unwrap_err();
         assert!(gone.contains("no-such-program-here"), "{gone}");

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use secrecy::{ExposeSecret as _, SecretString};
 
-pub use command::{PASSWORD_COMMAND_TIMEOUT, PasswordCommand};
+pub use command::{PASSWORD_COMMAND_TIMEOUT, SecretCommand};
 pub use login::{DatabaseSession, open_session_with_options};
 
 use encryption::SslSettings;
@@ -173,7 +173,7 @@ impl PgConnectionSettings {
 
     /// Takes the password from a command, in preference to every other source.
     #[must_use]
-    pub fn with_password_command(mut self, command: PasswordCommand) -> Self {
+    pub fn with_password_command(mut self, command: SecretCommand) -> Self {
         self.passwords = PasswordSource::Command(command);
         self
     }

@@ -86,7 +86,7 @@ impl PgConnectionSettings {
         let command = match &self.passwords {
             PasswordSource::Command(command) => {
                 let text = command
-                    .run()
+                    .run("password_command")
                     .await
                     .map_err(|why| StoreError::Unreachable { why })?;
                 Some(Password {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use secrecy::SecretString;
 
-use super::command::PasswordCommand;
+use super::command::SecretCommand;
 use super::parameters::{ConnectionParameterSource, ConnectionParameters};
 use super::place::ServerEndpoint;
 use super::{EnvVarReader, home_directory};
@@ -16,7 +16,7 @@ pub(super) enum PasswordSource {
     Given(SecretString, ConnectionParameterSource),
     File(Option<PathBuf>),
     /// A command that is run before every connection, because the password that it prints expires.
-    Command(PasswordCommand),
+    Command(SecretCommand),
 }
 
 /// The password for one server, and the place where a wrong password has to be corrected.

@@ -214,6 +214,15 @@ impl Adapter {
         self
     }
 
+    /// Returns the adapter, changed to read its API secret from `source` unless the environment variable is set.
+    #[must_use]
+    pub fn with_secret_source(mut self, source: crate::SecretSource) -> Self {
+        if let Some(auth) = &mut self.auth {
+            auth.source = Some(source);
+        }
+        self
+    }
+
     /// Sets the environment variable that holds the second credential, such as a client id.
     pub fn set_second_credential_variable(
         &mut self,

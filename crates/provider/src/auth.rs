@@ -10,6 +10,8 @@ use super::fixed::{SignedStatusQuery, TokenLoginKind};
 pub struct Auth {
     pub scheme: ProviderAuthScheme,
     pub variable: String,
+    /// Where the secret is read if the variable is not set.
+    pub source: Option<crate::SecretSource>,
     /// The name of the environment variable that holds a second credential besides the secret, such as a client id or a
     /// merchant code.
     pub user_variable: Option<String>,

@@ -148,20 +148,36 @@ fn read_secret(
     auth: &Auth,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<String, ProviderSetupError> {
-    let secret = read_trimmed_variable(&auth.variable, variable).ok_or_else(|| {
-        ProviderSetupError::SecretMissing {
-            name: name.clone(),
-            variable: auth.variable.clone(),
+    let name = name.clone();
+    let (secret, place) = match (
+        read_trimmed_variable(&auth.variable, variable),
+        &auth.source,
+    ) {
+        (Some(secret), _) => (secret, auth.variable.clone()),
+        (None, Some(source)) => match source.read() {
+            Ok(secret) => (secret.expose_secret().to_owned(), source.place().to_owned()),
+            Err(why) => return Err(ProviderSetupError::SecretUnreadable { name, why }),
+        },
+        (None, None) => {
+            return Err(ProviderSetupError::SecretMissing {
+                name,
+                variable: auth.variable.clone(),
+            });
         }
-    })?;
+    };
     if let Some(prefix) = auth.refused.iter().find(|one| secret.starts_with(*one)) {
         return Err(ProviderSetupError::SecretTooStrong {
-            name: name.clone(),
-            variable: auth.variable.clone(),
+            name,
+            variable: place,
             prefix: prefix.clone(),
         });
     }
-    sensitive_header_value(&secret).ok_or_else(|| unusable_secret_error(name, auth))?;
+    if sensitive_header_value(&secret).is_none() {
+        return Err(ProviderSetupError::SecretUnusable {
+            name,
+            variable: place,
+        });
+    }
     Ok(secret)
 }
 

@@ -9,7 +9,7 @@ use futures_util::stream::{self, StreamExt as _};
 
 use payments::evidence::{Evidence, LiveOrTestMode, LookupOutcome, LookupTraceEntry};
 use payments::ids::{ProviderAccount, ProviderName};
-use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::live::{ChangeListPage, ChangeListRequest, join_length_prefixed};
 use payments::policy::ProviderGuarantees;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
@@ -22,7 +22,7 @@ use super::ask::{
 };
 use super::calibrate::ProviderCalibrationCache;
 use super::credentials::Credentials;
-use super::fingerprint::ProviderAccountFingerprint;
+use super::fingerprint::account_fingerprint;
 use super::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
 use super::pace::{ProviderRateLimiters, RateLimitDelay, RequestRateLimiter};
 use super::reply::{AttemptPeriodListing, LookUpReply};
@@ -42,6 +42,9 @@ pub enum ProviderSetupError {
         name: ProviderName,
         variable: String,
     },
+    /// The configured file or command did not give a key.
+    #[error("provider {name}: {why}")]
+    SecretUnreadable { name: ProviderName, why: String },
     #[error(
         "provider {name}: the key in {variable} begins with {prefix}, so it may do more than read; \
          use a restricted, read-only key"
@@ -84,7 +87,7 @@ pub struct HttpProvider {
     pub(super) calibrations: Mutex<ProviderCalibrationCache>,
     /// The mode, live or test, that the API key's prefix or the address indicates.
     pub(super) key_mode: Option<LiveOrTestMode>,
-    fingerprint: ProviderAccountFingerprint,
+    fingerprint: String,
     pub(super) client: ReadOnlyHttpClient,
     limits: ProviderRequestLimits,
     pace: ProviderRateLimiters,
@@ -158,11 +161,8 @@ impl HttpProvider {
             limits.request = Duration::from_secs(timeout);
             limits.whole = limits.whole.max(limits.request.saturating_mul(2));
         }
-        let fingerprint = ProviderAccountFingerprint::new(
-            base.as_str(),
-            &adapter,
-            &credentials.encode_basic_auth(),
-        );
+        let fingerprint =
+            account_fingerprint(base.as_str(), &adapter, &credentials.encode_basic_auth());
         let client = ReadOnlyHttpClient::new(base, adapter.headers.clone(), credentials, limits)
             .ok_or(ProviderSetupError::NoTls(name))?;
         let pace = build_rate_limiters(&adapter, key_mode, limits);
@@ -242,10 +242,15 @@ impl HttpProvider {
             .await
     }
 
-    /// Returns a hash of the provider's address, headers, declared id fields and API key. Saved reconciliation state is
-    /// valid only while this hash stays the same.
-    pub fn account_fingerprint(&self, format: ReconciliationStateKeyFormat) -> &str {
-        self.fingerprint.hash_in_format(format)
+    /// Returns a hash of the provider's address, headers, declared id fields and API key. The saved progress of live
+    /// reconciliation is valid only while this hash stays the same.
+    pub fn account_fingerprint(&self) -> &str {
+        &self.fingerprint
+    }
+
+    /// Returns the mode, live or test, that the API key's prefix or the address indicates.
+    pub fn mode_of_key(&self) -> Option<LiveOrTestMode> {
+        self.key_mode
     }
 
     /// Returns a text that changes only when the adapter's file or the provider's section does.
@@ -393,6 +398,34 @@ impl HttpProvider {
         asking.account = account.cloned();
         let changes = asking.list_refunds_and_disputes(window).await;
         changes.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
+    }
+
+    pub fn change_list_names(&self) -> Vec<String> {
+        self.declared
+            .changes
+            .iter()
+            .map(|list| list.name.clone())
+            .collect()
+    }
+
+    /// Returns the next pages of one list of refunds or disputes.
+    pub async fn list_changes(
+        &self,
+        request: &ChangeListRequest,
+    ) -> Result<ChangeListPage, String> {
+        let adapter = self.adapter_with_detected_id_fields();
+        let look_up = adapter
+            .changes
+            .iter()
+            .find(|list| list.name == request.list);
+        let look_up = look_up.ok_or("the adapter has no such list")?;
+        self.ensure_not_backing_off()?;
+        let asking = self.new_look_up_runner(&[], &adapter);
+        let asking = asking.new_runner_for_account(request.account.clone());
+        let page = asking
+            .read_changes(look_up, request.window, request.cursor.clone())
+            .await;
+        page.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
     }
 
     /// Returns the provider's name, as the service writes it.

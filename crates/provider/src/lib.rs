@@ -46,6 +46,7 @@ mod read;
 mod refund_list;
 mod reply;
 mod requests;
+mod secret_source;
 mod stored_id;
 mod template;
 mod window;
@@ -65,6 +66,7 @@ pub use optional::{
 };
 pub use payments::calibration::probe::InspectedCharge;
 pub use reply::{AttemptPeriodListing, LookUpReply};
+pub use secret_source::SecretSource;
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
 pub const BUILT_IN_ADAPTERS: &[(&str, &str)] = &[

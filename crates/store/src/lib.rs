@@ -29,6 +29,7 @@ mod introspection;
 mod key_stores;
 mod known;
 mod live;
+mod live_state;
 mod names;
 mod operator_role;
 pub mod options;

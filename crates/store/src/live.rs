@@ -1,36 +1,40 @@
-//! The database's side of live reconciliation: the rows to compare, acknowledgements, and the state between runs.
+//! The database's side of live reconciliation: the rows to compare, and acknowledgements.
 
 use std::collections::BTreeSet;
 
+use chrono::SecondsFormat;
 use serde::Serialize;
-use serde_json::{Value, json};
 
-use super::act::call::{GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
-use super::act::open_write_session;
-use super::lock_ignoring_poison;
 use super::options::ConnectionTarget;
 use super::postgres::PgStore;
 use super::reading::SqlParameter;
+use super::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
-    BookedRefund, DatabaseRowMatches, FindingAcknowledgementKey, HarmlessOpenPaymentCriteria,
-    PaymentMethodGroup, PaymentRow, PaymentRowSelection, ReconciliationState,
-    ReconciliationStateKeyFormat,
+    BookedRefund, BookedRefundSelection, DatabaseRowMatches, FindingAcknowledgementKey,
+    HarmlessOpenPaymentCriteria, PaidRowChecksum, PaymentMethodGroup, PaymentRow,
+    PaymentRowSelection,
 };
 use payments::query::TimeWindow;
-use payments::time::Instant;
+use payments::time::{Instant, Seconds};
 use triage::case::PaymentsAllowedPerOrder;
 
 /// The maximum number of payment rows that one statement of live reconciliation reads. If there are more, nothing is
 /// concluded from the statement's result.
 const MAX_RECONCILIATION_ROWS: usize = 20_000;
 
-/// The maximum number of booked refunds of older payments that one round compares.
-const MAX_BOOKED_REFUNDS: usize = 500;
+/// A row of the query `get_paid_checksums`. The first period has the number 1.
+struct PeriodChecksum {
+    nth: usize,
+    count: u64,
+    sum: i64,
+}
+
+rows! { PeriodChecksum { nth, count, sum } }
 
 /// The ids of one charge, in the JSON form that the query `get_booked` takes as input to find the matching payment
 /// rows.
@@ -43,9 +47,9 @@ struct ChargeIdsForRowMatching<'c> {
 }
 
 impl PgStore {
-    /// Returns a text that identifies this database and its table mapping. A stored reconciliation state is valid only
-    /// for the same text.
-    pub fn database_and_mapping_identity(&self, format: ReconciliationStateKeyFormat) -> String {
+    /// Returns a text that identifies this database and its table mapping. The stored progress of live
+    /// reconciliation is valid only for the same text.
+    pub fn database_and_mapping_identity(&self) -> String {
         let place = match &self.options.server {
             ConnectionTarget::Address(address) => address.servers_and_database_label(),
             ConnectionTarget::Options(options) => format!(
@@ -55,8 +59,15 @@ impl PgStore {
                 options.get_database().unwrap_or_default()
             ),
         };
-        let mapping = Mapping::fingerprint_text(self.options.mapping.as_deref(), format);
+        let mapping = Mapping::fingerprint_text(self.options.mapping.as_deref());
         format!("{place} {mapping}")
+    }
+
+    /// Returns the database's name as its address has it.
+    pub fn database_name(&self) -> String {
+        let identity = self.database_and_mapping_identity();
+        let place = identity.split(' ').next().unwrap_or_default();
+        place.rsplit('/').next().unwrap_or_default().to_owned()
     }
 
     /// Returns the payment rows that match the ids on the given charges, and the database's current time.
@@ -136,16 +147,55 @@ impl PgStore {
             .0)
     }
 
-    /// Returns the newest payments from before `window` whose refund was booked within it. There are none if the
-    /// mapping cannot show a refund.
-    pub async fn refunds_booked_for_older_payments(
+    /// Returns the checksum of the paid payments in each of these periods, which are in order and do not overlap.
+    pub async fn paid_row_checksums(
         &self,
-        window: TimeWindow,
-    ) -> Result<Vec<BookedRefund>, StoreError> {
+        periods: &[TimeWindow],
+    ) -> Result<Vec<PaidRowChecksum>, StoreError> {
+        let (Some(first), Some(last)) = (periods.first(), periods.last()) else {
+            return Ok(Vec::new());
+        };
+        // Each period is followed by the gap up to the next one, which is usually empty.
+        let edges = periods.iter().flat_map(|one| [one.from, one.to]);
         let given = [
-            SqlParameter::At(window.from),
-            SqlParameter::At(window.to),
-            SqlParameter::int(MAX_BOOKED_REFUNDS),
+            SqlParameter::At(first.from),
+            SqlParameter::At(last.to),
+            SqlParameter::Texts(
+                edges
+                    .map(|at| at.to_rfc3339_opts(SecondsFormat::Micros, true))
+                    .collect(),
+            ),
+        ];
+        let (rows, _) = self
+            .run_interactive_query::<PeriodChecksum>(NamedQuery::PaidChecksums, &given)
+            .await?;
+        let mut checksums = vec![PaidRowChecksum::default(); periods.len()];
+        for PeriodChecksum { nth, count, sum } in rows {
+            if let Some(checksum) = checksums.get_mut(nth / 2).filter(|_| nth % 2 == 1) {
+                *checksum = PaidRowChecksum { count, sum };
+            }
+        }
+        Ok(checksums)
+    }
+
+    /// Returns the next payments whose refund was booked. There are none if the mapping cannot show a refund.
+    pub async fn booked_refunds(
+        &self,
+        selection: &BookedRefundSelection,
+    ) -> Result<Vec<BookedRefund>, StoreError> {
+        let TimeWindow { from, to } = selection.window;
+        let given = [
+            SqlParameter::At(Seconds(1).before(from)),
+            SqlParameter::At(to),
+            SqlParameter::int(selection.most),
+            SqlParameter::At(from),
+            SqlParameter::Text(
+                selection
+                    .after
+                    .as_ref()
+                    .map(ToString::to_string)
+                    .unwrap_or_default(),
+            ),
         ];
         match self
             .run_interactive_query(NamedQuery::BookedRefunds, &given)
@@ -238,41 +288,6 @@ impl PgStore {
                 .collect()),
             Err(StoreError::CannotAnswer { .. }) => Ok(BTreeSet::new()),
             Err(error) => Err(error),
-        }
-    }
-
-    /// Reads the stored state of live reconciliation. A state that this version cannot read counts as absent.
-    pub async fn load_reconciliation_state(
-        &self,
-        key: &str,
-    ) -> Result<Option<ReconciliationState>, StoreError> {
-        let given = [SqlParameter::Text(key.to_owned())];
-        let (mut found, _) = self
-            .run_interactive_query::<Value>(NamedQuery::LiveState, &given)
-            .await?;
-        Ok(found
-            .pop()
-            .and_then(|state| serde_json::from_value(state).ok()))
-    }
-
-    /// Stores the state of live reconciliation in schema `unstuck`, if this login is allowed to.
-    pub async fn save_reconciliation_state(
-        &self,
-        key: &str,
-        state: &ReconciliationState,
-    ) -> Result<(), StoreError> {
-        let mut line = open_write_session(self).await?;
-        let order = json!({ "key": key, "state": state });
-        let answer = call_guarded_function(self, &mut line, "do_save_live_state", order).await;
-        line.close().await;
-        match answer? {
-            GuardedCallResponse {
-                word: GuardedCallOutcome::Done,
-                ..
-            } => Ok(()),
-            GuardedCallResponse { why, .. } => Err(StoreError::CannotAnswer {
-                why: why.unwrap_or_default(),
-            }),
         }
     }
 }

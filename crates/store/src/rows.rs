@@ -58,7 +58,7 @@ rows! {
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
     ChargeRowMatch { charge: "nth", tie, row, changed_at, books, order_state, placement }
     BookedRefund { row, at }
-    PaymentMethodGroup { method, account, is_recent, oldest_unfinished }
+    PaymentMethodGroup { method, account, is_recent, oldest_unfinished, newest, oldest_paid }
     Environment { name, kind }
     ResponseCounts { requests, ok, conflict, mismatch, replayed, unavailable, failed }
     RequestsPerMinuteRow { minute, counts, next_id }

@@ -1,5 +1,5 @@
 -- The reason why an unfinished payment `p` has no money at risk: abandoned, processing, offline or acknowledged.
--- It is NULL if money may be at risk.
+-- It is not_compared if the charges of its time have not been compared yet, and NULL if money may be at risk.
 -- $3 jsonb is the result of live reconciliation (`HarmlessOpenPaymentCriteria`), or JSON null. A payment with
 -- unknown outcome is set aside only by an acknowledgement, and one whose record still blocks its client never is.
   CASE
@@ -19,8 +19,14 @@
     WHEN (SELECT $3::jsonb -> 'processing') ? p.id THEN 'processing'
     WHEN (SELECT $3::jsonb -> 'offline_methods') ? lower(p.provider) THEN 'offline'
     WHEN (SELECT $3::jsonb -> 'unattributed') ? concat(p.amount, ':', floor(extract(epoch FROM p.created_at) / 86400)) THEN NULL
-    WHEN (SELECT $3::jsonb -> 'methods') ? lower(coalesce(p.provider, '')) AND (SELECT $3::jsonb -> 'accounts') ? coalesce(p.provider_account, '')
-      AND p.created_at BETWEEN (SELECT ($3::jsonb ->> 'from')::timestamptz) AND (SELECT ($3::jsonb ->> 'to')::timestamptz) THEN 'abandoned'
+    WHEN p.created_at BETWEEN to_timestamp((
+      {abandoned_period}
+      ->> 'from')::float8) AND to_timestamp((
+      {abandoned_period}
+      ->> 'to')::float8) THEN 'abandoned'
     WHEN (SELECT $3::jsonb -> 'unpaid_ids') ? p.provider_ref THEN 'abandoned'
     WHEN (SELECT $3::jsonb -> 'unpaid_payments') ? p.id THEN 'abandoned'
+    WHEN p.created_at < to_timestamp((
+      {abandoned_period}
+      ->> 'not_compared_before')::float8) THEN 'not_compared'
   END

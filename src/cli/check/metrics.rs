@@ -2,16 +2,28 @@
 //!
 //! A value that is not known has no sample, so a graph shows a gap and never 0.
 
+use std::collections::BTreeMap;
+
 use super::{DatabaseCheckResult, exit_code_for_level, live, responses};
+use monitor::alarm::Level;
 use monitor::snapshot::{Signal, Snapshot};
+use payments::money::{Money, Totals};
 use payments::rule::RuleState;
 use payments::time;
 
 /// The names, without the `unstuck_` prefix, and help texts of the main metrics.
-const METRICS: [(&str, &str); 11] = [
+const METRICS: [(&str, &str); 13] = [
     (
         "level",
         "The overall status: 0 OK, 1 warning, 2 critical, 3 not known.",
+    ),
+    (
+        "alarm_count",
+        "The number of payments, rows or findings that a raised alarm concerns. An alarm that is not raised has no sample.",
+    ),
+    (
+        "alarm_money_minor_units",
+        "The money that a raised alarm concerns, in the currency's minor unit.",
     ),
     (
         "signal_not_known",
@@ -135,6 +147,7 @@ fn emit_metric_samples(
         Some(snapshot.behind.before(snapshot.db_now).timestamp().into()),
     );
     put("data_age_seconds", &[], Some(snapshot.behind.0.into()));
+    emit_alarm_metrics(verdict, &mut put);
     responses::emit_http_response_metrics(snapshot, &mut put);
     live::emit_reconciliation_metrics(snapshot, &mut put);
     for (signal, count) in monitoring_signal_counts(snapshot) {
@@ -169,6 +182,32 @@ fn emit_metric_samples(
             &label,
             is_known.then_some((!report.violations().is_empty()).into()),
         );
+    }
+}
+
+fn emit_alarm_metrics(
+    verdict: &DatabaseCheckResult,
+    put: &mut impl FnMut(&str, &[(&str, &str)], Option<i128>),
+) {
+    // Several warnings about the data have one key.
+    let mut series: BTreeMap<(&str, Level), (u64, Vec<Money>)> = BTreeMap::new();
+    for alarm in verdict.assessed.iter().flat_map(|(all, _)| &all.alarms) {
+        let (count, money) = series.entry((&alarm.key, alarm.level)).or_default();
+        *count += alarm.count;
+        money.extend(alarm.money.iter());
+    }
+    for ((key, level), (count, money)) in series {
+        let level = match level {
+            Level::Critical => "critical",
+            Level::NotKnown => "not_known",
+            Level::Caution | Level::Ok => "warning",
+        };
+        let (alarm, level) = (("alarm", key), ("level", level));
+        put("alarm_count", &[alarm, level], Some(count.into()));
+        for sum in money.into_iter().collect::<Totals>().iter() {
+            let labels = [alarm, level, ("currency", sum.currency.code())];
+            put("alarm_money_minor_units", &labels, Some(sum.minor.into()));
+        }
     }
 }
 

@@ -165,10 +165,13 @@ fn advice_for_provider_setup_error(error: &ProviderSetupError) -> String {
         ProviderSetupError::SecretMissing { variable, .. } => {
             format!("set {variable} to a restricted, read-only API key of this provider")
         }
+        ProviderSetupError::SecretUnreadable { name, .. } => {
+            format!("correct `secret_file` or `secret_command` in [providers.{name}]")
+        }
         ProviderSetupError::SecretTooStrong { variable, .. }
         | ProviderSetupError::SecretUnusable { variable, .. } => {
             format!(
-                "create a restricted, read-only API key at the provider and set {variable} to it"
+                "create a restricted, read-only API key at the provider and put it in {variable}"
             )
         }
         ProviderSetupError::UserUnusable {

@@ -11,7 +11,7 @@ use config::settings::Settings;
 use engine::clock;
 use guard::plan::hash_plan_parts;
 use mapping::Mapping;
-use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::live::join_length_prefixed;
 use payments::time::format_timestamp;
 use pgconnect::EnvVarReader;
 use rehearsal::report::RehearsalReport;
@@ -161,7 +161,7 @@ fn configuration_hash(settings: &Settings) -> String {
         ])
     });
     hash_plan_parts(&[
-        &Mapping::fingerprint_text(mapping, ReconciliationStateKeyFormat::V2),
+        &Mapping::fingerprint_text(mapping),
         finish.map_or("", |finish| &finish.definition),
         &join_length_prefixed(providers),
         &settings

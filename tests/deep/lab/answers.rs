@@ -172,7 +172,7 @@ async fn a_pod_killed_after_the_charge_is_recovered_by_the_other() {
         .header("idempotency-key", "K-6")
         .header("x-scope", "shop-eu");
     let doomed = doomed.json(
-        &json!({"order_id": "ord_6", "amount": 100, "currency": "EUR", "customer_id": "cus_1"}),
+        &json!({"order_id": "ord_6", "amount": 100, "currency": "EUR", "customer_id": "cus_ord_6"}),
     );
     let asking = tokio::spawn(doomed.send());
     assert!(

@@ -114,7 +114,7 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> ObservedCha
     // Loading a settlement report and storing live reconciliation's state write their own tables, and no log.
     let loads_a_report = |transaction: &&Transaction| {
         let own = |(_, table): &(String, String)| {
-            table.starts_with("unstuck.settlement_") || table == "unstuck.live_state"
+            table.starts_with("unstuck.settlement_") || table.starts_with("unstuck.live_")
         };
         transaction.logged.is_empty() && transaction.changes.iter().all(own)
     };

@@ -191,6 +191,18 @@ fn provider_section_keys() -> Vec<TomlKeySpec> {
         )
         .with_default_description("the adapter's"),
         describe_key(
+            "secret_file",
+            Text,
+            "A file that holds the key, relative to the configuration. It is read if the \
+             environment variable is not set.",
+        ),
+        describe_key(
+            "secret_command",
+            Text,
+            "A command line that prints the key. It runs at the start if the environment \
+             variable is not set.",
+        ),
+        describe_key(
             "user_env",
             Text,
             "The environment variable that holds the second credential, such as a client id or a \

@@ -72,6 +72,7 @@ impl BatchLookUp<'_> {
         let answered: Vec<&PartialLookUpResult<'_>> =
             all.iter().filter(|one| one.provider_responded()).collect();
         self.calibrate_charge_search(&answered).await;
+        self.forget_periods_with_changed_rows(&answered).await;
         let mut missing: BTreeMap<
             Option<ProviderAccount>,
             (Vec<TimeWindow>, Vec<&ObservedCharge>),
@@ -110,6 +111,33 @@ impl BatchLookUp<'_> {
                     Err(missing) => self.coverage_of_incomplete_order_search(&missing),
                 },
             );
+        }
+    }
+
+    /// Where only lists rule out a further charge, checks that the paid rows of the saved periods are still those that
+    /// were compared. After a restore, a charge that one of them recorded may belong to nobody.
+    async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookUpResult<'_>]) {
+        let unsearched = all
+            .iter()
+            .filter(|one| one.search.is_none() && !one.evidence.steps.is_empty());
+        let Some(began_at) = unsearched.map(|one| one.subject.life.began_at).min() else {
+            return;
+        };
+        let run = self.state.periods_to_verify_since(began_at);
+        let outdated = match self.store.paid_row_checksums(&run).await {
+            Ok(found) => {
+                let database = self.account.index_of_database(self.store);
+                (self.state).verify_paid_rows(
+                    database,
+                    (&run, &found),
+                    &self.account.scope,
+                    self.asked_at,
+                )
+            }
+            Err(_) => run,
+        };
+        for window in outdated {
+            self.known.forget_period(window);
         }
     }
 

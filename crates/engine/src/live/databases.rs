@@ -83,6 +83,12 @@ impl DatabasesSharingProvider {
         responding.map(|one| &one.store)
     }
 
+    /// Returns the database that stores what the databases share, unless it has failed.
+    pub fn first_store_if_responding(&self) -> Option<&PgStore> {
+        let first = self.all.first().filter(|one| one.failure.is_none())?;
+        Some(&first.store)
+    }
+
     pub fn any_responding(&self) -> bool {
         self.responding_stores().next().is_some()
     }

@@ -5,13 +5,14 @@ use std::time::Duration;
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::live::{
-    ChargeListingPurpose, ChargePeriodToList, ProviderChargeCache, ReconciliationFailure,
-    ReconciliationRound, ReconciliationState, ReconciliationStep, merge_touching_windows,
+    ChargeListingPurpose, ChargePeriodToList, ListingReach, ProviderChargeCache,
+    ReconciliationFailure, ReconciliationRound, ReconciliationState, ReconciliationStep,
+    merge_touching_windows,
 };
 use payments::query::TimeWindow;
 
 use super::databases::SlowDatabasePolicy;
-use super::steps::{MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
+use super::steps::{ListingUser, MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
 use crate::account::ProviderAccountContext;
 use crate::clock;
 
@@ -44,24 +45,26 @@ pub async fn list_charges_for_look_up(
             to: newest.to,
         }];
     }
-    let mut state = state.empty_state_for_charge_listing(scope, listed_account);
+    let mut state = state.empty_state_for_charge_listing(scope, listed_account.clone());
     let mut round = ReconciliationRound::begin(&mut state, scope, now);
     let mut databases = account.databases_using_account();
     databases.slow_databases = SlowDatabasePolicy::Await;
     let mut worker = ReconciliationWorker {
         provider,
         databases: &mut databases,
-        scope,
         now,
         stretch: FIRST_LISTING_PAID_ROW_COUNT,
+        user: ListingUser::LookUp,
     };
     for mut window in periods {
         while window.from < window.to && elapsed() < budget {
-            let purpose = ChargeListingPurpose::Compare;
-            let listed = Box::pin(
-                worker.list_newest_charges(ChargePeriodToList { window, purpose }, &mut round),
-            )
-            .await?;
+            let wanted = ChargePeriodToList {
+                window,
+                purpose: ChargeListingPurpose::Compare,
+                reach: ListingReach::AllAccounts,
+                accounts: vec![listed_account.clone()],
+            };
+            let listed = Box::pin(worker.list_newest_charges(wanted, &mut round)).await?;
             worker
                 .databases
                 .first_database_failure()
@@ -76,11 +79,10 @@ pub async fn list_charges_for_look_up(
         }
     }
     if provider.can_fetch_charge_by_id() {
-        for id in round.sample_charge_ids_missing_from_list() {
-            worker
-                .run_step(ReconciliationStep::Read(id), &mut round)
-                .await?;
-        }
+        let ids = round.sample_charge_ids_missing_from_list();
+        worker
+            .run_step(ReconciliationStep::Read(ids), &mut round)
+            .await?;
     }
     for charge in found {
         if provider.charge_list_includes_kind_of_id(&charge.provider_ref) {

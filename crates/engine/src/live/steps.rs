@@ -1,21 +1,20 @@
 //! Performs the IO of each step of a reconciliation round, and passes the result back to the round.
 
-use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use tokio::sync::mpsc;
 
 use super::databases::{DatabasesSharingProvider, match_charges_and_check_clock};
 use crate::calibration::calibrate_provider;
-use payments::balance::REFUND_SENDING_GRACE;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::live::{
-    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListedCharge, LiveReconciliationSettings,
-    PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
+    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListedCharge, ListedPeriod,
+    PaidRowChecksum, PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
 };
 use payments::query::TimeWindow;
 use payments::time::Instant;
@@ -40,15 +39,22 @@ const MAX_CONCURRENT_CHARGE_LISTINGS: usize = 9;
 /// counts as a failure.
 pub const MAX_PAGES_PER_WINDOW: usize = 300;
 
+/// Says for whom charges are listed. A look-up keeps no checksums.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ListingUser {
+    Reconciliation,
+    LookUp,
+}
+
 /// Sends the provider requests and database queries of one reconciliation round.
 pub struct ReconciliationWorker<'w> {
     pub provider: &'w HttpProvider,
     pub databases: &'w mut DatabasesSharingProvider,
-    pub scope: &'w LiveReconciliationSettings,
     pub now: Instant,
     /// The number of paid payment rows to compare at a time. One listing of the provider's charges covers the period of
     /// these rows.
     pub stretch: usize,
+    pub user: ListingUser,
 }
 
 impl ReconciliationWorker<'_> {
@@ -61,20 +67,44 @@ impl ReconciliationWorker<'_> {
             ReconciliationStep::Calibrate => {
                 Box::pin(self.test_api_key_on_paid_payments(round)).await?;
             }
-            ReconciliationStep::ReadGroups => self.read_payment_methods_and_accounts(round).await,
+            ReconciliationStep::ReadGroups(since) => {
+                self.read_payment_methods_and_accounts(since, round).await
+            }
+            ReconciliationStep::VerifyRows(run) => {
+                let checksums = self.read_checksums(&run).await;
+                round.verify_paid_rows(&run, &checksums);
+            }
             ReconciliationStep::List(stretch) => {
                 Box::pin(self.list_newest_charges(stretch, round)).await?;
             }
-            ReconciliationStep::ListChanges(window) => {
-                self.list_refunds_and_disputes(window, round).await?;
+            ReconciliationStep::ListChanges(request) => {
+                let page = Box::pin(self.provider.list_changes(&request)).await;
+                round.queue_changed_charges(request, page);
             }
-            ReconciliationStep::ReadOpenRows(window @ TimeWindow { from, .. }) => {
+            ReconciliationStep::ReadOpenRows(since) => {
                 let open = |store: Arc<_>| async move {
-                    PgStore::open_payments_with_provider_id(&store, from).await
+                    PgStore::open_payments_with_provider_id(&store, since).await
                 };
                 let rows = self.databases.run_query_on_each(open).await;
                 round.queue_open_payment_fetches(rows.into_iter().flatten().flatten().collect());
-                self.read_booked_refunds(window, round).await;
+            }
+            ReconciliationStep::ReadBookedRefunds(selection) => {
+                let wanted = self.databases.stores().nth(selection.database).cloned();
+                let booked = self.databases.run_query_on_each(|store| {
+                    let is_wanted = wanted
+                        .as_ref()
+                        .is_some_and(|wanted| Arc::ptr_eq(wanted, &store));
+                    let selection = selection.clone();
+                    async move {
+                        if is_wanted {
+                            store.booked_refunds(&selection).await
+                        } else {
+                            Ok(Vec::new())
+                        }
+                    }
+                });
+                let booked = booked.await.into_iter().nth(selection.database).flatten();
+                round.queue_booked_refunds(&selection, booked);
             }
             ReconciliationStep::ReadUnpaidRows(selections) => {
                 self.read_unpaid_rows(selections, round).await;
@@ -89,9 +119,13 @@ impl ReconciliationWorker<'_> {
                 if !self.provider.can_list_charges_by_time()
                     && !self.provider.can_fetch_charge_by_id() =>
             {
-                Box::pin(self.read_charge_by_our_reference(asked, round)).await?;
+                for one in asked {
+                    Box::pin(self.read_charge_by_our_reference(one, round)).await?;
+                }
             }
-            ReconciliationStep::Read(asked) => self.read_charge_by_id(asked, round).await?,
+            ReconciliationStep::Read(asked) => {
+                Box::pin(self.read_charges_by_id(asked, round)).await?
+            }
             ReconciliationStep::Judge => self.recheck_tracked_charges(round).await,
         }
         match self.databases.first_database_failure() {
@@ -121,14 +155,28 @@ impl ReconciliationWorker<'_> {
         report.map_or(Ok(()), |report| round.apply_calibration(report))
     }
 
-    async fn read_payment_methods_and_accounts(&mut self, round: &mut ReconciliationRound<'_>) {
-        let since = self.scope.comparison_window(self.now).from;
+    async fn read_payment_methods_and_accounts(
+        &mut self,
+        since: Instant,
+        round: &mut ReconciliationRound<'_>,
+    ) {
         let groups = self.databases.run_query_on_each(|store| async move {
             // Check the clocks first, because a wrong clock would only show as an empty list.
             match_charges_and_check_clock(&store, &[]).await?;
             store.payment_methods_and_accounts(since).await
         });
-        round.apply_payment_method_groups(groups.await.into_iter().flatten().flatten().collect());
+        round.apply_payment_method_groups(groups.await);
+    }
+
+    async fn read_checksums(
+        &mut self,
+        periods: &[TimeWindow],
+    ) -> Vec<Option<Vec<PaidRowChecksum>>> {
+        let checksums = self.databases.run_query_on_each(|store| {
+            let periods = periods.to_vec();
+            async move { store.paid_row_checksums(&periods).await }
+        });
+        checksums.await
     }
 
     /// Lists the provider's charges in the newest part of the wanted period, and compares them with our payment rows.
@@ -139,42 +187,76 @@ impl ReconciliationWorker<'_> {
         round: &mut ReconciliationRound<'_>,
     ) -> Result<TimeWindow, ReconciliationFailure> {
         let (window, mut paid) = self.narrow_window_to_row_limit(wanted.window).await;
+        let listing = ChargePeriodToList { window, ..wanted };
+        let parts = match self.user {
+            ListingUser::Reconciliation => round.parts_to_remember(&listing, &paid),
+            ListingUser::LookUp => Vec::new(),
+        };
+        let checksums = self.read_checksums(&parts).await;
         let slices = if self.provider.can_filter_charge_list_by_time() {
             split_window_into_slices(window, &paid)
         } else {
             vec![window]
         };
-        for account in round.state().accounts_to_list(self.scope) {
-            let (pages, mut listed) = mpsc::channel(2);
-            let listing =
-                list_charges_in_time_slices(self.provider, &slices, account.as_ref(), pages);
-            let comparing = async {
-                while self.databases.any_responding()
-                    && let Some(pages) = listed.recv().await
-                {
-                    self.compare_listed_charges_with_rows(
-                        pages.map_err(failure_from_provider_error)?,
-                        account.as_ref(),
-                        wanted.purpose,
-                        round,
-                    )
-                    .await?;
+        for account in &listing.accounts {
+            match self
+                .list_account(account.as_ref(), &listing, &slices, round)
+                .await
+            {
+                Err(ReconciliationFailure::Provider { why }) => {
+                    round.note_failed_account(account.as_ref(), &why)?
                 }
-                Ok::<(), ReconciliationFailure>(())
-            };
-            // The provider is asked for more pages while the database answers about the last ones.
-            let mut comparing = pin!(comparing);
-            tokio::select! {
-            compared = &mut comparing => compared?,
-            () = listing => comparing.await?,
+                listed => listed?,
             }
         }
         self.databases.check_all_rows_visible().await;
         for (index, rows) in paid.iter_mut().enumerate() {
             rows.take_if(|_| self.databases.failure_of_database(index).is_some());
         }
-        round.process_fully_listed_period(ChargePeriodToList { window, ..wanted }, paid);
+        round.process_listed_period(
+            &listing,
+            ListedPeriod {
+                paid,
+                parts,
+                checksums,
+            },
+        );
         Ok(window)
+    }
+
+    async fn list_account(
+        &mut self,
+        account: Option<&ProviderAccount>,
+        listing: &ChargePeriodToList,
+        slices: &[TimeWindow],
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
+        let list = |slice: &TimeWindow| {
+            let list = ChargeListCursor::from(*slice).in_account(account.cloned());
+            list.starting_at(round.list_cursor(account, *slice))
+        };
+        let (pages, mut listed) = mpsc::channel(2);
+        let reading =
+            list_charges_in_time_slices(self.provider, slices.iter().map(list).collect(), pages);
+        let comparing = async {
+            while self.databases.any_responding()
+                && let Some(pages) = listed.recv().await
+            {
+                let mut pages = pages.map_err(|why| ReconciliationFailure::Provider { why })?;
+                if let Some(cursor) = pages.restart.take() {
+                    round.note_list_cursor(account, listing.window, cursor);
+                }
+                self.compare_listed_charges_with_rows(pages, account, listing.purpose, round)
+                    .await?;
+            }
+            Ok(())
+        };
+        // The provider is asked for more pages while the database answers about the last ones.
+        let mut comparing = pin!(comparing);
+        tokio::select! {
+            compared = &mut comparing => compared,
+            () = reading => comparing.await,
+        }
     }
 
     async fn compare_listed_charges_with_rows(
@@ -184,7 +266,7 @@ impl ReconciliationWorker<'_> {
         purpose: ChargeListingPurpose,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
-        round.count_list_requests(pages.requests, purpose);
+        round.add_to_request_count(pages.requests);
         let listed = pages.charges.into_iter().zip(pages.fields);
         let mut page: Vec<ListedCharge> = listed
             .map(|(charge, fields)| ListedCharge { charge, fields })
@@ -229,65 +311,38 @@ impl ReconciliationWorker<'_> {
         (window, self.databases.run_query_on_each(all).await)
     }
 
-    async fn list_refunds_and_disputes(
+    async fn read_charges_by_id(
         &mut self,
-        window: TimeWindow,
+        asked: Vec<ChargeId>,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
-        let mut changed = BTreeSet::new();
-        let mut refused = BTreeSet::new();
-        for account in round.state().accounts_to_list(self.scope) {
-            let changes = self
-                .provider
-                .list_refunded_or_disputed(window, account.as_ref())
-                .await;
-            let changes = changes.map_err(failure_from_provider_error)?;
-            round.add_to_request_count(changes.requests);
-            refused.extend(changes.refused);
-            changed.extend(changes.charges.into_iter().map(|id| ChargeId {
-                id,
-                account: account.clone(),
-            }));
+        let mut readings = Vec::new();
+        for one in &asked {
+            readings.push(self.provider.inspect_charge(&one.id, one.account.as_ref()));
         }
-        round.queue_changed_charges(window, changed.into_iter().collect(), refused);
+        let readings = join_all(readings).await;
+        round.add_to_request_count(asked.len());
+        for (asked, reading) in asked.into_iter().zip(readings) {
+            match reading {
+                Ok(found) => {
+                    let found = found.map(|found| ListedCharge {
+                        charge: found.charge,
+                        fields: found.fields,
+                    });
+                    self.pass_on_reading(asked, found, round);
+                }
+                Err(why) => round.note_failed_read(asked, &why)?,
+            }
+        }
         Ok(())
     }
 
-    /// Reads the refunds of older payments that have had their time to reach the provider.
-    async fn read_booked_refunds(
-        &mut self,
-        window: TimeWindow,
+    fn pass_on_reading(
+        &self,
+        asked: ChargeId,
+        found: Option<ListedCharge>,
         round: &mut ReconciliationRound<'_>,
     ) {
-        let due = TimeWindow {
-            to: REFUND_SENDING_GRACE.before(self.now),
-            ..window
-        };
-        let booked = |store: Arc<_>| async move {
-            PgStore::refunds_booked_for_older_payments(&store, due).await
-        };
-        let all = self.databases.run_query_on_each(booked).await;
-        for (database, refunds) in all.into_iter().enumerate() {
-            round.queue_booked_refunds(database, refunds.unwrap_or_default());
-        }
-    }
-
-    async fn read_charge_by_id(
-        &mut self,
-        asked: ChargeId,
-        round: &mut ReconciliationRound<'_>,
-    ) -> Result<(), ReconciliationFailure> {
-        let found = self
-            .provider
-            .inspect_charge(&asked.id, asked.account.as_ref());
-        let found = found
-            .await
-            .map_err(failure_from_provider_error)?
-            .map(|found| ListedCharge {
-                charge: found.charge,
-                fields: found.fields,
-            });
-        round.add_to_request_count(1);
         if let Some(ListedCharge { charge, .. }) = &found
             && self
                 .provider
@@ -300,7 +355,6 @@ impl ReconciliationWorker<'_> {
         } else {
             round.process_fetched_charge(asked, found);
         }
-        Ok(())
     }
 
     pub async fn recheck_tracked_charges(&mut self, round: &mut ReconciliationRound<'_>) {
@@ -341,17 +395,12 @@ fn split_window_into_slices(
 /// to the channel.
 async fn list_charges_in_time_slices(
     provider: &HttpProvider,
-    slices: &[TimeWindow],
-    account: Option<&ProviderAccount>,
+    slices: Vec<ChargeListCursor>,
     pages: mpsc::Sender<Result<ChargePageBatch, String>>,
 ) {
     let mut lists = Vec::new();
-    for window in slices {
-        lists.push(list_charges_in_one_slice(
-            provider,
-            ChargeListCursor::from(*window).in_account(account.cloned()),
-            &pages,
-        ));
+    for slice in slices {
+        lists.push(list_charges_in_one_slice(provider, slice, &pages));
     }
     stream::iter(lists)
         .buffer_unordered(MAX_CONCURRENT_CHARGE_LISTINGS)
@@ -382,8 +431,4 @@ async fn list_charges_in_one_slice(
             return;
         }
     }
-}
-
-fn failure_from_provider_error(why: String) -> ReconciliationFailure {
-    ReconciliationFailure::Provider { why }
 }

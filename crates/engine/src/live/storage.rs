@@ -1,164 +1,159 @@
-//! Stores the state of live reconciliation between runs, in schema `unstuck` or else in the user's
-//! state directory.
+//! Stores the progress and the open items of live reconciliation between runs.
 
-use std::fs::{self, DirBuilder};
-use std::io::{self, Write as _};
-use std::os::unix::fs::DirBuilderExt as _;
-use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::ReconciliationPersistence;
+use serde::Deserialize;
+
 use super::databases::DatabasesSharingProvider;
+use crate::item_storage::{ItemStorage, LocalState, StorageError, json_files, read_json};
 use guard::plan::hash_plan_parts;
-use payments::live::{ReconciliationState, ReconciliationStateKeyFormat};
+use payments::ids::ProviderName;
+use payments::live::{ChargeItems, ReconciliationState, TrackedCharge};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-#[derive(Debug, thiserror::Error)]
-enum ReconciliationStorageError {
-    #[error("neither XDG_STATE_HOME nor HOME is set")]
-    NoDirectory,
-    #[error("{0}: {1}")]
-    Io(PathBuf, io::Error),
-}
-
-/// Returns the key under which a provider's reconciliation state is stored. It is a hash of the
-/// provider's name and account, and of each database's address and mapping.
+/// Returns the key under which a provider's progress is stored. It is a hash of the provider's name and account, and of
+/// each database's address and mapping, because coverage counts only under the key and the mapping that made it.
 pub fn storage_key<'s>(
-    format: ReconciliationStateKeyFormat,
     provider: &HttpProvider,
     stores: impl IntoIterator<Item = &'s Arc<PgStore>>,
 ) -> String {
     let stores = stores.into_iter();
     let databases: Vec<String> = stores
-        .map(|store| store.database_and_mapping_identity(format))
+        .map(|store| store.database_and_mapping_identity())
         .collect();
-    let mut parts = vec![
-        provider.name().as_str(),
-        provider.account_fingerprint(format),
-    ];
+    let mut parts = vec![provider.name().as_str(), provider.account_fingerprint()];
     parts.extend(databases.iter().map(String::as_str));
     hash_plan_parts(&parts).to_string()
 }
 
-/// Saves and loads the state of live reconciliation.
+/// Everything that is stored for one provider.
+#[derive(Default)]
+pub struct LoadedState {
+    /// The copies of the progress, oldest first. Another user or machine may have stored a newer one than ours.
+    pub progress: Vec<ReconciliationState>,
+    pub items: ChargeItems,
+}
+
+/// The part of a saved state that says which release wrote it. Reading only that saves time and memory.
+#[derive(Deserialize)]
+struct SavedVersion {
+    version: u32,
+}
+
 pub struct ReconciliationStorage {
-    persistence: ReconciliationPersistence,
+    provider: ProviderName,
     key: String,
-    /// The storage key of release 0.2.0, which is read until a reconciliation state has been stored under `key`.
-    earlier_key: String,
-    last_error: Mutex<Option<ReconciliationStorageError>>,
+    items: ItemStorage<TrackedCharge>,
+    last_error: Mutex<Option<StorageError>>,
 }
 
 impl ReconciliationStorage {
     pub fn new(
-        persistence: ReconciliationPersistence,
+        local: &LocalState,
         provider: &HttpProvider,
-        databases: &DatabasesSharingProvider,
+        databases: &[(String, Arc<PgStore>)],
     ) -> Self {
         Self {
-            persistence,
-            key: storage_key(
-                ReconciliationStateKeyFormat::V2,
-                provider,
-                databases.stores(),
-            ),
-            earlier_key: storage_key(
-                ReconciliationStateKeyFormat::V1,
-                provider,
-                databases.stores(),
-            ),
+            provider: provider.name().clone(),
+            key: storage_key(provider, databases.iter().map(|(_, store)| store)),
+            items: ItemStorage::new(format!("provider:{}", provider.name()), local, databases),
             last_error: Mutex::default(),
         }
     }
 
-    /// Loads every readable copy of the reconciliation state from the databases and the local
-    /// file, oldest first. Another user or machine may have stored a newer copy.
-    pub async fn load(&self, databases: &mut DatabasesSharingProvider) -> Vec<ReconciliationState> {
-        let mut copies = self.load_all_saved_states(&self.key, databases).await;
-        if copies.is_empty() {
-            copies = self
-                .load_all_saved_states(&self.earlier_key, databases)
-                .await;
-        }
-        copies.sort_by_key(ReconciliationState::revision);
-        copies
-    }
-
-    async fn load_all_saved_states(
-        &self,
-        key: &str,
-        databases: &mut DatabasesSharingProvider,
-    ) -> Vec<ReconciliationState> {
-        let ReconciliationPersistence::Stored { directory } = &self.persistence else {
-            return Vec::new();
-        };
-        let in_file = directory
-            .as_ref()
-            .and_then(|directory| fs::read(directory.join(state_file_name(key))).ok())
-            .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let in_databases = databases.run_query_on_each(|store| {
-            let key = key.to_owned();
-            async move { Ok(store.load_reconciliation_state(&key).await.ok().flatten()) }
+    /// Loads the progress and then the items, which are therefore at least as new. A database whose shared items exist
+    /// and cannot be read counts as failed.
+    pub async fn load(&self, databases: &mut DatabasesSharingProvider) -> LoadedState {
+        let file = self
+            .items
+            .directory()
+            .map(|directory| directory.join(format!("{}.json", self.key)));
+        let mut progress: Vec<ReconciliationState> =
+            file.and_then(|file| read_json(&file)).into_iter().collect();
+        let stored = databases.run_query_on_each(|store| {
+            let (key, subject) = (self.key.clone(), self.items.subject().to_owned());
+            async move {
+                let progress = store.load_progress(&key).await.ok().flatten();
+                Ok((progress, store.load_open_items(&subject).await?))
+            }
         });
-        let in_databases = in_databases.await.into_iter().flatten().flatten();
-        in_databases.chain(in_file).collect()
-    }
-
-    pub async fn save(&self, databases: &DatabasesSharingProvider, state: &ReconciliationState) {
-        let ReconciliationPersistence::Stored { directory } = &self.persistence else {
-            return;
-        };
-        if let Some(store) = databases.responding_stores().next()
-            && store
-                .save_reconciliation_state(&self.key, state)
-                .await
-                .is_ok()
-        {
-            *self.lock_last_error() = None;
-            return;
+        let mut shared = Vec::new();
+        for (state, items) in stored.await.into_iter().map(Option::unwrap_or_default) {
+            progress.extend(state.filter(|state| items.is_some() || state.is_of_earlier_release()));
+            shared.push(items);
         }
-        let written = directory
-            .as_ref()
-            .ok_or(ReconciliationStorageError::NoDirectory)
-            .and_then(|directory| {
-                write_state_file(directory, &state_file_name(&self.key), state)
-                    .map_err(|error| ReconciliationStorageError::Io(directory.clone(), error))
-            });
-        *self.lock_last_error() = written.err();
+        progress.sort_by_key(ReconciliationState::revision);
+        LoadedState {
+            progress,
+            items: self.items.merge_with_own(shared),
+        }
     }
 
-    fn lock_last_error(&self) -> MutexGuard<'_, Option<ReconciliationStorageError>> {
+    /// Returns the items of this machine's other configurations, and the findings that earlier releases have stored
+    /// under any key.
+    pub async fn load_items_of_others(
+        &self,
+        databases: &mut DatabasesSharingProvider,
+    ) -> ChargeItems {
+        let mut items = self.items.of_other_configurations();
+        let earlier = json_files(self.items.directory()).filter(|file| {
+            read_json::<SavedVersion>(file)
+                .is_some_and(|saved| saved.version < ReconciliationState::FORMAT_VERSION)
+        });
+        for state in earlier.filter_map(|file| read_json::<ReconciliationState>(&file)) {
+            if (state.last_successful_calibration())
+                .is_some_and(|one| self.items.has_environment(&one.database))
+            {
+                items.merge(&state.findings_as_items(&self.provider));
+            }
+        }
+        let stored = databases.run_query_on_each(|store| async move {
+            Ok(store
+                .load_states_of_earlier_releases()
+                .await
+                .unwrap_or_default())
+        });
+        for state in stored.await.into_iter().flatten().flatten() {
+            items.merge(&state.findings_as_items(&self.provider));
+        }
+        items
+    }
+
+    pub async fn save(&self, databases: &DatabasesSharingProvider, state: ReconciliationState) {
+        let (progress, items) = state.into_progress_and_items();
+        let saved = self.items.save(
+            databases.first_store_if_responding(),
+            &items,
+            Some((&self.key, &progress)),
+        );
+        let error = saved.await.err();
+        *self.lock_last_error() = error;
+    }
+
+    pub async fn save_items(&self, databases: &DatabasesSharingProvider, items: &ChargeItems) {
+        if let Err(error) = self
+            .items
+            .save(databases.first_store_if_responding(), items, None)
+            .await
+        {
+            *self.lock_last_error() = Some(error);
+        }
+    }
+
+    fn lock_last_error(&self) -> MutexGuard<'_, Option<StorageError>> {
         self.last_error
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns a warning, without a full stop, if the reconciliation state could not be saved last
-    /// time.
+    /// Returns a warning, without a full stop, if the state could not be saved last time.
     pub fn save_failure_warning(&self) -> Option<String> {
         let error = self.lock_last_error().as_ref()?.to_string();
         Some(format!(
-            "Every run lists all of the provider's charges again, because the progress of \
+            "Findings are forgotten and every run lists all charges again, because the progress of \
              live reconciliation cannot be stored ({error}). Set XDG_STATE_HOME to a \
              directory that you can write to"
         ))
     }
-}
-
-fn state_file_name(key: &str) -> String {
-    format!("{key}.json")
-}
-
-/// Replaces the state file atomically, so that another run never reads a partial file. Only the
-/// file's owner can read it.
-fn write_state_file(directory: &Path, name: &str, state: &ReconciliationState) -> io::Result<()> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(directory)?;
-    let mut file = tempfile::NamedTempFile::new_in(directory)?;
-    file.write_all(&serde_json::to_vec(state)?)?;
-    file.persist(directory.join(name))?;
-    Ok(())
 }

@@ -13,7 +13,6 @@ use crate::vet::referenced_table_names;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::application::FinishViaApplicationConfig;
-use payments::live::ReconciliationStateKeyFormat;
 use payments::rule::PAYMENT_VS_ORDER_RULE_IDS;
 use payments::terms::{OrderPaymentModel, ServiceRowWriteSupport, TableMappingVersion};
 use payments::time::Seconds;
@@ -113,7 +112,7 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
 }
 
 fn mapping_version(schema: &Schema) -> TableMappingVersion {
-    let roles = Mapping::fingerprint_text(Some(&schema.mapping), ReconciliationStateKeyFormat::V2);
+    let roles = Mapping::fingerprint_text(Some(&schema.mapping));
     let step = finish::application_mark_paid_config(&schema.mapping)
         .map(FinishViaApplicationConfig::fingerprint_text);
     TableMappingVersion {

@@ -24,6 +24,23 @@ pub(super) fn incomplete_data_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             )
         })
         .collect();
+    let open = snapshot.set_aside.as_ref();
+    if let Some(count) = open
+        .map(|open| open.not_compared)
+        .filter(|count| *count > 0)
+    {
+        let are = if count == 1 {
+            "payment is"
+        } else {
+            "payments are"
+        };
+        let what = format!("{count} open {are} older than the charges that were compared");
+        let next = "The next run continues. If this stays, look them up with: unstuck resume --all";
+        alarms.push(Alarm {
+            count,
+            ..Alarm::new("not_compared", Level::NotKnown, what, next)
+        });
+    }
     let unanswered = snapshot.failed_queries();
     if let Some((what, why)) = unanswered.first() {
         let more = match unanswered.len().saturating_sub(1) {

@@ -196,6 +196,7 @@ fn build_spike_alarm(
         .last()
         .map(|(at, _)| at);
     Alarm {
+        count,
         since,
         consequence: format!("{}{rest}.", first.to_uppercase()),
         ..Alarm::new(

@@ -38,6 +38,7 @@ pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     };
     Some(Alarm {
         consequence,
+        count: u64::try_from(open.len()).unwrap_or(u64::MAX),
         money,
         since: Some(since),
         ..Alarm::new(SETTLEMENT_ALARM_KEY, level, what, next)

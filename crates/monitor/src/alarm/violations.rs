@@ -57,6 +57,7 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                 let (money, since) = (report.total_violation_amount(), Some(*since));
                 alarms.push(Alarm {
                     consequence,
+                    count: u64::try_from(report.violations().len()).unwrap_or(u64::MAX),
                     money,
                     since,
                     rule,

@@ -11,12 +11,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::accounts::account_name;
 use super::capabilities::ChargeListProperties;
 use super::list_check::charge_id_and_aliases;
 use super::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};
 use super::purchases::{ChargeAttribution, MatchedPurchase};
 use super::rows::RowMatchStrength;
-use super::tracked::{ChargeFetchMethod, TrackedCharge};
+use super::tracked::{ChargeFetchMethod, Custody, TrackedCharge};
 use crate::balance::PaymentRowState;
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{ProviderAccount, ProviderRef};
@@ -30,6 +31,9 @@ pub use proving::{
 
 /// The maximum number of charges without a paid payment row that are remembered. Beyond it, the oldest are forgotten.
 const MAX_UNRECORDED_CHARGES: usize = 10_000;
+
+/// The maximum number of declines that are remembered. They only save a look-up some requests.
+const MAX_DECLINES: usize = 2_000;
 
 /// An attempt that has taken no money is forgotten after this time. The slowest methods, such as
 /// bank transfers, expire after about two weeks.
@@ -58,10 +62,8 @@ pub struct ProviderChargeCache {
     calibrated: BTreeMap<ChargeQueryMethod, LastSuccessfulCalibration>,
     /// The time up to which cached charges that no paid row records were evicted, because there were too many.
     forgotten_until: Option<Instant>,
-}
-
-fn account_name(account: Option<&ProviderAccount>) -> &str {
-    account.map_or("", ProviderAccount::as_str)
+    /// The same for charges that hold money and name no row, any of which may have paid an open payment.
+    unattributed_forgotten_until: Option<Instant>,
 }
 
 impl ProviderChargeCache {
@@ -89,6 +91,7 @@ impl ProviderChargeCache {
                 purchase,
                 finding: None,
                 may_pay: Vec::new(),
+                custody: Custody::Progress,
                 ..charge.clone()
             });
         } else {
@@ -109,9 +112,8 @@ impl ProviderChargeCache {
                 std::mem::swap(&mut earlier, &mut charge);
             }
             let purchase = charge.purchase.take().or(earlier.purchase.take());
-            let finding = charge.finding.take().or(earlier.finding.take());
             charge.merge_earlier_fetch(earlier);
-            (charge.purchase, charge.finding) = (purchase, finding);
+            (charge.purchase, charge.finding) = (purchase, None);
         }
         self.open.insert(charge.id().clone(), charge);
     }
@@ -218,21 +220,56 @@ impl ProviderChargeCache {
         let expired = UNPAID_ATTEMPT_RETENTION.before(now);
         self.open
             .retain(|_, one| !one.is_unpaid() || one.made_at() > expired);
-        let mut times: Vec<Instant> = self.open.values().map(TrackedCharge::made_at).collect();
-        times.sort_unstable();
-        let Some(newest_forgotten) = times.iter().rev().nth(MAX_UNRECORDED_CHARGES).copied() else {
+        let is_decline = |one: &TrackedCharge| one.charge.class == ChargeStatusClass::Failed;
+        self.evict_oldest(MAX_DECLINES, is_decline);
+        let evicted = self.evict_oldest(MAX_UNRECORDED_CHARGES, |one| !is_decline(one));
+        let end = |one: &TrackedCharge| ASSUMED_CLOCK_SKEW.after(one.made_at());
+        let Some(until) = evicted.iter().map(end).max() else {
             return;
         };
-        self.open.retain(|_, one| one.made_at() > newest_forgotten);
-        let until = ASSUMED_CLOCK_SKEW.after(newest_forgotten);
+        let unattributed =
+            (evicted.iter()).filter(|one| one.purchase.is_none() && !one.is_unpaid());
+        self.unattributed_forgotten_until =
+            (self.unattributed_forgotten_until).max(unattributed.map(end).max());
         for periods in self.listed.values_mut() {
             periods.forget_periods_up_to(until);
         }
         self.forgotten_until = self.forgotten_until.max(Some(until));
     }
 
+    /// Removes and returns the oldest charges of a kind, so that at most `most` of them are left.
+    fn evict_oldest(
+        &mut self,
+        most: usize,
+        is_of_kind: impl Fn(&TrackedCharge) -> bool,
+    ) -> Vec<TrackedCharge> {
+        let of_kind = self.open.values().filter(|one| is_of_kind(one));
+        let mut times: Vec<Instant> = of_kind.map(TrackedCharge::made_at).collect();
+        times.sort_unstable();
+        let newest = times.iter().rev().nth(most).copied();
+        let evicted = (self.open).extract_if(.., |_, one| {
+            is_of_kind(one) && Some(one.made_at()) <= newest
+        });
+        evicted.map(|(_, one)| one).collect()
+    }
+
     pub(super) fn charges_evicted_until(&self) -> Option<Instant> {
         self.forgotten_until
+    }
+
+    pub(super) fn unattributed_charges_evicted_until(&self) -> Option<Instant> {
+        self.unattributed_forgotten_until
+    }
+
+    /// Forgets that a period was listed, because the rows that recorded its charges have changed.
+    pub fn forget_period(&mut self, window: TimeWindow) {
+        for periods in self.listed.values_mut() {
+            periods.remove(window);
+        }
+    }
+
+    pub(super) fn has_charge(&self, id: &ProviderRef) -> bool {
+        self.open.contains_key(id)
     }
 
     pub(super) fn charges_without_paid_row(&self) -> impl Iterator<Item = &TrackedCharge> {

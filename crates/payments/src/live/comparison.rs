@@ -18,7 +18,7 @@ use crate::balance::{
 };
 use crate::evidence::ChargeStatusClass;
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
-use crate::time::Instant;
+use crate::time::{Instant, Seconds};
 
 /// The result of comparing a tracked charge with our rows.
 #[expect(
@@ -35,7 +35,7 @@ pub(super) enum ChargeComparisonOutcome {
         purchase: Option<ChargeableOrderOrPayment>,
         finding: Option<ReconciliationFinding>,
         may_pay: Vec<PaymentId>,
-        is_placed_hold: bool,
+        is_awaited: bool,
     },
 }
 
@@ -55,8 +55,10 @@ pub(super) struct ChargeComparer<'j> {
     /// A function that returns true if a payment row's method belongs to the provider that is being reconciled.
     pub is_ours: &'j dyn Fn(&str) -> bool,
     pub now: Instant,
-    /// The start of the reconciliation window. An older charge without a row raises no new finding, because its row may
-    /// have been archived.
+    /// The time that the shop has to record a new charge.
+    pub grace: Seconds,
+    /// The start of the period that is being compared. An older charge without a row raises no new finding, because its
+    /// row may have been archived.
     pub since: Instant,
     /// The time since which this reconciliation round has listed every charge.
     pub listed_since: Option<Instant>,
@@ -122,6 +124,10 @@ impl ChargeComparer<'_> {
         judgement
     }
 
+    fn is_within_grace(&self, charge: &TrackedCharge) -> bool {
+        self.grace.after(charge.made_at()) > self.now
+    }
+
     /// Evaluates a charge that matches no order. Such a charge is never reported as a double
     /// charge.
     fn evaluate_unattributed_charge(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
@@ -131,8 +137,8 @@ impl ChargeComparer<'_> {
         if !is_relevant {
             return ChargeComparisonOutcome::Agrees;
         }
-        let waits = charge.is_within_grace_period(self.now)
-            || (self.unread_ids > 0 && charge.finding.is_none());
+        let waits =
+            self.is_within_grace(charge) || (self.unread_ids > 0 && charge.finding.is_none());
         let finding = (charge.has_unrefunded_amount() && !waits).then(|| {
             let detail = "no payment in our database has this charge's id, reference or order";
             let what = Discrepancy {
@@ -148,7 +154,7 @@ impl ChargeComparer<'_> {
             purchase: None,
             finding,
             may_pay: Vec::new(),
-            is_placed_hold: false,
+            is_awaited: false,
         }
     }
 
@@ -211,8 +217,10 @@ impl ChargeComparer<'_> {
                 purchase: Some(purchase.clone()),
                 finding,
                 may_pay,
-                is_placed_hold: at
-                    .is_some_and(|at| balance.open_ends.contains(&OpenEnd::PlacedHold(at))),
+                is_awaited: at.is_some_and(|at| {
+                    balance.open_ends.contains(&OpenEnd::PlacedHold(at))
+                        || (one.charge.has_unrefunded_amount() && self.is_within_grace(one.charge))
+                }),
             };
             kept.push((one.index, outcome));
         }
@@ -286,7 +294,7 @@ impl ChargeComparer<'_> {
             });
         };
         let charge = one.charge;
-        if entry.booked_by.is_none() && charge.is_within_grace_period(self.now) {
+        if entry.booked_by.is_none() && self.is_within_grace(charge) {
             return None;
         }
         // A row without an id may have been paid by a charge from another period, which matched and is no longer
@@ -318,9 +326,7 @@ impl ChargeComparer<'_> {
                 charge.charge.class,
                 ChargeStatusClass::Refunding | ChargeStatusClass::Disputed
             )
-            || (!charge.charge.is_unpaid()
-                && charge.is_within_grace_period(self.now)
-                && !is_recorded)
+            || (!charge.charge.is_unpaid() && self.is_within_grace(charge) && !is_recorded)
             || (is_assumed && self.listed_since.is_none())
     }
 

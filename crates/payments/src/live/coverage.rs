@@ -1,6 +1,5 @@
 //! The time intervals whose charges have been compared.
 
-use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
 use crate::query::TimeWindow;
@@ -39,16 +38,17 @@ impl CoveredTimeIntervals {
         });
     }
 
-    pub fn newest_interval(&self) -> Option<TimeWindow> {
-        self.0.last().copied()
+    pub fn remove(&mut self, removed: TimeWindow) {
+        let outside = |known: &TimeWindow| {
+            let (to, from) = (known.to.min(removed.from), known.from.max(removed.to));
+            [TimeWindow { to, ..*known }, TimeWindow { from, ..*known }]
+        };
+        let parts = self.0.iter().flat_map(outside);
+        self.0 = parts.filter(|part| part.from < part.to).collect();
     }
 
-    /// Returns how much of the time window `wanted` is not covered.
-    pub fn uncovered_duration(&self, wanted: TimeWindow) -> TimeDelta {
-        let length = |from: Instant, to: Instant| (to - from).max(TimeDelta::zero());
-        let overlap =
-            |known: &TimeWindow| length(known.from.max(wanted.from), known.to.min(wanted.to));
-        length(wanted.from, wanted.to) - self.0.iter().map(overlap).sum::<TimeDelta>()
+    pub fn newest_interval(&self) -> Option<TimeWindow> {
+        self.0.last().copied()
     }
 
     /// Returns the parts of `wanted` that are not covered, newest first.
@@ -115,12 +115,6 @@ mod tests {
         let mut coverage = CoveredTimeIntervals::default();
         coverage.add(window_from_epoch_seconds(20, 40));
         coverage.add(window_from_epoch_seconds(60, 80));
-        assert_eq!(
-            coverage
-                .uncovered_duration(window_from_epoch_seconds(30, 100))
-                .num_seconds(),
-            40
-        );
         let mut gaps = Vec::new();
         while let Some(gap) = coverage.newest_gap(window_from_epoch_seconds(10, 100)) {
             gaps.push(gap);

@@ -1,17 +1,6 @@
-//! The formats of the key under which the state of live reconciliation is stored.
+//! The text from which the key of stored data is hashed.
 
 use std::fmt::Display;
-
-/// A format of the key under which the state of live reconciliation is stored. A released format never changes, because
-/// the open findings that were stored under it would no longer be found.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReconciliationStateKeyFormat {
-    /// The storage key format of release 0.2.0. State is still read under such keys but no longer written, and the key
-    /// includes the table mapping's line numbers.
-    V1,
-    /// The storage key consists of the settings' values, joined by [`join_length_prefixed`].
-    V2,
-}
 
 /// Joins values as `LENGTH:VALUE`, with the length in bytes, so that different lists never give the same text. The
 /// result can itself be joined into another list.

@@ -35,7 +35,7 @@ impl ListedChargeIds {
         charge_id_and_aliases(charge).any(|id| self.contains(id))
     }
 
-    fn contains(&self, id: &ProviderRef) -> bool {
+    pub fn contains(&self, id: &ProviderRef) -> bool {
         self.0.contains(&hash_provider_ref(id))
     }
 }
@@ -96,6 +96,12 @@ impl ListCompletenessCheck {
             one.is_missing |= listed.newest_gap(one.period).is_none();
             one.period.from >= window.from && !one.ids.iter().any(|id| seen.contains(id))
         });
+    }
+
+    /// Whether a missing charge should be in the list of this period.
+    pub fn misses_charge_in(&self, period: TimeWindow) -> bool {
+        let mut missing = self.0.iter().filter(|one| one.is_missing);
+        missing.any(|one| one.period.from < period.to && period.from < one.period.to)
     }
 
     /// Returns the id of a charge that did not appear in the list although its period was listed.

@@ -26,6 +26,18 @@ pub(super) struct ListedChargePeriod {
     pub origin: ChargeListingOrigin,
 }
 
+impl ListedChargePeriod {
+    /// Returns the parts before and after `removed`, which may be empty.
+    fn parts_outside(&self, removed: TimeWindow) -> [Self; 2] {
+        let TimeWindow { from, to } = self.window;
+        let parts = [(from, to.min(removed.from)), (from.max(removed.to), to)];
+        parts.map(|(from, to)| Self {
+            window: TimeWindow { from, to },
+            ..*self
+        })
+    }
+}
+
 /// The periods whose charges were listed completely. They do not overlap, and the oldest comes first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ListedChargePeriods(Vec<ListedChargePeriod>);
@@ -40,20 +52,8 @@ impl ListedChargePeriods {
         if added.window.from >= added.window.to {
             return;
         }
-        let outside = |known: &ListedChargePeriod| {
-            let TimeWindow { from, to } = known.window;
-            let before = TimeWindow {
-                from,
-                to: to.min(added.window.from),
-            };
-            let after = TimeWindow {
-                from: from.max(added.window.to),
-                to,
-            };
-            [before, after].map(|window| ListedChargePeriod { window, ..*known })
-        };
-        self.0 = self.0.iter().flat_map(outside).chain([added]).collect();
-        self.0.retain(|one| one.window.from < one.window.to);
+        self.remove(added.window);
+        self.0.push(added);
         self.0.sort_by_key(|one| one.window.from);
         while self.0.len() > MAX_LISTED_PERIODS {
             self.merge_two_periods_or_drop_oldest();
@@ -77,6 +77,15 @@ impl ListedChargePeriods {
             next.listed_at = next.listed_at.min(removed.listed_at);
             next.origin = next.origin.min(removed.origin);
         }
+    }
+
+    pub fn remove(&mut self, window: TimeWindow) {
+        self.0 = self
+            .0
+            .iter()
+            .flat_map(|known| known.parts_outside(window))
+            .collect();
+        self.0.retain(|one| one.window.from < one.window.to);
     }
 
     /// Forgets all listed periods, or their parts, up to `time`.

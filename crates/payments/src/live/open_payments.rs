@@ -1,6 +1,6 @@
 //! Identifies the open payments that put no money at risk, according to the provider.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -32,17 +32,23 @@ impl UnmatchedChargeAmountAndTime {
     }
 }
 
+/// An open payment from this period counts as abandoned, because all charges since it was made have been compared.
+/// The times are seconds since 1970, which SQL reads faster than a date.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct AbandonedPeriod {
+    pub from: i64,
+    pub to: i64,
+    /// The same as `from`, where an older payment is NOT KNOWN and does not count as money at risk.
+    pub not_compared_before: Option<i64>,
+}
+
 /// The criteria for open payments that put no money at risk and so raise no alarm.
 /// `queries/questions/parts/set_aside.sql` applies them in every poll, so no list of abandoned payments has to be kept,
 /// however many there are.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct HarmlessOpenPaymentCriteria {
-    /// An open payment counts as abandoned if it has one of these payment methods and one of `accounts`, and was made
-    /// between `from` and `to`. All charges since that period have been reconciled.
-    pub methods: BTreeSet<String>,
-    pub accounts: BTreeSet<String>,
-    pub from: Option<Instant>,
-    pub to: Option<Instant>,
+    /// What is known about the open payments of each payment method and provider account.
+    pub methods: BTreeMap<String, BTreeMap<String, AbandonedPeriod>>,
     /// The provider ids whose charges were fetched and took no money. A payment that stores one of these ids also
     /// counts as abandoned.
     pub unpaid_ids: BTreeSet<String>,
@@ -55,7 +61,7 @@ pub struct HarmlessOpenPaymentCriteria {
     /// with the same amount and day does not count as abandoned.
     pub unattributed: BTreeSet<String>,
     /// The payments whose charge the provider is still processing, such as a direct debit, or for which it keeps an
-    /// authorisation hold for a placed order.
+    /// authorisation hold for a placed order. A charge that the shop still has time to record counts too.
     pub processing: BTreeSet<PaymentId>,
     /// The payments whose finding a person has acknowledged.
     pub acknowledged: BTreeSet<PaymentId>,
@@ -64,13 +70,9 @@ pub struct HarmlessOpenPaymentCriteria {
 }
 
 impl HarmlessOpenPaymentCriteria {
-    /// Adds another provider's criteria for open payments that put no money at risk. The merged criteria apply only to
-    /// the period that was reconciled at both providers.
+    /// Adds another provider's criteria.
     pub fn merge(&mut self, other: Self) {
-        self.from = self.from.max(other.from);
-        self.to = self.to.into_iter().chain(other.to).min();
         self.methods.extend(other.methods);
-        self.accounts.extend(other.accounts);
         self.unpaid_ids.extend(other.unpaid_ids);
         self.unpaid_payments.extend(other.unpaid_payments);
         self.except.extend(other.except);
@@ -93,6 +95,9 @@ pub struct OpenPaymentCountsWithoutRisk {
     /// The number of open payments whose finding a person has acknowledged.
     #[serde(default)]
     pub acknowledged: u64,
+    /// The number of open payments from before the charges that have been compared. They raise a NOT KNOWN alarm.
+    #[serde(default)]
+    pub not_compared: u64,
 }
 
 impl OpenPaymentCountsWithoutRisk {

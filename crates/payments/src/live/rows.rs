@@ -9,6 +9,7 @@ use crate::evidence::{ObservedCharge, OrderTimeSpan};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
 use crate::links::ChargeFieldLinks;
 use crate::money::Money;
+use crate::query::TimeWindow;
 use crate::time::Instant;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,6 +67,16 @@ pub struct BookedRefund {
     pub at: Instant,
 }
 
+/// Selects the next booked refunds, oldest first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BookedRefundSelection {
+    pub database: usize,
+    pub window: TimeWindow,
+    /// The last payment that was read. Its refund was booked at the start of `window`.
+    pub after: Option<PaymentId>,
+    pub most: usize,
+}
+
 /// The payment rows in one database that match a batch of charges.
 #[derive(Debug, Clone, Default)]
 pub struct DatabaseRowMatches {
@@ -114,6 +125,12 @@ pub struct PaymentMethodGroup {
     /// Whether the provider account was used by a payment within the reconciliation window.
     pub is_recent: bool,
     pub oldest_unfinished: Option<Instant>,
+    /// The time of the group's newest payment, if it has a provider account.
+    #[serde(default)]
+    pub newest: Option<Instant>,
+    /// The time of the database's oldest paid payment, in the group that has it.
+    #[serde(default)]
+    pub oldest_paid: Option<Instant>,
 }
 
 /// Whether a payment method is settled without any provider, so that an open row only waits for the customer.

@@ -33,13 +33,15 @@ pub enum MoneyRule {
     PaidTwice,
     /// Rule I17: the order is not paid.
     NoOrder,
-    /// The shop has booked a refund of a payment that is older than the compared period.
-    RefundBooked,
 }
 
 impl MoneyRule {
-    fn of_report(report: &RuleReport) -> Option<Self> {
-        match report.rule.id.as_str() {
+    pub fn of_report(report: &RuleReport) -> Option<Self> {
+        Self::with_id(&report.rule.id)
+    }
+
+    pub fn with_id(id: &str) -> Option<Self> {
+        match id {
             "I1" => Some(Self::PaidTwice),
             "I17" => Some(Self::NoOrder),
             _ => None,
@@ -78,16 +80,6 @@ pub struct CandidateProgress(BTreeMap<MoneyRule, BTreeMap<PaymentId, Progress>>)
 impl CandidateProgress {
     fn get(&self, rule: MoneyRule, payment: &PaymentId) -> Option<Progress> {
         self.0.get(&rule)?.get(payment).copied()
-    }
-
-    pub(super) fn was_asked_since(
-        &self,
-        rule: MoneyRule,
-        payment: &PaymentId,
-        at: Instant,
-    ) -> bool {
-        self.get(rule, payment)
-            .is_some_and(|known| known.at() >= at)
     }
 
     pub(super) fn note_asked(&mut self, rule: MoneyRule, payment: PaymentId, now: Instant) {

@@ -5,11 +5,17 @@
 //!      └──────────► Blocked(problem) ◄┘         findings are kept through all of them
 //! ```
 
+mod abandoned;
+mod items;
+mod saved;
+mod wanted;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
+use super::accounts::AccountProgress;
 use super::asked_rows::RowLookupHistory;
 use super::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use super::charge_evidence::ProviderChargeCache;
@@ -17,28 +23,27 @@ use super::comparison::{ChargeComparer, ChargeComparisonOutcome};
 use super::coverage::CoveredTimeIntervals;
 use super::filter::ChargeFilter;
 use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
+use super::grace::RecordingDelays;
 use super::list_check::ListCompletenessCheck;
-use super::open_payments::{HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime};
+use super::periods::Periods;
 use super::purchases::match_charges_to_orders_or_payments;
-use super::rows::{
-    ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method,
-};
+use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup};
 use super::rule_candidates::{CandidateProgress, RuleCandidate};
 use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
-use super::tracked::{ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, TrackedCharge};
+use super::tracked::{
+    ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, Custody, TrackedCharge,
+};
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
-use crate::ids::{ProviderAccount, ProviderName, ProviderRef};
+use crate::ids::{PaymentId, ProviderAccount, ProviderName, ProviderRef};
 use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds};
 
-/// The format version of the stored reconciliation state. A state of an earlier version contributes only its findings,
-/// and one of a later version is ignored.
-const STATE_FORMAT_VERSION: u32 = 2;
+pub use items::ChargeItems;
 
-/// A shop counts as high-volume if listing all charges of its reconciliation window takes more provider requests than
-/// this. That means more than one page of charges an hour.
-pub(super) const BUSY_SHOP_REQUEST_THRESHOLD: usize = 300;
+/// A shop counts as high-volume if it has more charges than this in the period after it, which is several pages an hour.
+const HIGH_VOLUME_CHARGES: usize = 30_000;
+const HIGH_VOLUME_PERIOD: Seconds = Seconds(72 * 3_600);
 
 /// The maximum number of tracked charges, which are those that disagree with our rows or are not final. Beyond it, no
 /// more charges are listed.
@@ -46,7 +51,7 @@ pub const MAX_TRACKED_CHARGES: usize = 20_000;
 
 /// How early a reconciliation round may start. Cron is never exactly on time, and a run must not be skipped for being a
 /// second early.
-const RECONCILIATION_START_TOLERANCE: Seconds = Seconds(15);
+pub(super) const RECONCILIATION_START_TOLERANCE: Seconds = Seconds(15);
 
 /// The time after which a failed reconciliation round is tried again, unless rounds are more frequent anyway.
 const RECONCILIATION_RETRY_DELAY: Seconds = Seconds(60);
@@ -66,6 +71,10 @@ pub struct LiveReconciliationSettings {
     /// A hash of the provider's settings. When the hash changes, all charges are reconciled again.
     pub settings: String,
     pub capabilities: ListingCapabilities,
+    /// The names of the provider's lists of refunds and disputes.
+    pub change_lists: Vec<String>,
+    /// Whether the key is a live or a test one, if that is known before a request.
+    pub mode: Option<crate::evidence::LiveOrTestMode>,
 }
 
 impl LiveReconciliationSettings {
@@ -106,8 +115,8 @@ pub enum LiveReconciliationPhase {
 /// charges are not listed yet, then by the number of charge ids not fetched yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RemainingReconciliationWork {
-    unlisted: TimeDelta,
-    unread_ids: usize,
+    pub(super) unlisted: TimeDelta,
+    pub(super) unread_ids: usize,
 }
 
 /// The reason why a round of live reconciliation could not be finished.
@@ -157,14 +166,12 @@ pub(super) enum ChargeFilterValidity {
     AcceptsSome,
 }
 
-/// One scan of the whole reconciliation window. The scan is repeated, because payment rows can change after their
-/// charges were compared.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct FullReconciliationScan {
-    pub started_at: Instant,
-    pub covered: CoveredTimeIntervals,
-    /// The number of requests for the provider's charge list that this full scan has made.
-    pub requests: usize,
+/// The position in the refunds that a database has booked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct BookedRefundPosition {
+    pub at: Instant,
+    /// The last payment that was read, if more refunds may have the same time.
+    pub payment: Option<PaymentId>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -182,12 +189,36 @@ pub struct ReconciliationState {
     /// The time intervals whose charges were listed completely while every database responded, and under a calibration
     /// (a test that look-ups find known paid payments).
     pub(super) covered: CoveredTimeIntervals,
-    pub(super) pass: FullReconciliationScan,
-    pub(super) changes_listed_to: Option<Instant>,
+    /// The time up to which the comparison has no gap. After a pause, it continues from there.
+    #[serde(default)]
+    pub(super) compared_to: Option<Instant>,
+    #[serde(default)]
+    pub(super) accounts: BTreeMap<String, AccountProgress>,
+    #[serde(default)]
+    pub(super) periods: Periods,
+    #[serde(default)]
+    pub(super) rows_verified_at: Option<Instant>,
+    /// The position in each database's booked refunds.
+    #[serde(default)]
+    pub(super) booked_refunds: BTreeMap<usize, BookedRefundPosition>,
+    /// When a charge was last matched to a paid row that stores no id. Only a list of the whole window shows that such
+    /// a row has two.
+    #[serde(default)]
+    pub(super) assumed_at: Option<Instant>,
+    #[serde(default)]
+    pub(super) delays: RecordingDelays,
+    /// The open items, which are stored apart from the rest. `open_items` is their number when that was last done.
+    #[serde(skip)]
+    pub(super) items: ChargeItems,
+    #[serde(default)]
+    open_items: usize,
     pub(super) newest_charge: Option<Instant>,
     pub(super) tracked: BTreeMap<ProviderRef, TrackedCharge>,
     /// The ids of the charges that still have to be fetched from the provider before the reconciliation is complete.
     pub(super) unread: BTreeSet<ChargeId>,
+    /// The charges that may have changed since they were compared. They are read too, unless a list shows them first.
+    #[serde(default)]
+    pub(super) changed: BTreeSet<ChargeId>,
     pub(super) resolved: BTreeMap<ProviderRef, CachedChargeIdLookup>,
     /// The payment methods that are known to use this provider, whatever their names, because their rows store ids of
     /// its charges.
@@ -201,49 +232,20 @@ pub struct ReconciliationState {
     added_at: Option<Instant>,
     #[serde(default, skip_serializing_if = "ListCompletenessCheck::is_empty")]
     pub(super) list_check: ListCompletenessCheck,
-    /// The names of the provider's refund or dispute lists that could not be read at the last attempt.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) refused_lists: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "RowLookupHistory::is_empty")]
     pub(super) asked_rows: RowLookupHistory,
     /// The progress with the candidates of the rules about money, by database.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, rename = "rule_candidates")]
     pub(super) candidates: BTreeMap<usize, CandidateProgress>,
 }
 
 impl ReconciliationState {
     pub fn new(scope: &LiveReconciliationSettings) -> Self {
         Self {
-            version: STATE_FORMAT_VERSION,
+            version: Self::FORMAT_VERSION,
             settings: scope.settings.clone(),
             ..Self::default()
         }
-    }
-
-    /// Adopts a stored reconciliation state if it is usable and newer than the current one. After an upgrade or a
-    /// change of settings, only the stored findings are restored.
-    pub fn restore_from_stored(
-        &mut self,
-        stored: Self,
-        scope: &LiveReconciliationSettings,
-        now: Instant,
-    ) {
-        let is_newer = self.revision() < stored.revision()
-            && stored.round_at.max(stored.added_at)
-                <= Some(RECONCILIATION_START_TOLERANCE.after(now));
-        if stored.version > STATE_FORMAT_VERSION || !is_newer {
-            return;
-        }
-        if stored.version == STATE_FORMAT_VERSION && stored.settings == scope.settings {
-            *self = stored;
-        } else if self.round_at.is_none() {
-            self.tracked = stored.tracked;
-        }
-    }
-
-    /// Returns a sort key by which a newer copy of the reconciliation state compares greater than an older one.
-    pub fn revision(&self) -> (Option<Instant>, Option<Instant>) {
-        (self.round_at, self.added_at)
     }
 
     pub fn cached_provider_charges(&self) -> &ProviderChargeCache {
@@ -258,6 +260,16 @@ impl ReconciliationState {
         scope: &LiveReconciliationSettings,
         now: Instant,
     ) {
+        // No round would come across money that a ticket has found before the window.
+        let from = scope.comparison_window(now).from;
+        let found = more.charges_without_paid_row().filter(|one| {
+            one.made_at() < from
+                && one.purchase.is_some()
+                && one.has_unrefunded_amount()
+                && !self.evidence.has_charge(one.id())
+        });
+        self.changed
+            .extend(found.map(TrackedCharge::id_with_account));
         self.evidence
             .merge_except_newest_period_ends(more, scope.capabilities.list, now);
         self.added_at = Some(now);
@@ -273,15 +285,16 @@ impl ReconciliationState {
         let before = self.calibration.as_ref();
         if before.is_some_and(|before| before.links != report.links) {
             self.evidence = ProviderChargeCache::default();
-            self.covered
-                .clip_to_window(super::coverage::window_ending_at(Instant::MIN_UTC));
+            self.covered = CoveredTimeIntervals::default();
+            self.accounts.clear();
+            self.periods = Periods::default();
         }
         self.calibration = Some(report);
     }
 
     /// Whether an hour of the shop's charges fills more than a page of the provider's list.
     pub fn is_high_volume_shop(&self) -> bool {
-        self.pass.requests > BUSY_SHOP_REQUEST_THRESHOLD
+        self.periods.recent_charges(HIGH_VOLUME_PERIOD) > HIGH_VOLUME_CHARGES
     }
 
     /// Returns an empty reconciliation state in which a provider look-up can list the charges of one account with
@@ -300,6 +313,8 @@ impl ReconciliationState {
                 account,
                 is_recent: true,
                 oldest_unfinished: None,
+                newest: None,
+                oldest_paid: None,
             }],
             ..Self::new(scope)
         }
@@ -337,11 +352,7 @@ impl ReconciliationState {
             LiveReconciliationPhase::NotStarted | LiveReconciliationPhase::CatchingUp => {
                 return None;
             }
-            LiveReconciliationPhase::Current
-                if self
-                    .newest_unlisted_period_before_window(scope, last)
-                    .is_some() =>
-            {
+            LiveReconciliationPhase::Current if !self.history_gaps(scope, last).is_empty() => {
                 return None;
             }
             LiveReconciliationPhase::Current
@@ -398,71 +409,6 @@ impl ReconciliationState {
         accounts
     }
 
-    /// Returns the newest period before the reconciliation window whose charges have not been listed yet. They must be
-    /// listed before an open payment of that age can be treated as abandoned.
-    pub(super) fn newest_unlisted_period_before_window(
-        &self,
-        scope: &LiveReconciliationSettings,
-        now: Instant,
-    ) -> Option<TimeWindow> {
-        self.covered
-            .newest_gap(self.open_payment_period_before_window(scope, now)?)
-    }
-
-    /// Returns the work that is left until the reconciliation window and the history before it are compared.
-    pub(super) fn remaining_work(
-        &self,
-        scope: &LiveReconciliationSettings,
-        now: Instant,
-        due_rows: usize,
-    ) -> RemainingReconciliationWork {
-        if scope.capabilities.list.is_none() {
-            return RemainingReconciliationWork {
-                unlisted: TimeDelta::zero(),
-                unread_ids: self.unread.len() + due_rows,
-            };
-        }
-        let window = scope.comparison_window(now);
-        let wanted = self
-            .open_payment_period_before_window(scope, now)
-            .into_iter()
-            .chain([window]);
-        RemainingReconciliationWork {
-            unlisted: wanted
-                .map(|part| self.covered.uncovered_duration(part))
-                .sum(),
-            unread_ids: self.unread.len(),
-        }
-    }
-
-    /// Returns the period from the oldest open payment to the start of the reconciliation window.
-    fn open_payment_period_before_window(
-        &self,
-        scope: &LiveReconciliationSettings,
-        now: Instant,
-    ) -> Option<TimeWindow> {
-        let reach = scope.capabilities.list?.history;
-        let accounts = self.accounts_to_list(scope);
-        let oldest = self
-            .groups
-            .iter()
-            .filter(|group| {
-                self.is_payment_method_of_provider(scope, &group.method)
-                    && accounts.contains(&group.account)
-            })
-            .filter_map(|group| group.oldest_unfinished)
-            .min()
-            .filter(|_| {
-                self.is_calibration_confirmed() && self.evidence.charges_evicted_until().is_none()
-            })?;
-        Some(TimeWindow {
-            from: super::round::CHARGE_LISTING_OVERLAP
-                .before(oldest)
-                .max(reach.map_or(Instant::UNIX_EPOCH, |reach| reach.before(now))),
-            to: scope.comparison_window(now).from,
-        })
-    }
-
     fn is_calibration_confirmed(&self) -> bool {
         self.calibration
             .as_ref()
@@ -485,7 +431,8 @@ impl ReconciliationState {
         databases: &[Option<DatabaseRowMatches>],
         now: Instant,
     ) {
-        self.compare_charges_after_listing(scope, databases, now, None);
+        let since = self.wanted_period(scope, now).from;
+        self.compare_charges_after_listing(scope, databases, now, since, None);
     }
 
     pub(super) fn compare_charges_after_listing(
@@ -493,6 +440,7 @@ impl ReconciliationState {
         scope: &LiveReconciliationSettings,
         databases: &[Option<DatabaseRowMatches>],
         now: Instant,
+        since: Instant,
         listed_since: Option<Instant>,
     ) {
         let judge = ChargeComparer {
@@ -501,7 +449,8 @@ impl ReconciliationState {
                 method.is_empty() || self.is_payment_method_of_provider(scope, method)
             },
             now,
-            since: scope.comparison_window(now).from,
+            grace: self.delays.grace(),
+            since,
             listed_since,
             capabilities: scope.capabilities,
             unread_ids: self.unread.len(),
@@ -512,7 +461,9 @@ impl ReconciliationState {
             charges.len(),
             databases,
         )) {
-            if charge.presence == ChargePresenceAtProvider::Found {
+            if charge.presence == ChargePresenceAtProvider::Found
+                && charge.custody != Custody::Inherited
+            {
                 self.evidence.keep_or_remove_charge(charge, &owner);
             }
         }
@@ -522,26 +473,30 @@ impl ReconciliationState {
             let awaits_reading = scope.capabilities.lists_partial_charge_data()
                 && one.source == ChargeFetchMethod::List
                 && self.unread.contains(&one.id_with_account());
-            if awaits_reading {
+            if awaits_reading || one.custody == Custody::Inherited {
                 return true;
             }
             match outcome {
-                Some(ChargeComparisonOutcome::Agrees) => return false,
+                Some(ChargeComparisonOutcome::Agrees) => {
+                    items::close(&mut self.items, one, now);
+                    return false;
+                }
                 Some(ChargeComparisonOutcome::Unchanged) | None => {}
                 Some(ChargeComparisonOutcome::Kept {
                     purchase,
                     finding,
                     may_pay,
-                    is_placed_hold,
+                    is_awaited,
                 }) => {
                     one.purchase = purchase;
                     one.finding = finding;
                     one.may_pay = may_pay;
-                    one.is_placed_hold = is_placed_hold;
+                    one.is_awaited = is_awaited;
                 }
             }
             true
         });
+        self.record_items(now);
         for (rule, database, payment) in judgement.judged {
             let progress = self.candidates.entry(database).or_default();
             progress.note_judged(rule, payment, now);
@@ -589,27 +544,8 @@ impl ReconciliationState {
 
     /// Returns all mismatches that reconciliation has found, acknowledged or not.
     pub fn findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
-        self.tracked.values().filter_map(|one| one.finding.as_ref())
-    }
-
-    /// Stops tracking the charges whose findings were acknowledged and that are older than the period being reconciled,
-    /// unless an open payment depends on them. They stay in the cache of charges without a paid row, where look-ups for
-    /// support tickets find them.
-    pub fn untrack_acknowledged_charges(
-        &mut self,
-        scope: &LiveReconciliationSettings,
-        acknowledged: &BTreeSet<FindingAcknowledgementKey>,
-        now: Instant,
-    ) {
-        let from = scope.comparison_window(now).from;
-        let retired = self.tracked.extract_if(.., |_, one| {
-            one.made_at() < from
-                && one.may_pay.is_empty()
-                && has_acknowledged_finding(one, acknowledged)
-        });
-        for (_, charge) in retired {
-            self.evidence.upsert_charge_without_paid_row(charge);
-        }
+        let own = (self.tracked.values()).filter(|one| one.custody != Custody::Inherited);
+        own.filter_map(|one| one.finding.as_ref())
     }
 
     /// Builds the reconciliation summary for one database. `problem` is an error that occurred since the last
@@ -697,9 +633,16 @@ impl ReconciliationState {
         } else if !capabilities.lists_changes && !capabilities.lists_by_update_time() {
             gaps.push(ReconciliationBlindSpot::LateChanges);
         }
-        let refused = self.refused_lists.iter().cloned();
+        let refused = self.refused_lists().into_iter().cloned();
         gaps.extend(refused.map(|name| ReconciliationBlindSpot::RefusedList { name }));
         gaps
+    }
+
+    /// Returns the names of the lists of refunds or disputes that could not be read at the last attempt.
+    pub(super) fn refused_lists(&self) -> BTreeSet<&String> {
+        let lists = self.accounts.values().flat_map(|account| &account.changes);
+        let refused = lists.filter(|(_, list)| list.is_refused);
+        refused.map(|(name, _)| name).collect()
     }
 
     fn result_expires_at(&self, scope: &LiveReconciliationSettings) -> Option<Instant> {
@@ -709,110 +652,4 @@ impl ReconciliationState {
             .after(self.covered.newest_interval()?.to);
         Some(MAX_RECONCILIATION_DELAY.after(scope.every.after(asked_at)))
     }
-
-    /// Returns the criteria that select the open payments of one database that put no money at risk and so need no
-    /// alarm. Returns `None` without a recent reconciliation whose test look-up of paid payments (calibration)
-    /// succeeded.
-    pub fn criteria_for_payments_not_at_risk(
-        &self,
-        scope: &LiveReconciliationSettings,
-        database: usize,
-        acknowledged: &BTreeSet<FindingAcknowledgementKey>,
-        now: Instant,
-    ) -> Option<HarmlessOpenPaymentCriteria> {
-        let compared = self.covered.newest_interval()?;
-        if self.result_expires_at(scope)? < now {
-            return None;
-        }
-        let methods = || self.groups.iter().map(|group| group.method.clone());
-        let is_offline = |method: &String| {
-            is_offline_payment_method(method) && !self.is_payment_method_of_provider(scope, method)
-        };
-        let is_unpaid = |one: &CachedChargeIdLookup| {
-            matches!(
-                one.class,
-                ChargeStatusClass::Failed | ChargeStatusClass::Open
-            )
-        };
-        let is_old_and_unattributed = |one: &TrackedCharge| {
-            one.purchase.is_none()
-                && one.finding.is_none()
-                && (one.has_unrefunded_amount() || one.may_still_take_money())
-                && one.made_at() < scope.comparison_window(now).from
-                && !self.tracked.contains_key(one.id())
-        };
-        let mut open = HarmlessOpenPaymentCriteria {
-            accounts: self
-                .accounts_to_list(scope)
-                .iter()
-                .map(|account| {
-                    account
-                        .as_ref()
-                        .map(ToString::to_string)
-                        .unwrap_or_default()
-                })
-                .collect(),
-            from: Some(compared.from).max(self.evidence.charges_evicted_until()),
-            to: Some(compared.to),
-            unpaid_ids: self
-                .resolved
-                .iter()
-                .filter(|(_, one)| is_unpaid(one))
-                .map(|(id, _)| id.to_string())
-                .collect(),
-            unattributed: self
-                .evidence
-                .charges_without_paid_row()
-                .filter(|one| is_old_and_unattributed(one))
-                .flat_map(|one| {
-                    UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()
-                })
-                .collect(),
-            offline_methods: methods().filter(is_offline).collect(),
-            ..HarmlessOpenPaymentCriteria::default()
-        };
-        if scope.capabilities.list.is_none() {
-            // No period was listed, so none may limit that of another provider.
-            (open.from, open.to) = (None, None);
-            open.unpaid_payments = self.asked_rows.unpaid_payments(database);
-        } else if self.is_calibration_confirmed()
-            && self.list_check.first_missing_charge().is_none()
-        {
-            // An empty list is evidence only where the provider has been seen to find our payments.
-            open.methods = methods()
-                .filter(|one| self.is_payment_method_of_provider(scope, one))
-                .collect();
-        }
-        for one in self.tracked.values() {
-            let payments = one.may_pay.iter().cloned();
-            match &one.purchase {
-                Some(purchase) if purchase.database_index() != database => {}
-                Some(_) if one.charge.class == ChargeStatusClass::Pending || one.is_placed_hold => {
-                    open.processing.extend(payments);
-                }
-                Some(_) if has_acknowledged_finding(one, acknowledged) => {
-                    let own = one
-                        .finding
-                        .iter()
-                        .filter_map(|finding| finding.payment.clone());
-                    open.acknowledged.extend(payments.chain(own));
-                }
-                Some(_) => open.except.extend(payments),
-                None if one.presence == ChargePresenceAtProvider::UnknownId
-                    || has_acknowledged_finding(one, acknowledged) => {}
-                None => open
-                    .unattributed
-                    .extend(UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()),
-            }
-        }
-        Some(open)
-    }
-}
-
-fn has_acknowledged_finding(
-    charge: &TrackedCharge,
-    acknowledged: &BTreeSet<FindingAcknowledgementKey>,
-) -> bool {
-    let finding = charge.finding.as_ref();
-    finding.is_some_and(|finding| acknowledged.contains(&finding.acknowledgement_key()))
 }

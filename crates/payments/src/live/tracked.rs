@@ -8,9 +8,6 @@ use crate::evidence::{ChargeDetails, ChargeStatusClass, ObservedCharge};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef};
 use crate::time::{Instant, Seconds, age};
 
-/// The time that the service has to record a new charge. A younger charge may not have been recorded yet.
-pub const NEW_CHARGE_GRACE_PERIOD: Seconds = Seconds(30);
-
 /// The longest time before a tracked charge is fetched again.
 pub(super) const MAX_CHARGE_REFETCH_INTERVAL: Seconds = Seconds(6 * 3_600);
 
@@ -60,29 +57,51 @@ pub(super) enum ChargeFetchMethod {
     Id,
 }
 
+/// Where a tracked charge is kept between runs.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Custody {
+    /// The charge is part of the progress, which may be thrown away.
+    #[default]
+    Progress,
+    /// Its purchase has or had a finding, so it is an open item until it agrees with our rows.
+    Item,
+    /// It was an item of an earlier release or another configuration. It counts once our key has read it.
+    Inherited,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct TrackedCharge {
-    pub charge: ObservedCharge,
-    pub presence: ChargePresenceAtProvider,
-    pub source: ChargeFetchMethod,
+pub struct TrackedCharge {
+    pub(super) charge: ObservedCharge,
+    pub(super) presence: ChargePresenceAtProvider,
+    pub(super) source: ChargeFetchMethod,
     /// Whether the charge filter excludes this charge. An excluded charge is compared only if a payment row stores its
     /// id.
-    pub is_filtered: bool,
-    pub account: Option<ProviderAccount>,
-    pub read_at: Instant,
-    pub purchase: Option<ChargeableOrderOrPayment>,
-    pub finding: Option<ReconciliationFinding>,
+    pub(super) is_filtered: bool,
+    pub(super) account: Option<ProviderAccount>,
+    pub(super) read_at: Instant,
+    pub(super) purchase: Option<ChargeableOrderOrPayment>,
+    pub(super) finding: Option<ReconciliationFinding>,
     /// The unfinished payments that this charge may belong to. They are therefore not counted as abandoned.
-    pub may_pay: Vec<PaymentId>,
-    /// Whether the charge is an uncaptured authorisation hold whose order was placed. Such a hold puts no money at
-    /// risk.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_placed_hold: bool,
+    pub(super) may_pay: Vec<PaymentId>,
+    /// Whether its open rows are expected to wait: it is the hold of a placed order, or the shop still has time to
+    /// record it.
+    #[serde(
+        default,
+        rename = "is_placed_hold",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub(super) is_awaited: bool,
+    #[serde(skip)]
+    pub(super) custody: Custody,
 }
 
 impl TrackedCharge {
     /// Creates a tracked charge. It keeps nothing about the payer, because the reconciliation state is written to disk.
-    pub fn new(mut charge: ObservedCharge, account: Option<ProviderAccount>, now: Instant) -> Self {
+    pub(super) fn new(
+        mut charge: ObservedCharge,
+        account: Option<ProviderAccount>,
+        now: Instant,
+    ) -> Self {
         charge.created_at = charge.made_at();
         let details = std::mem::take(&mut charge.details);
         charge.details = ChargeDetails {
@@ -103,11 +122,12 @@ impl TrackedCharge {
             purchase: None,
             finding: None,
             may_pay: Vec::new(),
-            is_placed_hold: false,
+            is_awaited: false,
+            custody: Custody::Progress,
         }
     }
 
-    pub fn for_unknown_id(asked: ChargeId, now: Instant) -> Self {
+    pub(super) fn for_unknown_id(asked: ChargeId, now: Instant) -> Self {
         let charge = ObservedCharge {
             created_at: Some(now),
             ..ObservedCharge::with_id_only(asked.id, ChargeStatusClass::Unrecognised)
@@ -120,7 +140,7 @@ impl TrackedCharge {
 
     /// Copies ids, references and reconciliation results from an earlier fetch of the charge. A list and a request by
     /// id do not always return the same ids and references.
-    pub fn merge_earlier_fetch(&mut self, earlier: Self) {
+    pub(super) fn merge_earlier_fetch(&mut self, earlier: Self) {
         let old = earlier.charge;
         for id in old.aliases.into_iter().chain([old.provider_ref]) {
             if !self.charge.is_known_by_id(&id) {
@@ -136,48 +156,47 @@ impl TrackedCharge {
         self.purchase = earlier.purchase;
         self.finding = earlier.finding;
         self.may_pay = earlier.may_pay;
-        self.is_placed_hold = earlier.is_placed_hold;
+        self.is_awaited = earlier.is_awaited;
+        if earlier.custody != Custody::Progress {
+            self.custody = Custody::Item;
+        }
     }
 
-    pub fn id(&self) -> &ProviderRef {
+    pub(super) fn id(&self) -> &ProviderRef {
         &self.charge.provider_ref
     }
 
-    pub fn id_with_account(&self) -> ChargeId {
+    pub(super) fn id_with_account(&self) -> ChargeId {
         ChargeId {
             id: self.id().clone(),
             account: self.account.clone(),
         }
     }
 
-    pub fn made_at(&self) -> Instant {
+    pub(super) fn made_at(&self) -> Instant {
         self.charge.created_at.unwrap_or(self.read_at)
-    }
-
-    pub fn is_within_grace_period(&self, now: Instant) -> bool {
-        NEW_CHARGE_GRACE_PERIOD.after(self.made_at()) > now
     }
 
     /// Whether it is time to fetch the charge again. The interval grows with the charge's age, so that an old mismatch
     /// costs few requests.
-    pub fn is_due_for_refetch(&self, now: Instant) -> bool {
+    pub(super) fn is_due_for_refetch(&self, now: Instant) -> bool {
         let pause = Seconds(age(self.made_at(), now).0 / 10).min(MAX_CHARGE_REFETCH_INTERVAL);
         // No list shows that a hold was captured or released, which is what ends its finding.
-        let is_awaited =
+        let is_reported_hold =
             self.finding.is_some() && self.charge.class == ChargeStatusClass::Authorised;
-        self.read_at < now && (is_awaited || pause.after(self.read_at) <= now)
+        self.read_at < now && (is_reported_hold || pause.after(self.read_at) <= now)
     }
 
     /// Whether part of the charged amount is neither refunded nor being refunded.
-    pub fn has_unrefunded_amount(&self) -> bool {
+    pub(super) fn has_unrefunded_amount(&self) -> bool {
         self.charge.holds_money() && !self.charge.is_being_refunded_in_full()
     }
 
-    pub fn may_still_take_money(&self) -> bool {
+    pub(super) fn may_still_take_money(&self) -> bool {
         self.charge.may_still_take_money()
     }
 
-    pub fn is_unpaid(&self) -> bool {
+    pub(super) fn is_unpaid(&self) -> bool {
         self.charge.is_unpaid()
     }
 }

@@ -2,13 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::try_join_all;
+
 use payments::evidence::{ChargeStatusClass, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
+use payments::live::ChangeListPage;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 
-use super::super::adapter::{ListedChargeDetail, LookUpDefinition, ProviderFilterSupport};
+use super::super::adapter::{
+    ChargeListTimeFilter, ListedChargeDetail, LookUpDefinition, ProviderFilterSupport,
+};
 use super::super::checkout;
 use super::super::object::ProviderObjectKind;
 use super::super::read::ParsedProviderCharge;
@@ -57,6 +62,12 @@ impl ChargeListCursor {
     pub fn in_account(self, account: Option<ProviderAccount>) -> Self {
         Self { account, ..self }
     }
+
+    /// Starts at a page that [`ChargePageBatch::restart`] has named, and not at the newest charge.
+    #[must_use]
+    pub fn starting_at(self, cursor: Option<String>) -> Self {
+        Self { cursor, ..self }
+    }
 }
 
 /// The charges from a few pages of a provider's list, read through a [`ChargeListCursor`].
@@ -68,6 +79,8 @@ pub struct ChargePageBatch {
     pub requests: usize,
     /// The cursor for the remaining pages of the charge list, or `None` at the end of the list.
     pub rest: Option<ChargeListCursor>,
+    /// The first of these pages, if the list has no filter by time and has ended. Older periods can be read from there.
+    pub restart: Option<String>,
 }
 
 /// The charges that were refunded or disputed during a period.
@@ -75,10 +88,8 @@ pub struct ChargePageBatch {
 pub struct RefundAndDisputeListResult {
     /// The primary provider ids of the refunded or disputed charges.
     pub charges: BTreeSet<ProviderRef>,
-    /// The names of the optional refund or dispute lists that the provider refused to return, or returned without
-    /// applying the filter.
+    /// The names of the lists that could not be read to their end.
     pub refused: BTreeSet<String>,
-    pub requests: usize,
 }
 
 impl LookUpRunner<'_> {
@@ -90,6 +101,9 @@ impl LookUpRunner<'_> {
     ) -> Result<ChargePageBatch, LookUpCompleteness> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
+        let is_one_list = look_up.location_parameter.is_none() && look_up.longest_period.is_none();
+        let first_page = (cursor.clone())
+            .filter(|_| is_one_list && look_up.sorting == ChargeListTimeFilter::NewestFirst);
         let (period, older) = split_off_newest_request_period(look_up, list.window);
         let mut listed = self
             .list_of_time(look_up, period, cursor, MAX_PAGES_IN_MEMORY)
@@ -133,6 +147,7 @@ impl LookUpRunner<'_> {
             charges: observed,
             fields,
             requests: steps.len(),
+            restart: first_page.filter(|_| !has_more),
             rest: has_more.then_some(list),
         })
     }
@@ -189,33 +204,52 @@ impl LookUpRunner<'_> {
         Ok(())
     }
 
-    /// Lists the refunds and disputes of a period.
+    /// Reads the next pages of one list of refunds or disputes.
+    pub async fn read_changes(
+        &self,
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
+        cursor: Option<String>,
+    ) -> Result<ChangeListPage, LookUpCompleteness> {
+        let listed = self
+            .list_of_time(look_up, window, cursor, self.limits.pages)
+            .await;
+        let has_more = matches!(listed.rest, LookUpCompleteness::TooLong(_));
+        // An unsorted list would have to be read to its end in every round.
+        let is_refused = look_up.support == ProviderFilterSupport::Optional
+            && (matches!(
+                listed.rest,
+                LookUpCompleteness::Unsupported(_) | LookUpCompleteness::FilterIgnored
+            ) || (has_more && look_up.sorting == ChargeListTimeFilter::Unsorted));
+        if !is_refused && !has_more && listed.rest != LookUpCompleteness::Complete {
+            return Err(listed.rest);
+        }
+        let charges = listed.charges.iter();
+        Ok(ChangeListPage {
+            charges: charges
+                .filter_map(ParsedProviderCharge::referenced_object_id)
+                .cloned()
+                .collect(),
+            rest: listed.cursor.filter(|_| has_more && !is_refused),
+            is_refused,
+            requests: listed.steps.len(),
+        })
+    }
+
+    /// Lists the refunds and disputes of a short period.
     pub async fn list_refunds_and_disputes(
         &self,
         window: TimeWindow,
     ) -> Result<RefundAndDisputeListResult, LookUpCompleteness> {
+        let lists = self.adapter.changes.iter();
+        let pages =
+            try_join_all(lists.map(|look_up| self.read_changes(look_up, window, None))).await?;
         let mut changes = RefundAndDisputeListResult::default();
-        for look_up in &self.adapter.changes {
-            let listed = self
-                .list_of_time(look_up, window, None, self.limits.pages)
-                .await;
-            let is_refused = matches!(
-                listed.rest,
-                LookUpCompleteness::Unsupported(_)
-                    | LookUpCompleteness::FilterIgnored
-                    | LookUpCompleteness::TooLong(_)
-            );
-            if is_refused && look_up.support == ProviderFilterSupport::Optional {
+        for (look_up, page) in self.adapter.changes.iter().zip(pages) {
+            if page.is_refused || page.rest.is_some() {
                 changes.refused.insert(look_up.name.clone());
-            } else if listed.rest != LookUpCompleteness::Complete {
-                return Err(listed.rest);
             }
-            changes.requests = changes.requests.saturating_add(listed.steps.len());
-            let charges = listed
-                .charges
-                .iter()
-                .filter_map(ParsedProviderCharge::referenced_object_id);
-            changes.charges.extend(charges.cloned());
+            changes.charges.extend(page.charges);
         }
         Ok(changes)
     }

@@ -14,7 +14,7 @@ use strum::VariantArray as _;
 use payments::calibration::ProviderCalibrationReport;
 use payments::calibration::probe::PaidPaymentSample;
 use payments::links::ChargeLinkColumn;
-use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::live::join_length_prefixed;
 use payments::text::encode_hex;
 
 use super::super::auth::ProviderAuthScheme;
@@ -43,11 +43,7 @@ impl HttpProvider {
 
     fn saved_calibration_path(&self, database: &str) -> Option<PathBuf> {
         let settings = self.canonical_settings_text();
-        let name = sha256_of_joined_parts([
-            self.account_fingerprint(ReconciliationStateKeyFormat::V2),
-            &settings,
-            database,
-        ]);
+        let name = sha256_of_joined_parts([self.account_fingerprint(), &settings, database]);
         let directory = self.lock_calibrations().directory.clone()?;
         Some(directory.join(format!("{name}.json")))
     }

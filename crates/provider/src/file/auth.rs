@@ -32,6 +32,7 @@ const AUTH_SCHEME_KEYWORDS: [(&str, ProviderAuthScheme); 7] = [
 pub fn parse_auth_section(mut section: TomlSection<'_>) -> Auth {
     let header = optional_text(&mut section, "header");
     let auth = Auth {
+        source: None,
         scheme: parse_optional_value(&mut section, "scheme", |word| {
             parse_keyword(word, &AUTH_SCHEME_KEYWORDS)
         }),

@@ -5,6 +5,7 @@
 //! range is checked again and no longer shows it. A failed query or a missing policy value makes
 //! the rule NOT KNOWN.
 
+mod about_money;
 mod entry;
 mod one_record;
 

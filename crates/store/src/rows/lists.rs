@@ -19,6 +19,7 @@ enum HealthSignalRowKind {
     Processing,
     Offline,
     Acknowledged,
+    NotCompared,
 }
 
 /// One result row of the query `get_pulse`: the count and the total amount of one health signal, such as stuck
@@ -36,6 +37,7 @@ impl Field for HealthSignalCountRow {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         let word: String = reader.get("signal")?;
         let subject = match word.as_str() {
+            "not_compared" => HealthSignalRowKind::NotCompared,
             "stuck_only" => HealthSignalRowKind::StuckOnly,
             "abandoned" => HealthSignalRowKind::Abandoned,
             "processing" => HealthSignalRowKind::Processing,
@@ -151,6 +153,7 @@ pub(crate) fn count_payments_not_at_risk(
         processing: count(HealthSignalRowKind::Processing),
         offline: count(HealthSignalRowKind::Offline),
         acknowledged: count(HealthSignalRowKind::Acknowledged),
+        not_compared: count(HealthSignalRowKind::NotCompared),
     }
 }
 

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ASSUMED_CLOCK_SKEW, LastSuccessfulCalibration, ProviderChargeCache, account_name};
+use super::{ASSUMED_CLOCK_SKEW, LastSuccessfulCalibration, ProviderChargeCache};
 use crate::evidence::{AbsenceProof, AbsenceProofSource, OrderTimeSpan};
 use crate::ids::ProviderAccount;
+use crate::live::accounts::account_name;
 use crate::live::capabilities::ChargeListProperties;
 use crate::live::coverage::merge_touching_windows;
 use crate::live::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};

@@ -12,7 +12,7 @@ use crate::live::asked_rows::{
 use crate::live::purchases::{ChargeAttribution, match_charges_to_orders_or_payments};
 use crate::live::rows::{DatabaseRowMatches, PaymentRow, is_offline_payment_method};
 use crate::live::state::ReconciliationFailure;
-use crate::live::tracked::{ChargeId, TrackedCharge};
+use crate::live::tracked::{ChargeId, Custody, TrackedCharge};
 use crate::query::TimeWindow;
 use crate::time::Instant;
 
@@ -34,8 +34,8 @@ impl ReconciliationRound<'_> {
         if self.needs_judging {
             return Some(ReconciliationStep::Judge);
         }
-        if let Some(id) = self.state.unread.first() {
-            return Some(ReconciliationStep::Read(id.clone()));
+        if let Some(step) = self.read_step(self.state.unread.iter().chain(&self.state.changed)) {
+            return Some(step);
         }
         // The paid rows come first, because they are few and calibrate the look-up by reference.
         while let ReconciliationStage::Paid(band) = self.stage
@@ -58,13 +58,13 @@ impl ReconciliationRound<'_> {
         }
         if self.stage != ReconciliationStage::Older {
             self.stage = ReconciliationStage::Older;
-            if !self.is_stalled && self.row_failure.is_none() {
+            if !self.is_stalled && self.failure.is_none() {
                 let window = self.comparison_window();
                 self.state.covered.add(window);
             }
             self.queue_open_payment_fetches(Vec::new());
         }
-        self.optional.last().cloned().map(ReconciliationStep::Read)
+        self.read_step(self.optional.iter().rev())
     }
 
     fn unpaid_rows_to_look_up(&self) -> [PaymentRowSelection; 2] {
@@ -205,7 +205,7 @@ impl ReconciliationRound<'_> {
                 RowLookupResponse::Failed(why) if is_recent => {
                     failures += 1;
                     let why = format!("the look-up of payment {} failed ({why})", row.payment);
-                    self.row_failure = Some(ReconciliationFailure::Provider { why });
+                    self.failure = Some(ReconciliationFailure::Provider { why });
                 }
                 RowLookupResponse::Nothing
                 | RowLookupResponse::UnknownId
@@ -224,7 +224,7 @@ impl ReconciliationRound<'_> {
             }
         }
         let outage = self
-            .row_failure
+            .failure
             .clone()
             .filter(|_| failures > 1 && failures == responses.len());
         outage.map_or(Ok(()), Err)
@@ -241,11 +241,13 @@ impl ReconciliationRound<'_> {
     /// Marks a charge id as fetched when, instead of fetching the charge itself, its payment rows were looked up at the
     /// provider. What was already known about the charge is kept.
     pub fn mark_charge_as_fetched(&mut self, asked: ChargeId) {
-        if !self.state.is_tracked(&asked.id) {
+        let kept = self.state.tracked.get(&asked.id);
+        if !self.state.is_tracked(&asked.id)
+            || kept.is_some_and(|one| one.custody == Custody::Inherited)
+        {
             return self.process_fetched_charge(asked, None);
         }
-        self.state.unread.remove(&asked);
-        self.optional.retain(|one| *one != asked);
+        self.dequeue(&asked);
         if let Some(kept) = self.state.tracked.get_mut(&asked.id) {
             kept.read_at = self.now;
         }

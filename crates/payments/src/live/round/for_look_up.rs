@@ -38,17 +38,19 @@ impl ReconciliationRound<'_> {
             from: Instant::MIN_UTC,
             to: self.now,
         });
-        if let Some(problem) = self.incomplete_charge_list_error() {
+        if let Some(problem) = self
+            .failure
+            .take()
+            .or_else(|| self.incomplete_charge_list_error())
+        {
             return Err(problem);
         }
         let mut evidence = std::mem::take(&mut self.state.evidence);
         if self.listed_ours > 0 {
             evidence.record_passed_query_test(ChargeQueryMethod::List, self.now);
         }
-        for account in self.state.accounts_to_list(self.scope) {
-            for window in &self.periods {
-                evidence.record_listed_period(account.as_ref(), *window, self.now);
-            }
+        for (account, window) in &self.periods {
+            evidence.record_listed_period(account.as_ref(), *window, self.now);
         }
         Ok(evidence)
     }

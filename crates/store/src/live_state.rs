@@ -1,0 +1,97 @@
+//! Reads and writes the open items and the progress of live reconciliation in schema `unstuck`.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::act::call::{GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
+use super::act::open_write_session;
+use super::postgres::PgStore;
+use super::reading::SqlParameter;
+use mapping::named_query::NamedQuery;
+use monitor::store_error::StoreError;
+use payments::live::{OpenItems, ReconciliationState};
+
+impl PgStore {
+    async fn read_documents<T: DeserializeOwned>(
+        &self,
+        query: NamedQuery,
+        given: &[SqlParameter],
+    ) -> Result<Vec<T>, StoreError> {
+        let (found, _) = self.run_interactive_query::<Value>(query, given).await?;
+        // A document that this version cannot read counts as absent.
+        Ok(found
+            .into_iter()
+            .filter_map(|one| serde_json::from_value(one).ok())
+            .collect())
+    }
+
+    pub async fn load_progress(
+        &self,
+        key: &str,
+    ) -> Result<Option<ReconciliationState>, StoreError> {
+        let given = [SqlParameter::Text(key.to_owned())];
+        Ok(self
+            .read_documents(NamedQuery::LiveState, &given)
+            .await?
+            .pop())
+    }
+
+    pub async fn load_states_of_earlier_releases(
+        &self,
+    ) -> Result<Vec<ReconciliationState>, StoreError> {
+        self.read_documents(NamedQuery::EarlierStates, &[]).await
+    }
+
+    /// Returns the shared items of a subject, or `None` if this user cannot read any in this database.
+    pub async fn load_open_items<T: DeserializeOwned>(
+        &self,
+        subject: &str,
+    ) -> Result<Option<OpenItems<T>>, StoreError> {
+        let given = [SqlParameter::Text(subject.to_owned())];
+        match self.read_documents(NamedQuery::OpenItems, &given).await {
+            Ok(mut found) => Ok(found.pop()),
+            Err(StoreError::CannotAnswer { .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Merges items into the shared ones, and then stores the progress that has found them under its key.
+    pub async fn save_open_items<T: Serialize + Clone + PartialEq>(
+        &self,
+        subject: &str,
+        items: &OpenItems<T>,
+        progress: Option<(&str, &ReconciliationState)>,
+    ) -> Result<(), StoreError> {
+        let mut line = open_write_session(self).await?;
+        let mut saved = Ok(());
+        if !items.is_empty() {
+            let order = json!({ "subject": subject, "compared_to": items.compared_to, "entries": items.entries });
+            saved = expect_done(
+                call_guarded_function(self, &mut line, "do_save_open_items", order).await,
+            );
+        }
+        if let Some((key, state)) = progress.filter(|_| saved.is_ok()) {
+            let order = json!({ "key": key, "state": state });
+            saved = expect_done(
+                call_guarded_function(self, &mut line, "do_save_live_state", order).await,
+            );
+        }
+        line.close().await;
+        saved
+    }
+}
+
+fn expect_done(
+    answer: Result<GuardedCallResponse, impl Into<StoreError>>,
+) -> Result<(), StoreError> {
+    match answer.map_err(Into::into)? {
+        GuardedCallResponse {
+            word: GuardedCallOutcome::Done,
+            ..
+        } => Ok(()),
+        GuardedCallResponse { why, .. } => Err(StoreError::CannotAnswer {
+            why: why.unwrap_or_default(),
+        }),
+    }
+}
