@@ -86,6 +86,7 @@ CREATE OR REPLACE FUNCTION unstuck.finish(
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
+  charge jsonb;
   step  text := CASE p_action WHEN 'adopt' THEN 'adopt' ELSE 'fail' END;
   until timestamptz := p_at + (SELECT interval '1 second' * l.resume_life_s FROM unstuck.limits l);
 BEGIN
@@ -111,11 +112,11 @@ BEGIN
       unstuck.decide(o, t, p_action, p_ref, p_words, p_approval, p_at, until, 'service'), unstuck.shown_time(until));
     RETURN;
   END IF;
+  SELECT h.one INTO charge FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
+    WHERE e.id = unstuck.number(o ->> 'evidence_id') AND p_ref = ANY (unstuck.refs(h.one))
+    ORDER BY h.one ->> 'class' = 'failed' LIMIT 1;
   payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'reason', p_words, 'order_write', p_order_write,
-    'charge', (
-      SELECT h.one -> 'extras' FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
-      WHERE e.id = unstuck.number(o ->> 'evidence_id') AND p_ref = ANY (unstuck.refs(h.one))
-      ORDER BY h.one ->> 'class' = 'failed' LIMIT 1),
+    'found_ref', charge -> 'ref', 'charge', charge -> 'extras',
     'outcome', CASE p_action WHEN 'adopt' THEN 'adopted' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' ELSE 'not charged' END));
   PERFORM unstuck.require_served(t, step, payment);
   t.payment_id := payment;

@@ -24,7 +24,7 @@ const RESUME_CONFIG_COMMENT: &str = "\
 /// The help text on the forms that a value can have in `[finish]`, the configuration of what a resume writes.
 pub const RESUME_VALUE_SYNTAX_HELP: &str = "\
 A value is a constant, or a text with {ref}, {payment}, {order}, {key}, {amount}, {currency}, {now}, {uuid}, {null},
-{charge_id}, {card_brand}, {card_last4}, {record.COLUMN} or {payment.COLUMN}. Anything else is SQL, such as { sql = \"{now} + interval '7 days'\" }.";
+{found_ref}, {charge_id}, {card_brand}, {card_last4}, {record.COLUMN} or {payment.COLUMN}. Anything else is SQL, such as { sql = \"{now} + interval '7 days'\" }.";
 
 const LATE_WORKER_SETTING_HELP: &str = "\
 ## Turn on one of the next two lines: the first if a worker's last write checks the status and rolls back, hits a unique

@@ -138,6 +138,7 @@ impl DatabaseInspector<'_> {
                     nth,
                     operation,
                     charge,
+                    changes.id_stored_before_completion(history, operation),
                     changes.estimate_payment_completion_time(history, operation),
                 )
             })

@@ -162,12 +162,14 @@ impl CompletedPaymentExample {
         nth: usize,
         operation: &history::SampledPaymentOperation,
         charge: Option<&ObservedCharge>,
+        stored_before: Option<Value>,
         finished_at: Instant,
     ) -> Self {
         let stored = operation.detail.record.provider_ref.as_ref();
         let facts = match charge {
             Some(charge) => json!({
-                "ref": charge.provider_ref,
+                "ref": stored_before.unwrap_or_else(|| json!(charge.provider_ref)),
+                "found_ref": charge.provider_ref,
                 "reason": charge.raw,
                 "charge_id": charge.details.extras.charge_id,
                 "card_brand": charge.details.extras.card_brand,
@@ -432,7 +434,12 @@ impl<'a> CompletedExampleRows<'a> {
             // A provider's id that is the row's key was there from the start.
             Some("id") => None,
             _ if self.table.primary_key_column() == Some(column) => None,
-            _ if self.holds_charge_ids(column) => Some("{charge_id}".into()),
+            _ if self.holds_value_of_charge(column, "charge_id") => Some("{charge_id}".into()),
+            _ if self.holds_value_of_charge(column, "found_ref")
+                && !self.holds_value_of_charge(column, "ref") =>
+            {
+                Some("{found_ref}".into())
+            }
             Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
             None if self
                 .table
@@ -608,13 +615,13 @@ impl<'a> CompletedExampleRows<'a> {
         }
     }
 
-    /// Whether a column holds the id of the charge itself, where `{ref}` is that of its payment intent.
-    fn holds_charge_ids(&self, column: &CatalogueColumn) -> bool {
+    /// Whether a column holds the value that the charge gives to a placeholder, such as `charge_id`.
+    fn holds_value_of_charge(&self, column: &CatalogueColumn, placeholder: &str) -> bool {
         let is_own = |(operation, row): &(&CompletedPaymentExample, &Row)| {
             let own = operation
                 .charge
                 .as_ref()
-                .and_then(|charge| charge.get("charge_id"));
+                .and_then(|charge| charge.get(placeholder));
             own.is_some_and(|own| !own.is_null() && row.get(&column.name) == Some(own))
         };
         let mut with_charge = self
@@ -624,7 +631,7 @@ impl<'a> CompletedExampleRows<'a> {
                 operation
                     .charge
                     .as_ref()
-                    .is_some_and(|charge| charge.contains_key("charge_id"))
+                    .is_some_and(|charge| charge.contains_key(placeholder))
             })
             .peekable();
         with_charge.peek().is_some() && with_charge.all(is_own)

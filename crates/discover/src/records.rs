@@ -66,8 +66,13 @@ fn use_unique_order_id_as_key(
 ) -> Option<ProposedTableMapping> {
     let table = tables.iter().find(|table| table.written == payments.from)?;
     let order = payments.column("order_id")?;
-    column_properties(table, table.column(order)?)
-        .contains(&ColumnProperty::Unique)
+    // A partial index, such as one over the open payments, allows several payments for an order.
+    let mut unique = table
+        .indexes
+        .iter()
+        .filter(|index| index.unique && !index.primary && index.only.is_none());
+    unique
+        .any(|index| index.columns.len() == 1 && index.has_column(order))
         .then(|| {
             let mut relation = ProposedTableMapping::new(table, Unsure);
             relation.set_field_mapping("key", ColumnRoleSource::One(order.to_owned()), Unsure);

@@ -53,7 +53,7 @@ const STATUS_WORD_MEANINGS: &[(StatusMeaning, &str)] = &[
         Is(MappedPaymentState::Open),
         "pending process processing progress wait* await* requir* need* submit* sending flight transit queue* run* start* \
          input incomplete due overdue challenge uncaptured attempted enqueued inflight inprogress compensating \
-         broadcast* unpaid unsettled open initiat* ready schedul* paus* hold review retry* retri* locked busy working \
+         broadcast* unpaid unsettled open initiat* prepared ready schedul* paus* hold review retry* retri* locked busy working \
          validat* verifying verification executing dispatched partial* unprocessed lock* pendient* procesando proceso \
          offen bearbeitung laeuft lauft lauf ausstehend wartend attente cours traitement attesa corso elaborazione \
          pendente processando andamento aguardando menunggu diproses proses tertunda behandeling openstaand beklemede \

@@ -112,6 +112,25 @@ impl InferredColumnChanges {
         Some(operation.rows.get(&part)?.iter().map(before).collect())
     }
 
+    /// Returns the provider's id that the rows held before the service completed the payment. A resume keeps it as `{ref}`.
+    pub fn id_stored_before_completion(
+        &self,
+        history: &PaymentHistorySample,
+        operation: &SampledPaymentOperation,
+    ) -> Option<Value> {
+        let stored = |part| {
+            let mut columns = history.tables.get(&part)?.columns.iter();
+            let column = columns.find(|one| one.role.as_deref() == Some("provider_ref"))?;
+            let id = self
+                .row_before_payment_completed(part, operation)?
+                .remove(&column.name)?;
+            (id.is_string() && !is_empty(&id)).then_some(id)
+        };
+        let payment = stored(PaymentOperationRowKind::Payment)
+            .filter(|_| !history.inserts_payment_row_on_completion());
+        payment.or_else(|| stored(PaymentOperationRowKind::Record))
+    }
+
     /// Estimates when the service completed a sampled payment, independently of the `[finish]` configuration. The
     /// estimate is the earliest timestamp that the service wrote on completion, or else the time at which the payment
     /// operation began.
@@ -426,6 +445,23 @@ fn infer_change_from_rows(
             Some(_) | None => ColumnChangeOnCompletion::Kept,
         };
     }
+    let is_replaced = match role {
+        Some("provider_ref") => has_another_kind_of_id(before, after),
+        Some(_) => false,
+        None => {
+            enough_values_pass_test(before, 8, is_zero)
+                && enough_values_pass_test(after, 9, |value| value.is_number() && !is_zero(value))
+        }
+    };
+    let earlier = before.iter().map(|(value, _)| value);
+    if let Some(before) = earlier
+        .filter(|_| is_replaced)
+        .find(|value| is_filled(value) && (role.is_some() || is_zero(value)))
+    {
+        return ColumnChangeOnCompletion::Set {
+            before: before.clone(),
+        };
+    }
     let may_change = role.is_none_or(|role| {
         OUTCOME_COLUMN_ROLES.contains(&role) || LEASE_AND_EXPIRY_COLUMN_ROLES.contains(&role)
     });
@@ -468,6 +504,29 @@ fn infer_change_from_rows(
             before: before.clone(),
         }
     })
+}
+
+fn is_zero(value: &Value) -> bool {
+    value
+        .as_f64()
+        .is_some_and(|number| number.abs() < f64::EPSILON)
+}
+
+/// Whether the finished rows hold another kind of id than the unfinished ones, as when the id of a payment intent
+/// replaces that of its Checkout Session.
+fn has_another_kind_of_id(
+    before: &[ValueWithCreationTime],
+    after: &[ValueWithCreationTime],
+) -> bool {
+    let prefix = |value: &Value| Some(value.as_str()?.split_once('_')?.0.to_owned());
+    let kinds = |cells: &[ValueWithCreationTime]| -> BTreeSet<String> {
+        cells
+            .iter()
+            .filter_map(|(value, _)| prefix(value))
+            .collect()
+    };
+    let (earlier, later) = (kinds(before), kinds(after));
+    earlier.len() == 1 && later.len() == 1 && earlier != later
 }
 
 /// Returns the median number of seconds from an operation's creation to the timestamp in its cell, if the cells hold
@@ -633,6 +692,18 @@ mod tests {
             ),
             ("version", json!([1, 1]), json!([2, 2]), set(json!(1))),
             (
+                "amount_paid",
+                json!([0.0, 0.0]),
+                json!([49.73, 12.5]),
+                set(json!(0.0)),
+            ),
+            (
+                "discount",
+                json!([0, 0]),
+                json!([0, 250]),
+                ColumnChangeOnCompletion::Kept,
+            ),
+            (
                 "state",
                 json!(["new"]),
                 json!(["paid", "shipped"]),
@@ -657,6 +728,25 @@ mod tests {
                 "{name}"
             );
         }
+    }
+
+    #[test]
+    fn a_provider_id_changes_only_if_another_kind_of_id_replaces_it() {
+        let change = |before: Value| {
+            let [before, after] =
+                [before, json!(["pi_3", "pi_4"])].map(|ids| timed_cell_values_from_json(&ids));
+            infer_change_from_rows("external_id", Some("provider_ref"), &before, &after, 0)
+        };
+        assert_eq!(
+            change(json!(["pi_1", "pi_2"])),
+            ColumnChangeOnCompletion::Kept
+        );
+        assert_eq!(
+            change(json!(["cs_1", "cs_2"])),
+            ColumnChangeOnCompletion::Set {
+                before: json!("cs_1")
+            }
+        );
     }
 
     #[test]

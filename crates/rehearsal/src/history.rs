@@ -116,6 +116,8 @@ pub struct PaymentHistorySample {
     pub gaps: Vec<String>,
     /// The tables of the mapping whose rows could not be read, so that no write can be compared.
     pub unread: Vec<String>,
+    /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
+    pub unmapped_key_stores: Vec<String>,
 }
 
 impl PaymentOperationRowKind {

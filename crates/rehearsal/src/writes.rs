@@ -97,7 +97,10 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 .money
                 .clone()
                 .or(case.charge.map(ObservedCharge::money));
-            let charge_id = case.charge.map(|charge| &charge.provider_ref);
+            let found_id = case.charge.map(|charge| &charge.provider_ref);
+            let stored_id = self
+                .changes
+                .id_stored_before_completion(self.history, case.operation);
             let payment_row = if self.history.inserts_payment_row_on_completion() {
                 case.operation
                     .rows
@@ -119,7 +122,8 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 "attempt": record.attempt,
                 "p_values": {
                     "now": StoredTime::from_zoned_timestamp(case.finished_at).to_json_value(),
-                    "ref": charge_id.or(record.provider_ref.as_ref()),
+                    "ref": stored_id.unwrap_or_else(|| json!(found_id.or(record.provider_ref.as_ref()))),
+                    "found_ref": found_id,
                     "charge": case.charge.map(|charge| &charge.details.extras),
                     "reason": case.charge.filter(|_| self.step == RehearsedRecoveryStep::Fail).map(|charge| &charge.raw),
                     "record": self.changes.row_before_payment_completed(PaymentOperationRowKind::Record, case.operation),

@@ -105,6 +105,7 @@ impl PgStore {
             operations: operations
                 .filter_map(|(sampled, facts)| operation_from_sample(&sampled, facts?))
                 .collect(),
+            unmapped_key_stores: bound.facts.unmapped_key_stores.clone(),
             ..PaymentHistorySample::default()
         };
         if let Err(why) = decided {

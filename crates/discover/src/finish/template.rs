@@ -584,8 +584,9 @@ fn common_json_encoding(samples: &[ExampleValue<'_>]) -> Option<DocumentEncoding
 
 /// Returns the placeholders whose values come from the provider's charge, for a service whose rows lack those values.
 fn placeholders_from_provider_charge() -> impl Iterator<Item = PlaceholderSource> {
-    let names: [(&str, &[S]); 8] = [
+    let names: [(&str, &[S]); 9] = [
         ("ref", CHARGE_ID_COLUMN_NAME_HINTS),
+        ("found_ref", CHARGE_ID_COLUMN_NAME_HINTS),
         ("charge_id", CHARGE_ID_COLUMN_NAME_HINTS),
         ("card_brand", &[S::Card]),
         ("card_last4", &[S::Card]),

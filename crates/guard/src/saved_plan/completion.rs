@@ -58,6 +58,13 @@ impl VerifiedPlanStepOutcome {
                 PlanEffectVerification::NotKnown(text) => not_known.push(text),
             }
         }
+        // The stored charge is read back for the charge and again for the payment.
+        let whole = confirmed.clone();
+        confirmed.retain(|text| {
+            !whole
+                .iter()
+                .any(|other| other.ends_with(&format!(", {text}")))
+        });
         let in_progress = after.detail.record.status == RecordStatus::Processing;
         let promises_line = |wanted: fn(&PlanLine) -> bool| promises.iter().any(wanted);
         if !contradicted.is_empty() {

@@ -53,7 +53,8 @@ pub(crate) fn describe_direct_write_effects(
         let mut placeholders = statement
             .values_for_mapped_column(role(relation, "provider_ref"))
             .flat_map(ConfiguredValue::placeholders);
-        placeholders.any(|placeholder| *placeholder == Placeholder::Named("ref"))
+        placeholders
+            .any(|placeholder| matches!(placeholder, Placeholder::Named("ref" | "found_ref")))
     };
     let expires_at = role(Relation::IdempotencyKeys, "expires_at");
     let payments = [

@@ -21,7 +21,8 @@ pub const PLACEHOLDER_VALUES_VARIABLE: &str = "unstuck_values";
 const TIMESTAMP_PLACEHOLDERS: &[&str] = &["now", "until", "locked_at"];
 
 /// The placeholders whose values only a look-up of the charge itself has.
-pub(super) const CHARGE_PLACEHOLDERS: &[&str] = &["charge_id", "card_brand", "card_last4"];
+pub(super) const CHARGE_PLACEHOLDERS: &[&str] =
+    &["found_ref", "charge_id", "card_brand", "card_last4"];
 
 /// The value that a step of `[finish]` writes to one column, as SQL.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -150,6 +151,9 @@ fn placeholder_json_sql(placeholder: &Placeholder) -> String {
     match placeholder {
         Placeholder::Named("uuid") => "to_jsonb(gen_random_uuid())".to_owned(),
         Placeholder::Named("null") => "'null'::jsonb".to_owned(),
+        Placeholder::Named("found_ref") => format!(
+            "coalesce(nullif({PLACEHOLDER_VALUES_VARIABLE} -> 'found_ref', 'null'), {PLACEHOLDER_VALUES_VARIABLE} -> 'ref')"
+        ),
         Placeholder::Named("charge_id") => format!(
             "coalesce(nullif({PLACEHOLDER_VALUES_VARIABLE} -> 'charge' -> 'charge_id', 'null'), {PLACEHOLDER_VALUES_VARIABLE} -> 'ref')"
         ),

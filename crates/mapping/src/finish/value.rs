@@ -49,6 +49,7 @@ const PLACEHOLDER_NAMES: &[&str] = &[
     "provider",
     "now",
     "until",
+    "found_ref",
     "charge_id",
     "card_brand",
     "card_last4",

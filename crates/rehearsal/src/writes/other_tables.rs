@@ -85,6 +85,19 @@ impl<'h> RecoveryStepRehearsal<'h> {
             ),
             Change::Updated => ("wrote", "a trigger of your own".to_owned()),
         };
+        let let_finish =
+            "let your application finish payments, with `step` or `command` in place of `adopt`";
+        // Ignoring such a table would leave its record unfinished, and the client's retry might charge again.
+        let ways_on = if self.history.unmapped_key_stores.contains(table) {
+            format!(
+                "it looks like your store of idempotency keys, so map it as `idempotency_keys`; or {let_finish}."
+            )
+        } else {
+            format!(
+                "add the write with {write}; or {let_finish}; or, if a resumed payment can do without it, add {} to `ignored_tables`.",
+                Value::from(part.table.short_name()),
+            )
+        };
         let difference = RehearsalDifference {
             detail: format!(
                 "When it finished {}, your service {verb} {theirs} of {table} ({}), and a resume would write {}.",
@@ -96,12 +109,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
                     ours.to_string()
                 },
             ),
-            fix: format!(
-                "{}: add the write with {write}; or let your application finish payments, with `step` or \
-                 `command` in place of `adopt`; or, if a resumed payment can do without it, add {} to `ignored_tables`.",
-                self.history.config_location(line),
-                Value::from(part.table.short_name()),
-            ),
+            fix: format!("{}: {ways_on}", self.history.config_location(line)),
             ..self.new_difference_for_table(table, Some("*"))
         };
         tally.add_omitted_table(part.rows.keys().copied(), difference);
