@@ -105,6 +105,7 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
             "get_acknowledged",
             "get_live_state",
             "get_earlier_states",
+            "get_accepted_rights",
             "get_open_items",
             "get_log",
             "get_chain",

@@ -352,12 +352,13 @@ BEGIN
     why := pg_catalog.format('The record stores provider id %s, but the look-up found %s. Escalate it.', stored, coalesce(ref, '(none)'));
   ELSIF asked ->> 'provider_ref' IS DISTINCT FROM ref AND (p_wanted = 'succeeded' OR asked ->> 'provider_ref' IS NOT NULL) THEN
     why := pg_catalog.format('The plan names charge %s, but the look-up found %s. Make a new plan.', coalesce(asked ->> 'provider_ref', '(none)'), coalesce(ref, '(none)'));
-  ELSIF p_wanted = 'succeeded' AND ((mine ->> 'amount')::bigint IS DISTINCT FROM t.amount
+  ELSIF p_wanted = 'succeeded' AND (((mine ->> 'amount')::bigint IS DISTINCT FROM t.amount
+      AND (unstuck.number(mine ->> 'subtotal') = t.amount AND mine ->> 'amount' IS NOT NULL) IS NOT TRUE)
       OR pg_catalog.upper(mine ->> 'currency') IS DISTINCT FROM pg_catalog.upper(t.currency)) THEN
     why := pg_catalog.format('The provider charged %s %s (minor units), but the payment is for %s %s. Escalate it.',
       coalesce(mine ->> 'amount', '?'), coalesce(mine ->> 'currency', '?'), t.amount, t.currency);
-  ELSIF p_wanted = 'succeeded' AND coalesce((mine ->> 'captured')::bigint, t.amount) <> t.amount THEN
-    why := pg_catalog.format('Only %s of %s %s was captured. Escalate it.', mine ->> 'captured', t.amount, t.currency);
+  ELSIF p_wanted = 'succeeded' AND (mine ->> 'captured')::bigint <> (mine ->> 'amount')::bigint THEN
+    why := pg_catalog.format('Only %s of %s %s was captured. Escalate it.', mine ->> 'captured', mine ->> 'amount', t.currency);
   ELSIF coalesce((mine ->> 'refunded')::bigint, 0) <> 0 THEN
     why := pg_catalog.format('%s %s of the charge was refunded. Escalate it.', mine ->> 'refunded', t.currency);
   ELSE

@@ -283,6 +283,46 @@ BEGIN
 END
 $body$;
 
+CREATE TABLE IF NOT EXISTS unstuck.accepted_privilege (
+  name     text PRIMARY KEY,   -- as unstuck doctor prints it
+  relation regclass
+);
+COMMENT ON TABLE unstuck.accepted_privilege IS 'The privileges beyond SELECT and EXECUTE that an operator may have in production.';
+REVOKE ALL ON unstuck.accepted_privilege FROM PUBLIC;
+GRANT SELECT ON unstuck.accepted_privilege TO unstuck_reader;
+GRANT SELECT, INSERT ON unstuck.accepted_privilege TO unstuck_definer;
+
+-- Accepts a privilege that the owner cannot take from the operators, such as one that the host gives to PUBLIC. The
+-- same users may call it. A privilege through which a mapped table or this schema can be written is refused.
+CREATE OR REPLACE FUNCTION unstuck.accept_privilege(p_name text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  target text := pg_catalog.substring(p_name, '^(?:INSERT|UPDATE|DELETE|TRUNCATE|REFERENCES|TRIGGER|MAINTAIN|USAGE) on (.+)$');
+  held   pg_catalog.pg_class;
+BEGIN
+  SELECT c.* INTO held FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+    WHERE n.nspname || '.' || c.relname = target;
+  IF held.oid IS NULL AND p_name !~ '^(EXECUTE as its owner on function|CREATE on schema|CREATE on database|CREATEDB on role|BYPASSRLS on role) ' THEN
+    RAISE EXCEPTION '"%" cannot be accepted. Name a privilege on a table, a function or a schema exactly as unstuck doctor prints it', p_name;
+  END IF;
+  IF p_name ~ ' on (function |schema )?unstuck([. ]|$)' OR held.relkind NOT IN ('r', 'S')
+    OR EXISTS (SELECT 1 FROM pg_catalog.aclexplode(held.relacl) g WHERE g.grantee = 'unstuck_books'::pg_catalog.regrole)
+    OR EXISTS (SELECT 1 FROM pg_catalog.pg_inherits i WHERE held.oid IN (i.inhrelid, i.inhparent))
+    OR EXISTS (
+      SELECT 1 FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_rewrite w ON w.oid = d.objid AND d.classid = 'pg_catalog.pg_rewrite'::pg_catalog.regclass
+      JOIN pg_catalog.pg_class v ON v.oid = w.ev_class, pg_catalog.aclexplode(v.relacl) g
+      WHERE d.refobjid = held.oid AND g.grantee = 'unstuck_books'::pg_catalog.regrole)
+  THEN
+    RAISE EXCEPTION '"%" cannot be accepted, because it may allow writing to a mapped table or to schema unstuck. Revoke it', p_name;
+  END IF;
+  INSERT INTO unstuck.accepted_privilege (name, relation) VALUES (p_name, held.oid) ON CONFLICT DO NOTHING;
+  IF FOUND THEN
+    PERFORM unstuck.append('event', pg_catalog.jsonb_build_object('action', 'accept privilege'), 'done', p_name, NULL, NULL);
+  END IF;
+END
+$body$;
+
 -- A time for a message, with its date unless that is today's.
 CREATE OR REPLACE FUNCTION unstuck.shown_time(p_at timestamptz) RETURNS text
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp

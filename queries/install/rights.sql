@@ -34,7 +34,8 @@ GRANT EXECUTE ON FUNCTION unstuck.log_text(unstuck.action_log) TO unstuck_reader
 
 -- The installing user may set the environment and the limits, and is removed from the roles that
 -- own the functions.
-GRANT EXECUTE ON FUNCTION unstuck.set_environment(text, text), unstuck.set_limit(text, bigint), unstuck.set_approval_limit(text, bigint) TO CURRENT_USER;
+GRANT EXECUTE ON FUNCTION unstuck.set_environment(text, text), unstuck.set_limit(text, bigint), unstuck.set_approval_limit(text, bigint),
+  unstuck.accept_privilege(text) TO CURRENT_USER;
 REVOKE CREATE ON SCHEMA unstuck FROM unstuck_definer, unstuck_books;
 DO $left$
 BEGIN

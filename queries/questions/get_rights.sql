@@ -2,7 +2,8 @@
 -- No parameters.
 -- The console needs SELECT, USAGE on schemas, and EXECUTE on the do_* functions of schema
 -- `unstuck`. The privileges of roles that it can switch to count as its own. A superuser gets a
--- single row, because a list would hide that it may do everything.
+-- single row, because a list would hide that it may do everything. Only what the role can use
+-- counts, so nothing in a schema that it cannot enter, and no trigger function.
 WITH mine AS (
   SELECT r.oid, r.rolname, r.rolsuper, r.rolcreaterole, r.rolcreatedb, r.rolreplication, r.rolbypassrls
   FROM pg_catalog.pg_roles r
@@ -10,7 +11,7 @@ WITH mine AS (
     AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_roles s WHERE s.rolname = session_user AND s.rolsuper AND s.oid <> r.oid)
 ),
 tables AS (
-  SELECT c.oid, c.relkind, c.relowner, n.nspname || '.' || c.relname AS name
+  SELECT c.oid, c.relkind, c.relowner, c.relnamespace, n.nspname || '.' || c.relname AS name
   FROM pg_catalog.pg_class c
   JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
   WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f', 'S')
@@ -41,17 +42,17 @@ found AS (
   UNION
   SELECT v.right_name, t.name
   FROM tables t, plain p, (VALUES ('INSERT'), ('UPDATE'), ('REFERENCES')) AS v(right_name)
-  WHERE t.relkind <> 'S' AND has_any_column_privilege(p.oid, t.oid, v.right_name)
+  WHERE t.relkind <> 'S' AND has_any_column_privilege(p.oid, t.oid, v.right_name) AND has_schema_privilege(p.oid, t.relnamespace, 'USAGE')
   UNION
   SELECT v.right_name, t.name
   -- MAINTAIN allows locking a table. Servers before version 17 refuse the word.
   FROM tables t, plain p, (VALUES ('DELETE'), ('TRUNCATE'), ('TRIGGER'),
     (CASE WHEN current_setting('server_version_num')::integer >= 170000 THEN 'MAINTAIN' END)) AS v(right_name)
-  WHERE t.relkind <> 'S' AND has_table_privilege(p.oid, t.oid, v.right_name)
+  WHERE t.relkind <> 'S' AND has_table_privilege(p.oid, t.oid, v.right_name) AND has_schema_privilege(p.oid, t.relnamespace, 'USAGE')
   UNION
   SELECT v.right_name, t.name
   FROM tables t, plain p, (VALUES ('USAGE'), ('UPDATE')) AS v(right_name)
-  WHERE t.relkind = 'S' AND has_sequence_privilege(p.oid, t.oid, v.right_name)
+  WHERE t.relkind = 'S' AND has_sequence_privilege(p.oid, t.oid, v.right_name) AND has_schema_privilege(p.oid, t.relnamespace, 'USAGE')
   UNION
   SELECT 'CREATE', 'schema ' || quote_ident(n.nspname) || CASE WHEN has_schema_privilege('public', n.oid, 'CREATE') THEN ' (through PUBLIC)' ELSE '' END
   FROM pg_catalog.pg_namespace n, plain p
@@ -67,6 +68,7 @@ found AS (
   FROM pg_catalog.pg_proc f
   JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace, plain p
   WHERE f.prosecdef AND n.nspname <> 'pg_catalog' AND has_function_privilege(p.oid, f.oid, 'EXECUTE')
+    AND (n.nspname = 'unstuck' OR (has_schema_privilege(p.oid, n.oid, 'USAGE') AND f.prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)))
     AND NOT (n.nspname = 'unstuck' AND (starts_with(f.proname, 'do_') OR f.proname = 'log_text'))
   UNION
   SELECT 'OWNER', 'function ' || n.nspname || '.' || f.proname

@@ -51,7 +51,8 @@ SELECT p.scope, p.key, p.order_id, p.id AS payment_id, c.provider_ref AS ref,
 FROM charges c
 LEFT JOIN storing p ON p.provider_ref = c.provider_ref
 WHERE CASE
-    WHEN c.latest IN ('CAPTURE', 'CHARGEBACK_REVERSED') THEN NOT c.is_returned AND coalesce(p.status, '') NOT IN ('succeeded', 'refunded')
+    WHEN c.latest IN ('CAPTURE', 'CHARGEBACK_REVERSED') THEN NOT c.is_returned AND c.amount IS DISTINCT FROM 0
+      AND coalesce(p.status, '') NOT IN ('succeeded', 'refunded')
     ELSE p.status = 'succeeded'
   END
 ORDER BY c.at DESC, c.provider_ref

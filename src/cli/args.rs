@@ -188,6 +188,9 @@ pub struct InstallArgs {
     /// The kind of environment that this database belongs to; needed only the first time
     #[arg(long, value_name = "KIND")]
     pub kind: Option<EnvironmentKindArg>,
+    /// Let operators have this privilege in production; name it as `unstuck doctor` does, and repeat the flag for more
+    #[arg(long, value_name = "PRIVILEGE", requires = "apply")]
+    pub accept: Vec<String>,
     /// Accepted for compatibility with version 0.1; only one value is allowed
     #[arg(long, value_name = "NAME", hide = true, value_parser = ["reference"])]
     pub profile: Option<String>,

@@ -22,6 +22,9 @@ use store::options::StoreOptions;
 /// The environment variable that holds the database address with the owner's credentials.
 pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";
 
+/// What PostgreSQL says to a user who does not own the tables.
+const LACKING_PRIVILEGE_MESSAGES: [&str; 2] = ["permission denied", "must be owner"];
+
 /// The reason why nothing was installed.
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
@@ -77,6 +80,12 @@ pub async fn run(
         );
         if away {
             Failure::with_not_known_exit_code(error.to_string())
+        } else if LACKING_PRIVILEGE_MESSAGES.iter().any(|words| error.to_string().contains(words)) {
+            Failure::problem_or_refusal(format!(
+                "{}. The installing user needs CREATEROLE, and the privileges of whoever owns your tables. If that is another role, run: \
+                 GRANT THAT_ROLE TO THE_INSTALLING_USER",
+                error.to_string().trim_end_matches('.')
+            ))
         } else {
             Failure::problem_or_refusal(error.to_string())
         }
@@ -122,15 +131,21 @@ fn load_settings_if_tables_mapped(
     )?))
 }
 
-/// Returns the connection options of the owner, who inspects the tables and installs the schema.
-fn owner_connection_options(variable: EnvVarReader<'_>) -> Result<StoreOptions, InstallError> {
+/// Returns the connection options of the owner, who inspects the tables and installs the schema. The environment's
+/// `password_command` may be meant for the console's user, so it is used only if the owner cannot connect without it.
+async fn owner_connection_options(settings: Option<&Settings>, variable: EnvVarReader<'_>) -> Result<StoreOptions, InstallError> {
     let address = variable(INSTALL_URL_VARIABLE)
         .filter(|url| !url.trim().is_empty())
         .map(SecretString::from)
         .ok_or(InstallError::NoAddress)?;
-    Ok(StoreOptions::from_address(
-        PgConnectionSettings::parse_with_environment(Some(&address), variable)?,
-    ))
+    let address = PgConnectionSettings::parse_with_environment(Some(&address), variable)?;
+    let options = StoreOptions::from_address(address.clone());
+    if let Some(command) = settings.and_then(|settings| settings.password_command.clone())
+        && install::read_database_role_name_suffix(&options).await.is_err()
+    {
+        return Ok(StoreOptions::from_address(address.with_password_command(command)));
+    }
+    Ok(options)
 }
 
 /// Returns the installation script for the database's tables, and the suffix of its role names. Any login that can read
@@ -141,7 +156,7 @@ async fn install_script_to_print(
 ) -> Result<(SchemaInstallScript, String), InstallError> {
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let own = settings.and_then(|settings| settings.database.clone().ok());
-    let options = match (mapping, owner_connection_options(variable), own) {
+    let options = match (mapping, owner_connection_options(settings, variable).await, own) {
         (None, Err(InstallError::NoAddress), _) => {
             return Ok((
                 install::install_script_for_schema(&built_in::reference_schema()),
@@ -203,10 +218,10 @@ async fn apply_install_script(
     let environment = environment_to_install(args, common, settings, variable).await?;
     let Environment { name, kind } = &environment;
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
-    let options = owner_connection_options(variable)?;
+    let options = owner_connection_options(settings, variable).await?;
     let script = install::generate_install_script(mapping, &options).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
-    install::execute_install_script(&options, &script.with_role_suffix(&suffix), &environment)
+    install::execute_install_script_accepting(&options, &script.with_role_suffix(&suffix), &environment, &args.accept)
         .await?;
     print_script_warnings(&script, out);
     out.print_line(&format!(
@@ -250,7 +265,7 @@ async fn environment_to_install(
     let configured = settings.and_then(|settings| settings.environment.as_ref());
     let expected = common.environment.as_ref();
     let expected = expected.or(configured.map(|own| &own.name));
-    let stored = match owner_connection_options(variable) {
+    let stored = match owner_connection_options(settings, variable).await {
         Ok(options) => install::stored_environment(&options).await,
         Err(InstallError::NoAddress) => None,
         Err(error) => return Err(error),
@@ -282,6 +297,7 @@ mod tests {
             print: !apply,
             apply,
             kind: Some(EnvironmentKindArg::Staging),
+            accept: Vec::new(),
             profile: None,
         }
     }

@@ -59,6 +59,7 @@ pub struct Settings {
     pub database_variable: String,
     /// The database address, or why there is none.
     pub database: Result<PgConnectionSettings, SettingsError>,
+    pub password_command: Option<pgconnect::SecretCommand>,
     /// The table mapping for the team's own database schema, if the configuration has one.
     pub mapping: Option<Mapping>,
     /// The team's custom rules, and the rules that are switched off.
@@ -239,6 +240,7 @@ impl Settings {
                 .is_some_and(|place| place.environment.kind == other.environment.kind)
         });
         let (database_variable, database) = resolve_database_address(place.as_ref(), variable);
+        let password_command = place.as_ref().and_then(|place| place.password_command.clone());
         let mut policy = config.policy;
         let mut providers = config.providers;
         if let Some(place) = &place {
@@ -259,6 +261,7 @@ impl Settings {
             mapping,
             rules: config.rules,
             database_variable,
+            password_command,
             database,
             pooling: place
                 .as_ref()

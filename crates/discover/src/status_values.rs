@@ -104,7 +104,7 @@ impl DatabaseInspector<'_> {
                 .ok()??
                 .charge;
             states.push(match charge.class {
-                ChargeStatusClass::Succeeded => Succeeded,
+                ChargeStatusClass::Succeeded | ChargeStatusClass::Settled => Succeeded,
                 ChargeStatusClass::Reversed => Refunded,
                 ChargeStatusClass::Failed => Failed,
                 ChargeStatusClass::Open if charge.details.declined_because.is_some() => Failed,

@@ -79,6 +79,7 @@ impl ProviderAccountContext {
             settings: settings.to_string(),
             capabilities: setup.provider.listing_capabilities(),
             change_lists: setup.provider.change_list_names(),
+            failure_list: setup.provider.failure_list_name(),
             mode: setup.provider.mode_of_key(),
         };
         Arc::new(Self {

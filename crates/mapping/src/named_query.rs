@@ -67,6 +67,7 @@ pub enum NamedQuery {
     LiveState,
     /// Reads the states of earlier releases, which hold their findings.
     EarlierStates,
+    AcceptedRights,
     /// Reads the open items that all who watch the database share.
     OpenItems,
     /// Reads the database rows that concern one order, for a support case.
@@ -134,6 +135,7 @@ impl NamedQuery {
                 | Self::Acknowledged
                 | Self::LiveState
                 | Self::EarlierStates
+                | Self::AcceptedRights
                 | Self::OpenItems
                 | Self::Contradictions
         ) {

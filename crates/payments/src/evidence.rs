@@ -52,6 +52,9 @@ pub enum ChargeStatusClass {
     Disputed,
     /// The customer was charged, and the customer's bank then took the money back in a chargeback.
     ChargedBack,
+    /// A checkout or an invoice that has ended as paid without a charge: by a trial, a whole discount, a credit balance or
+    /// a payment outside the provider. This state is final.
+    Settled,
     /// A status that the adapter does not list. It is never treated as final.
     Unrecognised,
 }
@@ -65,7 +68,7 @@ impl ChargeStatusClass {
             | Self::Refunding
             | Self::Disputed
             | Self::ChargedBack => true,
-            Self::Authorised | Self::Pending | Self::Open | Self::Failed | Self::Unrecognised => {
+            Self::Authorised | Self::Pending | Self::Open | Self::Failed | Self::Settled | Self::Unrecognised => {
                 false
             }
         }
@@ -82,6 +85,7 @@ impl ChargeStatusClass {
             Self::Refunding => "REFUND ON ITS WAY",
             Self::Disputed => "DISPUTED",
             Self::ChargedBack => "CHARGED BACK",
+            Self::Settled => "SETTLED WITHOUT A CHARGE",
             Self::Unrecognised => "NOT RECOGNISED",
         }
     }

@@ -75,6 +75,7 @@ pub fn charge_of_sample_payment(provider_ref: &str, class: ChargeStatusClass) ->
         | ChargeStatusClass::Pending
         | ChargeStatusClass::Open
         | ChargeStatusClass::Failed
+        | ChargeStatusClass::Settled
         | ChargeStatusClass::Unrecognised => 0,
     };
     ObservedCharge {

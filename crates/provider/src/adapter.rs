@@ -100,6 +100,8 @@ pub struct Adapter {
     pub reconciliation_list: Option<LookUpDefinition>,
     /// The look-ups that list refunds and disputes by the time of the refund or dispute.
     pub changes: Vec<LookUpDefinition>,
+    /// The list of payments that failed after they were pending, by the time of the failure.
+    pub failure_list: Option<LookUpDefinition>,
     /// The events that announce a paid charge.
     pub events: Option<EventListSettings>,
     /// The provider's guarantees about key retention and delays.
@@ -308,6 +310,8 @@ pub struct LookUpDefinition {
     pub item: JsonPointer,
     /// The condition that an item in a list response must meet to count as a charge. Other items are left out.
     pub only: Option<JsonFieldCondition>,
+    /// The condition under which an item is left out.
+    pub except: Option<JsonFieldCondition>,
     pub sorting: ChargeListTimeFilter,
     /// How long a charge may take to appear in a list by time.
     pub lag: Seconds,

@@ -117,10 +117,15 @@ pub fn sanitize_provider_text(text: &str, client: &ReadOnlyHttpClient) -> Option
         .collect::<String>();
     let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
     let hidden = SensitiveDataMasker::default().mask_text(&line).into_owned();
-    let mut shown: String = hidden.chars().take(MAX_ERROR_MESSAGE_CHARS).collect();
-    if shown.len() < hidden.len() {
-        shown.push('…');
-    }
+    // Stripe names the missing permission last, so a long text loses its middle.
+    let shown = match hidden.chars().count().checked_sub(MAX_ERROR_MESSAGE_CHARS) {
+        None | Some(0) => hidden,
+        Some(over) => {
+            let half = MAX_ERROR_MESSAGE_CHARS / 2;
+            let (start, end) = (hidden.chars().take(half), hidden.chars().skip(half + over));
+            start.chain(['…']).chain(end).collect()
+        }
+    };
     // More text may follow the message, so its full stop is removed.
     let shown = shown.trim_end_matches('.');
     (!shown.is_empty()).then(|| shown.to_owned())

@@ -20,7 +20,7 @@ use reqwest::header::HeaderMap;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant as Moment, timeout_at};
 
-use payments::evidence::{LookupOutcome, LookupTraceEntry, ObservedCharge};
+use payments::evidence::{ChargeStatusClass, LookupOutcome, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::live::OrderSearchResult;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
@@ -37,10 +37,9 @@ use super::caveats;
 use super::checkout;
 use super::clock;
 use super::conclude::{combine_look_up_results, responses_hold_all_payment_charges};
-use super::get_only::{LookUpRequestKind, ProviderRequestLimits, ReadOnlyHttpClient};
+use super::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest, ProviderRequestLimits, ReadOnlyHttpClient};
 use super::json::{Json, JsonPointer};
 use super::object::ProviderObjectRole;
-use super::pace::ProviderRateLimiters;
 use super::page::{ParsedChargePage, request_path_with_cursor};
 use super::read::{self, ParsedProviderCharge};
 use super::reply::{self, AttemptPeriodListing};
@@ -53,7 +52,7 @@ pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
 use account_list::RefundOrDisputeListCache;
 pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult};
 pub use together::MAX_CONCURRENT_LOOK_UPS;
-use together::{ChargeListCache, OnRateLimit};
+use together::ChargeListCache;
 
 /// The charges that one look-up of a provider adapter returned, and whether there may be more.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -195,7 +194,6 @@ pub struct LookUpRunner<'a> {
     queries: &'a [ProviderLookUpQuery],
     adapter: &'a Adapter,
     client: &'a ReadOnlyHttpClient,
-    pace: &'a ProviderRateLimiters,
     on_rate_limit: OnRateLimit,
     limits: ProviderRequestLimits,
     spans: Arc<MergedListPeriods>,
@@ -257,7 +255,6 @@ impl<'a> LookUpRunner<'a> {
         queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
         client: &'a ReadOnlyHttpClient,
-        pace: &'a ProviderRateLimiters,
         limits: ProviderRequestLimits,
     ) -> Self {
         let records = u32::try_from(queries.len()).unwrap_or(u32::MAX).max(1);
@@ -267,7 +264,6 @@ impl<'a> LookUpRunner<'a> {
             client,
             limits,
             queries,
-            pace,
             on_rate_limit: OnRateLimit::Report,
             spans: Arc::new(MergedListPeriods::from_payment_queries(
                 queries,
@@ -454,6 +450,12 @@ impl<'a> LookUpRunner<'a> {
             .add_parent_object_if_needed(charge, query, &mut trace.steps)
             .boxed()
             .await;
+        let may_have_subtotal = charge.class == ChargeStatusClass::Succeeded
+            && charge.differs_in_amount(query)
+            && charge.whole.as_ref().is_ok_and(|whole| whole.details.subtotal.is_none());
+        if may_have_subtotal && charge.has_any_id_of_payment(query) {
+            charge = self.add_ids_from_wrapper_objects(charge, query, trace).boxed().await;
+        }
         if look_up.matched.is_none() && !charge.has_any_id_of_payment(query) {
             charge = self
                 .add_ids_from_wrapper_objects(charge, query, trace)
@@ -704,9 +706,13 @@ impl<'a> LookUpRunner<'a> {
             }
             (_, None) => None,
         };
-        let sent = self.send_rate_limited(expected.consistency, || {
-            self.client
-                .send_look_up_request(expected.call, target, account, expected.headers)
+        let sent = self.client.send(PacedRequest {
+            call: expected.call,
+            target,
+            account,
+            headers: expected.headers,
+            consistency: expected.consistency,
+            on_rate_limit: self.on_rate_limit,
         });
         let reply = match timeout_at(self.deadline, sent).await {
             Ok(reply) => reply,

@@ -53,7 +53,7 @@ pub fn representative_charge(charges: Vec<ParsedProviderCharge>) -> Option<Parse
             | ChargeStatusClass::Refunding => 0,
             ChargeStatusClass::Authorised | ChargeStatusClass::Pending => 1,
             ChargeStatusClass::Reversed | ChargeStatusClass::ChargedBack => 2,
-            ChargeStatusClass::Unrecognised => 3,
+            ChargeStatusClass::Settled | ChargeStatusClass::Unrecognised => 3,
             ChargeStatusClass::Open => 4,
             ChargeStatusClass::Failed => 5,
         };

@@ -8,6 +8,7 @@ use payments::time::Seconds;
 
 use super::answer::classify_response;
 use super::clock;
+use super::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest};
 use super::http::HttpProvider;
 use super::json::{Json, JsonPointer};
 use super::template::{RequestPathTemplate, percent_encoded};
@@ -192,7 +193,15 @@ impl EventSearch<'_> {
         let client = &self.provider.client;
         let header = self.provider.declared.account_header.as_ref();
         let account = header.zip(self.account.map(ProviderAccount::as_str));
-        let reply = client.get(target, account, None).await;
+        let request = PacedRequest {
+            call: LookUpRequestKind::Get,
+            target,
+            account,
+            headers: None,
+            consistency: None,
+            on_rate_limit: OnRateLimit::Retry,
+        };
+        let reply = client.send(request).await;
         let reply = reply.map_err(|_| WebhookEventIdSearchResult::NotKnown)?;
         if reply.status == 403 {
             return Err(WebhookEventIdSearchResult::Forbidden);

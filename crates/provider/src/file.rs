@@ -87,6 +87,7 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
     let reconciliation_list = top.read_subtable("sweep").map(read_look_up);
     let changes = top.read_table_list("changes").into_iter().map(read_changes);
     let changes = changes.collect();
+    let failure_list = top.read_subtable("failures").map(read_changes);
     let kind = parse_required_value(&mut top, "name", parse_plain_text);
     let adapter = Adapter {
         name: ProviderName::new(&kind),
@@ -176,6 +177,7 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
         look_ups,
         reconciliation_list,
         changes,
+        failure_list,
         events: top
             .read_subtable("events")
             .map(events::parse_events_section),
@@ -365,7 +367,8 @@ fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
         .look_ups
         .iter()
         .chain(&adapter.reconciliation_list)
-        .chain(&adapter.changes);
+        .chain(&adapter.changes)
+        .chain(&adapter.failure_list);
     if lists.any(|list| {
         list.matched.is_none()
             && adapter

@@ -4,6 +4,7 @@
 //! redirect. The logins and status queries that it also sends are fixed in [`super::fixed`].
 
 mod login;
+mod paced;
 mod status;
 
 use std::fmt;
@@ -15,7 +16,9 @@ use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 use super::auth::ProviderAuthScheme;
 use super::credentials::Credentials;
 use super::fixed::{LoginOrStatusPostRequest, SignedStatusQuery};
+use super::pace::ProviderRateLimiters;
 use super::{address, clock};
+pub use paced::{OnRateLimit, PacedRequest};
 use payments::fault::step;
 use payments::time::{Instant, Seconds};
 
@@ -108,6 +111,7 @@ pub struct ReadOnlyHttpClient {
     tokens: login::BearerTokenCache,
     recent: status::VnPayResponseCache,
     body_limit: usize,
+    pub pace: ProviderRateLimiters,
 }
 
 impl fmt::Debug for ReadOnlyHttpClient {
@@ -126,6 +130,7 @@ impl ReadOnlyHttpClient {
         headers: HeaderMap,
         credentials: Credentials,
         limits: ProviderRequestLimits,
+        pace: ProviderRateLimiters,
     ) -> Option<Self> {
         // This fails only if a default is already installed, which is fine.
         let _ = rustls::crypto::ring::default_provider().install_default();
@@ -153,28 +158,13 @@ impl ReadOnlyHttpClient {
             tokens: login::BearerTokenCache::default(),
             recent: status::VnPayResponseCache::default(),
             body_limit: limits.body,
+            pace,
         })
-    }
-
-    /// Sends the request of a look-up.
-    pub async fn send_look_up_request(
-        &self,
-        call: LookUpRequestKind,
-        target: &str,
-        account: Option<(&HeaderName, &str)>,
-        headers: Option<&HeaderMap>,
-    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
-        match call {
-            LookUpRequestKind::Get => self.get(target, account, headers).await,
-            LookUpRequestKind::Status(query, created_at) => {
-                self.send_status_query(query, target, created_at).await
-            }
-        }
     }
 
     /// Sends a GET request for `target`, which is a path and query string relative to the base URL. `account` is the
     /// name and value of the header that selects a provider account.
-    pub async fn get(
+    async fn get(
         &self,
         target: &str,
         account: Option<(&HeaderName, &str)>,

@@ -24,7 +24,7 @@ use super::calibrate::ProviderCalibrationCache;
 use super::credentials::Credentials;
 use super::fingerprint::account_fingerprint;
 use super::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
-use super::pace::{ProviderRateLimiters, RateLimitDelay, RequestRateLimiter};
+use super::pace::{ProviderRateLimiters, RateLimitDelay};
 use super::reply::{AttemptPeriodListing, LookUpReply};
 
 /// The reason why a configured provider cannot be used. It never holds a secret.
@@ -90,7 +90,6 @@ pub struct HttpProvider {
     fingerprint: String,
     pub(super) client: ReadOnlyHttpClient,
     limits: ProviderRequestLimits,
-    pace: ProviderRateLimiters,
 }
 
 impl fmt::Debug for HttpProvider {
@@ -98,27 +97,6 @@ impl fmt::Debug for HttpProvider {
         f.debug_struct("HttpProvider")
             .field("name", &self.declared.name)
             .finish_non_exhaustive()
-    }
-}
-
-/// Returns the rate limits. Providers allow fewer requests in test mode.
-fn build_rate_limiters(
-    adapter: &Adapter,
-    mode: Option<LiveOrTestMode>,
-    limits: ProviderRequestLimits,
-) -> ProviderRateLimiters {
-    let share = if mode == Some(LiveOrTestMode::Test) {
-        2
-    } else {
-        1
-    };
-    let declared = adapter.capacity.requests_per_second;
-    ProviderRateLimiters {
-        requests: RequestRateLimiter::new(declared.map_or(limits.per_second, |rate| rate / share)),
-        searches: adapter
-            .capacity
-            .searches_per_second
-            .map(RequestRateLimiter::new),
     }
 }
 
@@ -163,9 +141,9 @@ impl HttpProvider {
         }
         let fingerprint =
             account_fingerprint(base.as_str(), &adapter, &credentials.encode_basic_auth());
-        let client = ReadOnlyHttpClient::new(base, adapter.headers.clone(), credentials, limits)
+        let pace = ProviderRateLimiters::new(&adapter.capacity, key_mode, limits.per_second);
+        let client = ReadOnlyHttpClient::new(base, adapter.headers.clone(), credentials, limits, pace)
             .ok_or(ProviderSetupError::NoTls(name))?;
-        let pace = build_rate_limiters(&adapter, key_mode, limits);
         Ok(Self {
             calibrations: Mutex::new(ProviderCalibrationCache {
                 adapter: Arc::new(adapter.clone()),
@@ -177,7 +155,6 @@ impl HttpProvider {
             fingerprint,
             client,
             limits,
-            pace,
         })
     }
 
@@ -202,7 +179,7 @@ impl HttpProvider {
                     .await,
             ];
         }
-        if self.pace.requests.ensure_not_paused().is_ok() {
+        if self.client.pace.requests.ensure_not_paused().is_ok() {
             Box::pin(asking.prefetch_shared_lists()).await;
         }
         self.look_up_concurrently(queries, &asking).await
@@ -216,7 +193,7 @@ impl HttpProvider {
         let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(queries, &adapter);
         asking.attempt_period = AttemptPeriodListing::Skip;
-        if self.pace.requests.ensure_not_paused().is_ok() {
+        if self.client.pace.requests.ensure_not_paused().is_ok() {
             Box::pin(asking.prefetch_known_charges()).await;
         }
         let replies = self.look_up_concurrently(queries, &asking).await;
@@ -263,7 +240,7 @@ impl HttpProvider {
         queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
     ) -> LookUpRunner<'a> {
-        LookUpRunner::for_queries(queries, adapter, &self.client, &self.pace, self.limits)
+        LookUpRunner::for_queries(queries, adapter, &self.client, self.limits)
     }
 
     /// Fails while we are backing off at the provider's request.
@@ -274,7 +251,7 @@ impl HttpProvider {
                 too_soon.wait_s
             )
         };
-        self.pace.requests.ensure_not_paused().map_err(wait)
+        self.client.pace.requests.ensure_not_paused().map_err(wait)
     }
 
     /// Returns the reason why a provider request got no usable response, and pauses further requests if the provider
@@ -282,7 +259,7 @@ impl HttpProvider {
     pub(super) fn describe_failure_and_apply_backoff(&self, rest: LookUpCompleteness) -> String {
         match rest {
             LookUpCompleteness::NoResponse { why, retry_after_s } => {
-                self.pace
+                self.client.pace
                     .requests
                     .pause_requests(retry_after_s.unwrap_or(0));
                 why
@@ -305,7 +282,7 @@ impl HttpProvider {
         query: &ProviderLookUpQuery,
         asking: &mut LookUpRunner<'_>,
     ) -> LookUpReply {
-        let turn = self.pace.requests.ensure_not_paused();
+        let turn = self.client.pace.requests.ensure_not_paused();
         let mut trace = LookUpRequestLog::new();
         let outcome = if let Err(too_soon) = turn {
             let why = "not asked, because the provider asked for a pause or too many look-ups are \
@@ -331,7 +308,7 @@ impl HttpProvider {
                 .filter_map(|step| step.retry_after_s)
                 .max()
             {
-                self.pace.requests.pause_requests(seconds);
+                self.client.pace.requests.pause_requests(seconds);
             }
             outcome
         };
@@ -408,15 +385,17 @@ impl HttpProvider {
             .collect()
     }
 
+    pub fn failure_list_name(&self) -> Option<String> {
+        Some(self.declared.failure_list.as_ref()?.name.clone())
+    }
+
     /// Returns the next pages of one list of refunds or disputes.
     pub async fn list_changes(
         &self,
         request: &ChangeListRequest,
     ) -> Result<ChangeListPage, String> {
         let adapter = self.adapter_with_detected_id_fields();
-        let look_up = adapter
-            .changes
-            .iter()
+        let look_up = (adapter.changes.iter().chain(&adapter.failure_list))
             .find(|list| list.name == request.list);
         let look_up = look_up.ok_or("the adapter has no such list")?;
         self.ensure_not_backing_off()?;

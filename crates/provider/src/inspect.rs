@@ -77,11 +77,13 @@ impl HttpProvider {
         let now = clock::now();
         let window = TimeWindow { from: now, to: now };
         let lists = adapter.look_ups.iter().chain(&adapter.changes);
-        let lists = lists.chain(adapter.reconciliation_list.iter());
+        let lists = lists.chain(&adapter.failure_list).chain(adapter.reconciliation_list.iter());
         let mut rights = Vec::new();
         for look_up in lists.filter(|look_up| look_up.matched.is_none()) {
+            let is_of_failures = adapter.failure_list.as_ref() == Some(look_up);
             let refusal = match asking.list_of_time(look_up, window, None, 1).await.rest {
                 LookUpCompleteness::NoResponse { why, .. } => Some(why),
+                LookUpCompleteness::Unsupported(why) if is_of_failures => Some(why),
                 LookUpCompleteness::Complete
                 | LookUpCompleteness::Unpaged
                 | LookUpCompleteness::TooLong(_)
@@ -91,9 +93,12 @@ impl HttpProvider {
             };
             rights.push(KeyReadPermission {
                 list: look_up.name.clone(),
-                is_needed: adapter.should_send_look_up(look_up, None),
+                is_needed: adapter.should_send_look_up(look_up, None) && !is_of_failures,
                 refusal,
             });
+        }
+        if let Some(parent) = adapter.main.parent.as_ref().filter(|one| one.list.is_none()) {
+            rights.extend(asking.probe_permission_by_id(&parent.path).await);
         }
         rights
     }
@@ -117,6 +122,7 @@ async fn read_charge_and_enclosing_objects(
         return Ok(None);
     };
     let object = first.object.clone();
+    let mut priced_by = None;
     let payments = asking.with_payments(first, steps).await?;
     let Some(first) = checkout::representative_charge(payments) else {
         return Ok(None);
@@ -129,6 +135,9 @@ async fn read_charge_and_enclosing_objects(
             .fetch_checkout_or_invoice_of_charge(&charge, wrapper, steps)
             .await
         {
+            if found.whole.as_ref().is_ok_and(|whole| whole.details.subtotal.is_some()) {
+                priced_by = Some(wrapper.name.clone());
+            }
             charge = charge.merge_ids_from_related_object(&found);
         }
     }
@@ -138,6 +147,7 @@ async fn read_charge_and_enclosing_objects(
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
         location: charge.location,
+        priced_by,
         object: Some(object).filter(|name| !name.is_empty()),
     }))
 }

@@ -28,7 +28,10 @@ impl Adapter {
         }
         self.timeout = parse_timeout(section).or(self.timeout);
         let rate = super::file::capacity::parse_bounded_count(section, "requests_per_second");
-        self.capacity.requests_per_second = rate.or(self.capacity.requests_per_second);
+        if rate.is_some() {
+            self.capacity.requests_per_second = rate;
+            self.capacity.requests_per_endpoint = None;
+        }
         let escalate_after = optional_duration(section, "escalate_after");
         self.terms.escalate_after = escalate_after.or(self.terms.escalate_after);
         if let Some(more) = section.read_subtable("headers") {

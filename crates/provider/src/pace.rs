@@ -1,12 +1,14 @@
 //! Limits the rate of requests. Your service shares the provider's rate limit, so the console
 //! stays well below it, and slows down when the provider says that it was reached.
 
-use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
+use super::adapter::LookUpConsistency;
+use payments::evidence::LiveOrTestMode;
 use payments::fault::step;
 
 /// The longest time that a request waits for the rate limiter.
@@ -21,6 +23,8 @@ const ONE_SECOND: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProviderRequestCapacity {
     pub requests_per_second: Option<usize>,
+    /// A lower rate for the requests to one endpoint.
+    pub requests_per_endpoint: Option<usize>,
     /// A lower rate for look-ups with `consistency = "search"`.
     pub searches_per_second: Option<usize>,
     pub any_of: Option<MultiIdSearchSyntax>,
@@ -39,8 +43,43 @@ pub struct MultiIdSearchSyntax {
 /// The rate limiters of one provider.
 #[derive(Debug)]
 pub struct ProviderRateLimiters {
-    pub requests: RequestRateLimiter,
-    pub searches: Option<RequestRateLimiter>,
+    pub requests: Arc<RequestRateLimiter>,
+    searches: Option<Arc<RequestRateLimiter>>,
+    per_endpoint: Option<usize>,
+    endpoints: Mutex<BTreeMap<String, Arc<RequestRateLimiter>>>,
+}
+
+impl ProviderRateLimiters {
+    /// `default_rate` applies if the adapter declares none. Providers allow fewer requests in test mode.
+    pub fn new(capacity: &ProviderRequestCapacity, mode: Option<LiveOrTestMode>, default_rate: usize) -> Self {
+        let share = |rate: usize| if mode == Some(LiveOrTestMode::Test) { rate / 2 } else { rate };
+        let limiter = |rate| Arc::new(RequestRateLimiter::new(rate));
+        Self {
+            requests: limiter(capacity.requests_per_second.map_or(default_rate, share)),
+            searches: capacity.searches_per_second.map(limiter),
+            per_endpoint: capacity.requests_per_endpoint,
+            endpoints: Mutex::default(),
+        }
+    }
+
+    /// Returns the limiter that a request has to pass after the general one.
+    pub fn narrower_for(&self, target: &str, consistency: Option<LookUpConsistency>) -> Option<Arc<RequestRateLimiter>> {
+        if consistency == Some(LookUpConsistency::Search) && self.searches.is_some() {
+            return self.searches.clone();
+        }
+        let rate = self.per_endpoint?;
+        let mut endpoints = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        let limiter = endpoints.entry(endpoint_of(target)).or_insert_with(|| Arc::new(RequestRateLimiter::new(rate)));
+        Some(Arc::clone(limiter))
+    }
+}
+
+/// Returns a request's path without its query and its ids. The first segment is the API's version.
+fn endpoint_of(target: &str) -> String {
+    let path = target.split('?').next().unwrap_or_default();
+    let is_name = |segment: &str| segment.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_' || byte == b'-');
+    let segments = path.split('/').skip(2).map(|segment| if is_name(segment) { segment } else { "*" });
+    segments.collect::<Vec<_>>().join("/")
 }
 
 /// Allows a number of requests a second, and none during a pause that the provider asked for.
@@ -177,6 +216,12 @@ mod tests {
             reserve_request_delays_ms(&RequestRateLimiter::new(2), Instant::now(), 5),
             [0, 0, 1000, 1000, 2000]
         );
+    }
+
+    #[test]
+    fn requests_for_different_ids_share_an_endpoint() {
+        let targets = ["/v1/charges/ch_3Ab?expand[]=refunds", "/v1/charges/py_9", "/v1/charges?limit=100"];
+        assert_eq!(targets.map(endpoint_of), ["charges/*", "charges/*", "charges"]);
     }
 
     #[tokio::test]

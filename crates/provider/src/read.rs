@@ -241,6 +241,9 @@ fn parse_observed_charge(
             customer: optional(&fields.customer),
             card: optional(&fields.card),
             extras,
+            subtotal: (fields.subtotal.as_ref())
+                .and_then(|at| adapter.counting.parse_minor_units(json.value_at(at)?, &Currency::new(&money.currency)).ok())
+                .filter(|subtotal| *subtotal != money.amount),
             paid_at: timestamp_at_pointer(adapter, json, fields.paid_at.as_ref()),
             hold_expires_at: hold_expires_at.filter(|_| !class.has_ever_moved_money()),
             declined_because: reason
@@ -385,6 +388,7 @@ fn parse_refunds(
             | ChargeStatusClass::Refunding
             | ChargeStatusClass::Disputed
             | ChargeStatusClass::ChargedBack
+            | ChargeStatusClass::Settled
             | ChargeStatusClass::Unrecognised => RefundState::Pending,
         },
         created_at: timestamp_at_pointer(adapter, item, object.fields.created.as_ref()),
@@ -474,7 +478,8 @@ impl ParsedProviderCharge {
         self.refs.iter().any(|id| other.refs.contains(id))
     }
 
-    /// Adds the provider ids of another object of the same payment, and those of our own ids that this charge lacks.
+    /// Adds what another object of the same payment knows: its provider ids, those of our own ids that this charge lacks,
+    /// the subtotal, and that the payment was settled in another way.
     pub fn merge_ids_from_related_object(mut self, other: &Self) -> Self {
         add_missing_ids(&mut self.refs, other.refs.iter().cloned());
         add_missing_ids(&mut self.checkouts, other.checkouts.iter().cloned());
@@ -496,6 +501,15 @@ impl ParsedProviderCharge {
             whole.order.clone_from(&self.order);
             whole.details.checkouts.clone_from(&self.checkouts);
             if let Ok(known) = &other.whole {
+                if known.class == ChargeStatusClass::Settled && whole.is_unpaid() {
+                    (self.class, whole.class) = (known.class, known.class);
+                    whole.raw.clone_from(&known.raw);
+                    whole.details.declined_because = None;
+                }
+                // The subtotal belongs to the total, and not to a part that this charge may have paid.
+                if known.money() == whole.money() {
+                    whole.details.subtotal = known.details.subtotal.or(whole.details.subtotal);
+                }
                 let (own, known) = (&mut whole.details, &known.details);
                 own.refund_by = known.refund_by.clone().or(own.refund_by.take());
                 own.dashboard = own.dashboard.take().or_else(|| known.dashboard.clone());

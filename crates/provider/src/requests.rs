@@ -24,7 +24,8 @@ impl Adapter {
             .look_ups
             .iter()
             .chain(&self.reconciliation_list)
-            .chain(&self.changes);
+            .chain(&self.changes)
+            .chain(&self.failure_list);
         let objects = std::iter::once(&self.main).chain(&self.objects);
         let of_objects = objects.flat_map(|object| {
             let related = object.of_charge.iter().chain(&object.disputes);

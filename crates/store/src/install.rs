@@ -236,6 +236,20 @@ pub async fn execute_install_script(
     script: &SchemaInstallScript,
     environment: &Environment,
 ) -> Result<(), StoreError> {
+    execute_install_script_accepting(options, script, environment, &[]).await
+}
+
+/// Installs like [`execute_install_script`], and accepts these privileges of operators in the same transaction.
+///
+/// # Errors
+/// The installation fails, or a privilege cannot be accepted; nothing was applied then.
+pub async fn execute_install_script_accepting(
+    options: &StoreOptions,
+    script: &SchemaInstallScript,
+    environment: &Environment,
+    privileges: &[String],
+) -> Result<(), StoreError> {
+    const ACCEPT_PRIVILEGE_SQL: &str = "SELECT unstuck.accept_privilege($1)";
     const INSTALL_ERROR_CONTEXT: &str = "install";
     // Not the console: whoever reads the server's log must be able to tell them apart.
     let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
@@ -249,6 +263,9 @@ pub async fn execute_install_script(
             .bind(&environment.name)
             .bind(environment.kind.as_str());
         name.execute(&mut *connection).await?;
+        for privilege in privileges {
+            sqlx::query(ACCEPT_PRIVILEGE_SQL).bind(privilege).execute(&mut *connection).await?;
+        }
         connection.execute("COMMIT").await
     };
     work.await.map_err(|error| {

@@ -45,6 +45,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_open_rows" => "live reconciliation of open payments",
         "get_rows_to_ask" => "live reconciliation without a list of charges",
         "get_row_groups" => "grouping payments by method and account",
+        "get_accepted_rights" => "the privileges that were accepted at the installation",
         "get_live_state" | "get_earlier_states" => "the saved state of live reconciliation",
         "get_open_items" => "shared open items",
         "get_acknowledged" => "acknowledged findings",

@@ -133,6 +133,7 @@ fn charges_that_moved_money<'e>(
                     hit.class,
                     ChargeStatusClass::Pending
                         | ChargeStatusClass::Open
+                        | ChargeStatusClass::Settled
                         | ChargeStatusClass::Unrecognised
                 )
             };

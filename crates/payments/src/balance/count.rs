@@ -262,7 +262,7 @@ impl Count {
             let due = ledger.row(keep.row).map(Row::amount_after_refunds);
             let kept = keep.charge.kept();
             match due.flatten() {
-                Some(due) => kept != Some(due),
+                Some(due) => kept != Some(keep.charge.due_for_price(&due)),
                 None => kept != keep.charge.captured(),
             }
         };
@@ -396,7 +396,7 @@ fn operation_of<'a>(purchase: &'a Purchase, entry: &Entry) -> Option<&'a RecordI
 fn has_own_paid_operation_each(purchase: &Purchase, kept: &[Indexed<'_>]) -> bool {
     let operation = |(_, entry): &Indexed<'_>| {
         let row = purchase.rows.get(entry.booked_by?)?;
-        let is_paid = row.state == PaymentRowState::Paid && row.money == entry.charge.requested();
+        let is_paid = row.state == PaymentRowState::Paid && row.money.as_ref().map(|price| entry.charge.due_for_price(price)) == entry.charge.requested();
         row.operation.as_ref().filter(|_| is_paid)
     };
     let operations: Option<BTreeSet<&RecordId>> = kept.iter().map(operation).collect();
@@ -424,7 +424,8 @@ fn price(purchase: &Purchase, entry: &Entry) -> Option<Money> {
     let priced = purchase.rows.iter().filter(|row| row.money.is_some());
     let row = own.filter(|row| row.money.is_some());
     let row = row.or_else(|| priced.max_by_key(|row| (row.was_paid(), row.created_at)))?;
-    row.money.clone().filter(|price| price.minor > 0)
+    let price = row.money.as_ref().filter(|price| price.minor > 0)?;
+    Some(entry.charge.due_for_price(price))
 }
 
 /// Whether the charges together keep no more than the price.

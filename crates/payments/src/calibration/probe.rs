@@ -52,6 +52,8 @@ pub struct InspectedCharge {
     pub object: Option<String>,
     /// The location at which the charge was taken, for a provider that lists each location separately.
     pub location: Option<String>,
+    /// The kind of object that states the charge's subtotal, such as a Checkout Session.
+    pub priced_by: Option<String>,
 }
 
 /// The result of looking up one payment at the provider that our database shows as paid.
@@ -324,11 +326,12 @@ fn used_provider_object_kinds(
     pairs: &[SampledRowAndCharge<'_>],
 ) -> BTreeSet<String> {
     let mut objects = BTreeSet::new();
-    for (_, found) in pairs {
+    for (row, found) in pairs {
         let linking = links
             .iter()
             .filter_map(|(_, field)| found.wrapper_fields.get(field));
         objects.extend(linking.chain(&found.object).cloned());
+        objects.extend(found.priced_by.clone().filter(|_| row.money.as_ref().is_some_and(|ours| *ours != found.charge.money())));
     }
     objects
 }
@@ -455,7 +458,7 @@ fn diagnose_wrong_list_filter(
     }
     let differs = |(row, found): &SampledRowAndCharge<'_>| {
         let ours = row.money.as_ref();
-        ours.is_some_and(|ours| *ours != found.charge.money())
+        ours.is_some_and(|ours| !found.charge.is_for_price(ours))
     };
     (links.is_empty() && pairs.iter().all(differs)).then(|| {
         "The amounts of recent paid charges do not match their payment rows, and the charges \

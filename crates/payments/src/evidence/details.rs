@@ -20,6 +20,9 @@ pub struct ChargeDetails {
     pub card: Option<String>,
     #[serde(skip_serializing_if = "ChargeExtras::is_empty")]
     pub extras: ChargeExtras,
+    /// The price before tax and discounts, in minor units, where the charge's checkout or invoice states another one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subtotal: Option<i64>,
     /// The time of payment, where that can be later than the creation of the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub paid_at: Option<Instant>,

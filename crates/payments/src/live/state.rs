@@ -73,6 +73,8 @@ pub struct LiveReconciliationSettings {
     pub capabilities: ListingCapabilities,
     /// The names of the provider's lists of refunds and disputes.
     pub change_lists: Vec<String>,
+    /// The name of the list of payments that failed after they were pending. Nothing else depends on it.
+    pub failure_list: Option<String>,
     /// Whether the key is a live or a test one, if that is known before a request.
     pub mode: Option<crate::evidence::LiveOrTestMode>,
 }

@@ -66,6 +66,9 @@ impl RecoveryInputs<'_> {
             ChargeStatusClass::Reversed => {
                 return refuse(format!("{name} was reversed or refunded."));
             }
+            ChargeStatusClass::Settled => {
+                return refuse(format!("{name} was settled without a charge, by a trial, a discount or a payment outside the provider."));
+            }
             // Some providers report no amount until the customer has paid.
             ChargeStatusClass::Pending | ChargeStatusClass::Open if hit.money.amount == 0 => {
                 return None;
@@ -91,6 +94,7 @@ impl RecoveryInputs<'_> {
                  {name}."
             ));
         };
+        let ours = &hit.due_for_price(ours);
         if &hit.money() != ours {
             return refuse(format!(
                 "{name} is for {}, but our payment is for {ours}.",

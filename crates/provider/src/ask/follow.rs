@@ -4,6 +4,7 @@ use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
 
 use super::super::adapter::{LookUpDefinition, LookUpResponseShape};
+use super::super::inspect::KeyReadPermission;
 use super::super::json::Json;
 use super::super::object::{
     DISPUTE_OBJECT_NAME, ProviderObjectKind, ProviderObjectRole, RelatedObjectsRequest,
@@ -198,6 +199,18 @@ impl LookUpRunner<'_> {
         let mut found = self.parse_list_items(object, items)?;
         found.retain(|one| one.refs.contains(id));
         Ok(found)
+    }
+
+    /// Asks for an object that does not exist. Only the status 403 shows that the key may not read its kind.
+    pub async fn probe_permission_by_id(&self, path: &RequestPathTemplate) -> Option<KeyReadPermission> {
+        let target = request_path_for_provider_id(path, &ProviderRef::new("0"), AllowedIdCharacters::Any).ok()?;
+        let kind = target.rsplit('/').nth(1)?.replace('_', " ");
+        let answer = self.send_request(ProviderRequestOptions::default(), &target, &mut Vec::new()).await;
+        let refusal = match answer {
+            Err(LookUpCompleteness::NoResponse { why, .. }) if why.starts_with("403") => Some(why),
+            Ok(_) | Err(_) => None,
+        };
+        Some(KeyReadPermission { list: format!("{kind} by id"), is_needed: false, refusal })
     }
 
     pub(super) fn parse_list_items(

@@ -1,19 +1,15 @@
 //! Lets the look-ups of several payments share their requests and run at the same time.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
-use tokio::time::{Instant as Moment, sleep};
 
-use payments::fault::step;
 use payments::ids::ProviderAccount;
 use payments::query::ProviderLookUpQuery;
 
 use super::super::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape};
-use super::super::get_only::ProviderHttpResponse;
+use super::super::get_only::OnRateLimit;
 use super::super::pace::MultiIdSearchSyntax;
 use super::super::reply::AttemptPeriodListing;
 use super::super::template::{self, LookUpIdKind};
@@ -24,28 +20,10 @@ use super::{
 /// The number of look-ups or searches that run at the same time.
 pub const MAX_CONCURRENT_LOOK_UPS: usize = 12;
 
-/// The number of times that a request is repeated after a 429.
-const MAX_RATE_LIMIT_RETRIES: usize = 3;
-
-/// The longest `Retry-After` delay, in seconds, that is waited for. An HTTP 429 response that asks for a longer pause
-/// is reported instead of retried.
-const MAX_RETRY_AFTER_SECONDS: u64 = 5;
-
 /// The key of a cached list: the provider account and the request that fetched the list.
 pub(super) type ListCacheKey = (Option<ProviderAccount>, String);
 
 pub(super) type ChargeListCache = BTreeMap<ListCacheKey, FetchedChargeList>;
-
-/// Selects what happens when the provider responds with HTTP 429. The request rate is halved in either case.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum OnRateLimit {
-    /// A request that gets HTTP 429 fails without a retry, so that an operator who is waiting for one payment sees the
-    /// error at once.
-    Report,
-    /// The rate-limited request is repeated after a short pause, so that one 429 does not waste the pages of a long
-    /// list that were already read.
-    Retry,
-}
 
 /// Selects which provider searches are sent in advance for a batch of payments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,7 +49,6 @@ impl<'a> LookUpRunner<'a> {
             queries: self.queries,
             adapter: self.adapter,
             client: self.client,
-            pace: self.pace,
             on_rate_limit: OnRateLimit::Retry,
             limits: self.limits,
             spans: Arc::clone(&self.spans),
@@ -90,47 +67,6 @@ impl<'a> LookUpRunner<'a> {
 
     pub(super) fn cached_list(&self, key: &ListCacheKey) -> Option<&FetchedChargeList> {
         self.lists.get(key).or_else(|| self.shared.get(key))
-    }
-
-    /// Sends a request when the rate limits allow it.
-    pub(super) async fn send_rate_limited<
-        E: Display,
-        F: Future<Output = Result<ProviderHttpResponse, E>>,
-    >(
-        &self,
-        consistency: Option<LookUpConsistency>,
-        send: impl Fn() -> F,
-    ) -> Result<ProviderHttpResponse, String> {
-        let searches = self.pace.searches.as_ref();
-        let searches = searches.filter(|_| consistency == Some(LookUpConsistency::Search));
-        let paces = [searches, Some(&self.pace.requests)];
-        let mut retries = 0;
-        loop {
-            for pace in paces.into_iter().flatten() {
-                if let Err(too_soon) = pace.wait_for_turn().await {
-                    return Err(format!(
-                        "not sent, because the next request has to wait {} s",
-                        too_soon.wait_s
-                    ));
-                }
-            }
-            let reply = send().await.map_err(|why| why.to_string())?;
-            if reply.status != 429 {
-                return Ok(reply);
-            }
-            searches
-                .unwrap_or(&self.pace.requests)
-                .slow_down(Moment::now());
-            let pause = reply.retry_after_s.unwrap_or(1);
-            if self.on_rate_limit == OnRateLimit::Report
-                || retries == MAX_RATE_LIMIT_RETRIES
-                || pause > MAX_RETRY_AFTER_SECONDS
-            {
-                return Ok(reply);
-            }
-            retries += 1;
-            step("turn", "", sleep(Duration::from_secs(pause))).await;
-        }
     }
 
     /// Fetches in advance the lists of charges that several payments of the batch need.

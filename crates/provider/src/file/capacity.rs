@@ -7,6 +7,7 @@ use super::{parse_plain_text, parse_required_value};
 pub fn parse_capacity_section(mut section: TomlSection<'_>) -> ProviderRequestCapacity {
     let capacity = ProviderRequestCapacity {
         requests_per_second: parse_bounded_count(&mut section, "requests_per_second"),
+        requests_per_endpoint: parse_bounded_count(&mut section, "requests_per_endpoint"),
         searches_per_second: parse_bounded_count(&mut section, "searches_per_second"),
         any_of: section.read_subtable("any_of").map(parse_multi_id_search),
     };

@@ -141,6 +141,7 @@ pub fn parse_look_up(
         shape,
         item: optional_json_pointer(&mut section, "item").unwrap_or_default(),
         only: section.read_subtable("only").map(state::parse_condition),
+        except: section.read_subtable("except").map(state::parse_condition),
         sorting,
         lag: optional_duration(&mut section, "lag").unwrap_or_default(),
         longest_period: optional_duration(&mut section, "longest_period"),

@@ -263,6 +263,7 @@ fn parse_object_fields(
         amount: optional_json_pointer(&mut section, "amount"),
         added: section.parse_string_list("added", JsonPointer::parse),
         price: section.parse_string_list("price", JsonPointer::parse),
+        subtotal: optional_json_pointer(&mut section, "subtotal"),
         fee: section.parse_string_list("fee", JsonPointer::parse),
         refunded_in_full: optional_json_pointer(&mut section, "refunded_in_full"),
         captured_at: optional_json_pointer(&mut section, "captured_at"),

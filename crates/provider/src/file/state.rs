@@ -13,7 +13,7 @@ use super::super::declared::TomlSection;
 use super::super::json::{Json, JsonPointer};
 use super::{optional_text, parse_keyword};
 
-const STATUS_CLASS_KEYWORDS: [(&str, ChargeStatusClass); 9] = [
+const STATUS_CLASS_KEYWORDS: [(&str, ChargeStatusClass); 10] = [
     ("succeeded", ChargeStatusClass::Succeeded),
     ("authorised", ChargeStatusClass::Authorised),
     ("pending", ChargeStatusClass::Pending),
@@ -23,6 +23,7 @@ const STATUS_CLASS_KEYWORDS: [(&str, ChargeStatusClass); 9] = [
     ("refunding", ChargeStatusClass::Refunding),
     ("disputed", ChargeStatusClass::Disputed),
     ("charged_back", ChargeStatusClass::ChargedBack),
+    ("settled", ChargeStatusClass::Settled),
 ];
 
 /// Parses which class, such as succeeded or pending, each provider status belongs to. A status may be in only one

@@ -10,19 +10,25 @@ use payments::environment::{Environment, EnvironmentKind};
 /// The number of privileges that a message lists.
 const MAX_PRIVILEGES_IN_MESSAGE: usize = 3;
 
-/// Returns the role's privileges beyond SELECT and EXECUTE, or NOT KNOWN if the catalogue query fails.
+/// The number of rows after which the query stops. Accepted privileges could then hide others.
+const MAX_PRIVILEGES_READ: usize = 200;
+
+/// Returns the role's privileges beyond SELECT and EXECUTE that the owner has not accepted, or NOT KNOWN if the catalogue
+/// query fails.
 pub(super) async fn read_extra_privileges(
     asking: &mut QueryTransaction<'_>,
 ) -> DatabaseQueryOutcome<Vec<String>> {
     let rights = asking
         .run_query::<(String, String)>(NamedQuery::Rights, &[])
         .await;
-    asking.query_result_to_panel_value(rights.map(|rights| {
-        rights
-            .iter()
-            .map(|(right, on)| format!("{right} on {on}"))
-            .collect()
-    }))
+    let mut rights: Result<Vec<String>, _> = rights.map(|all| all.iter().map(|(right, on)| format!("{right} on {on}")).collect());
+    if let Ok(rights) = &mut rights
+        && (1..MAX_PRIVILEGES_READ).contains(&rights.len())
+        && let Ok(accepted) = asking.run_query::<String>(NamedQuery::AcceptedRights, &[]).await
+    {
+        rights.retain(|right| !accepted.contains(right));
+    }
+    asking.query_result_to_panel_value(rights)
 }
 
 /// Returns the reason why changes are refused with these privileges, or `None` if they are allowed.
@@ -57,13 +63,13 @@ pub(super) fn extra_privileges_refusal(
                 .filter_map(|right| revoke_from_public_sql(right))
                 .collect();
             let fix = if revokes.len() == value.len() {
-                format!("Have an administrator run: {}", revokes.join("; "))
+                format!("Have an administrator run: {}.", revokes.join("; "))
             } else {
                 format!("Connect as a user that is only a member of {operator_role}.")
             };
             Some(format!(
                 "This role has more privileges than SELECT and EXECUTE: {named}{more}. It \
-                 cannot make changes in production. {fix}"
+                 cannot make changes in production. {fix} unstuck doctor says how to accept a privilege that cannot be revoked."
             ))
         }
         DatabaseQueryOutcome::NotKnown { why } | DatabaseQueryOutcome::Off { why } => {

@@ -107,6 +107,7 @@ impl From<&ObservedCharge> for Charge {
             provider_key: seen.provider_key.clone(),
             class: Some(seen.class),
             amount: Some(seen.money.amount),
+            subtotal: seen.details.subtotal,
             captured: seen.money.captured,
             refunded: seen.money.refunded,
             currency: Some(seen.money.currency.clone()),
@@ -158,6 +159,7 @@ impl Charge {
             },
             created_at: self.created_at,
             details: ChargeDetails {
+                subtotal: self.subtotal,
                 paid_at: self.paid_at,
                 hold_expires_at: self.hold_expires_at,
                 declined_because: self.declined_because.clone(),

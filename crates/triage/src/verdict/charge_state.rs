@@ -323,6 +323,7 @@ fn apply_settlement_lines<'a>(
             ChargeStatusClass::Authorised
             | ChargeStatusClass::Open
             | ChargeStatusClass::Pending
+            | ChargeStatusClass::Settled
             | ChargeStatusClass::Unrecognised => {
                 seen.charge.class = ChargeStatusClass::Pending;
                 return Some(format!(

@@ -53,6 +53,7 @@ pub(super) fn find_contradictions(
                 | ChargeStatusClass::Refunding
                 | ChargeStatusClass::Disputed
                 | ChargeStatusClass::ChargedBack
+                | ChargeStatusClass::Settled
                 | ChargeStatusClass::Reversed => {}
                 ChargeStatusClass::Authorised => all.push(format!(
                     "payment {id} is marked as paid, but charge {of} is only an \
@@ -99,6 +100,7 @@ fn contradictions_between_rows(
 pub(super) fn describe_amount_mismatch(charge: &LinkedCharge<'_>) -> Option<String> {
     let (paid, charge) = (charge.payment?, &charge.seen.charge);
     let ours = crate::case::money_if_known(paid.amount, paid.currency.as_ref())?;
+    let ours = charge.due_for_price(&ours);
     let (requested, kept) = (charge.requested()?, charge.kept()?);
     if requested == ours && kept.minor > ours.minor {
         return Some(format!(

@@ -7,7 +7,7 @@ use crate::case::{OTHER_DATABASE_CHARGE_WARNING, RecommendedRecoveryStep, Suppor
 use crate::next::SupportNextStep;
 use payments::balance::{Basis, Coverage, Doubt, DoubtKind};
 use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{ChargeStatusClass, OrderChargeSearchCoverage};
+use payments::evidence::{ChargeStatusClass, ObservedCharge, OrderChargeSearchCoverage};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds, age};
@@ -117,6 +117,15 @@ fn blind_spots(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<String> {
         }))
     };
     all.extend(purchase.recovery_steps(case).filter_map(unknown_id));
+    let is_paid_elsewhere = |charge: &&ObservedCharge| charge.class == ChargeStatusClass::Settled && charge.money.amount > 0;
+    let settled = purchase.charges.iter().map(|one| &one.seen.charge).filter(is_paid_elsewhere);
+    all.extend(settled.map(|charge| {
+        format!(
+            "The provider shows {} ({}) as paid without a charge, as after a bank transfer. Check your bank account.",
+            charge.provider_ref,
+            charge.money()
+        )
+    }));
     // The recovery table says why it escalates a status whose meaning nobody knows.
     let is_unrecognised = purchase.unrefunded_charges().next().is_none()
         && (purchase.charges.iter())

@@ -34,6 +34,7 @@ pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
         ChargeStatusClass::Authorised => "is an authorisation hold that was not captured",
         ChargeStatusClass::Open => "is not paid and is waiting for the customer",
         ChargeStatusClass::Pending | ChargeStatusClass::Unrecognised => "has no final state yet",
+        ChargeStatusClass::Settled => "was settled without a charge",
         ChargeStatusClass::Failed => "failed, and no money moved",
     };
     let says = match seen.source {

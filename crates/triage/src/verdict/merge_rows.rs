@@ -127,7 +127,7 @@ fn charge_lifecycle_rank(class: ChargeStatusClass) -> u8 {
         ChargeStatusClass::Open => 1,
         ChargeStatusClass::Pending => 2,
         ChargeStatusClass::Authorised => 3,
-        ChargeStatusClass::Failed => 4,
+        ChargeStatusClass::Failed | ChargeStatusClass::Settled => 4,
         ChargeStatusClass::Succeeded => 5,
         ChargeStatusClass::Refunding => 6,
         ChargeStatusClass::Disputed => 7,

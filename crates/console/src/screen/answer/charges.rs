@@ -186,6 +186,7 @@ fn describe_charge_state(charge: &Charge) -> (StyleRole, String) {
         Some(ChargeStatusClass::Pending) => (StyleRole::Caution, "not final yet"),
         Some(ChargeStatusClass::Open) => (StyleRole::Dim, "waiting for customer"),
         Some(ChargeStatusClass::Failed) => (StyleRole::Dim, "declined, not charged"),
+        Some(ChargeStatusClass::Settled) => (StyleRole::Dim, "settled, not charged"),
         Some(ChargeStatusClass::Reversed) => (StyleRole::Dim, "refunded"),
         Some(ChargeStatusClass::Refunding) => (StyleRole::Caution, "being refunded"),
         Some(ChargeStatusClass::Disputed) => (StyleRole::Caution, "disputed with the bank"),

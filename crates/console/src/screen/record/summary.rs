@@ -164,6 +164,7 @@ pub fn describe_record_state(
                 | ChargeStatusClass::Refunding
                 | ChargeStatusClass::Disputed
                 | ChargeStatusClass::ChargedBack
+                | ChargeStatusClass::Settled
                 | ChargeStatusClass::Unrecognised => {}
             }
         }

@@ -47,8 +47,9 @@ impl ReconciliationRound<'_> {
             self.lists_whole_window && !self.scope.capabilities.lists_partial_charge_data();
         for account in self.accounts.iter().rev() {
             let lists = &mut self.state.progress_mut(account.as_ref()).changes;
-            lists.retain(|name, _| self.scope.change_lists.contains(name));
-            for name in self.scope.change_lists.iter().rev() {
+            let names = || self.scope.change_lists.iter().chain(&self.scope.failure_list);
+            lists.retain(|name, _| names().any(|known| known == name));
+            for name in names().rev() {
                 let list = lists.entry(name.clone()).or_default();
                 let is_recent =
                     (list.listed_to).is_some_and(|at| CHANGE_LIST_INTERVAL.after(at) > window.to);

@@ -64,6 +64,7 @@ impl Money {
             | ChargeStatusClass::Open
             | ChargeStatusClass::Failed
             | ChargeStatusClass::Reversed
+            | ChargeStatusClass::Settled
             | ChargeStatusClass::Unrecognised => self,
         }
     }
