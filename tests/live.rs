@@ -8,6 +8,7 @@ mod findings;
 mod gateways;
 mod open_items;
 mod recheck;
+mod resuming;
 mod saved_state;
 mod states;
 

@@ -133,7 +133,10 @@ fn load_settings_if_tables_mapped(
 
 /// Returns the connection options of the owner, who inspects the tables and installs the schema. The environment's
 /// `password_command` may be meant for the console's user, so it is used only if the owner cannot connect without it.
-async fn owner_connection_options(settings: Option<&Settings>, variable: EnvVarReader<'_>) -> Result<StoreOptions, InstallError> {
+async fn owner_connection_options(
+    settings: Option<&Settings>,
+    variable: EnvVarReader<'_>,
+) -> Result<StoreOptions, InstallError> {
     let address = variable(INSTALL_URL_VARIABLE)
         .filter(|url| !url.trim().is_empty())
         .map(SecretString::from)
@@ -141,9 +144,13 @@ async fn owner_connection_options(settings: Option<&Settings>, variable: EnvVarR
     let address = PgConnectionSettings::parse_with_environment(Some(&address), variable)?;
     let options = StoreOptions::from_address(address.clone());
     if let Some(command) = settings.and_then(|settings| settings.password_command.clone())
-        && install::read_database_role_name_suffix(&options).await.is_err()
+        && install::read_database_role_name_suffix(&options)
+            .await
+            .is_err()
     {
-        return Ok(StoreOptions::from_address(address.with_password_command(command)));
+        return Ok(StoreOptions::from_address(
+            address.with_password_command(command),
+        ));
     }
     Ok(options)
 }
@@ -156,7 +163,11 @@ async fn install_script_to_print(
 ) -> Result<(SchemaInstallScript, String), InstallError> {
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let own = settings.and_then(|settings| settings.database.clone().ok());
-    let options = match (mapping, owner_connection_options(settings, variable).await, own) {
+    let options = match (
+        mapping,
+        owner_connection_options(settings, variable).await,
+        own,
+    ) {
         (None, Err(InstallError::NoAddress), _) => {
             return Ok((
                 install::install_script_for_schema(&built_in::reference_schema()),
@@ -221,8 +232,13 @@ async fn apply_install_script(
     let options = owner_connection_options(settings, variable).await?;
     let script = install::generate_install_script(mapping, &options).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
-    install::execute_install_script_accepting(&options, &script.with_role_suffix(&suffix), &environment, &args.accept)
-        .await?;
+    install::execute_install_script_accepting(
+        &options,
+        &script.with_role_suffix(&suffix),
+        &environment,
+        &args.accept,
+    )
+    .await?;
     print_script_warnings(&script, out);
     out.print_line(&format!(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",

@@ -28,9 +28,14 @@ impl Shop {
 
     /// Installs schema `unstuck`, and returns a machine with an operator's login.
     pub(super) async fn operators_machine(&mut self) -> Place {
+        self.operators_machine_with("").await
+    }
+
+    /// `tables` has further tables of the configuration.
+    pub(super) async fn operators_machine_with(&mut self, tables: &str) -> Place {
         let owner = self.ground.database.admin_options().to_url_lossy();
         let installer = self
-            .machine("")
+            .machine(tables)
             .with("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str());
         let words = [
             "install",
@@ -47,7 +52,8 @@ impl Shop {
         let database = &mut self.ground.database;
         let login = database.create_login("dana", &[&role]).await.unwrap();
         let url = database.login_options(&login).to_url_lossy();
-        self.machine("").with("UNSTUCK_DATABASE_URL", url.as_str())
+        self.machine(tables)
+            .with("UNSTUCK_DATABASE_URL", url.as_str())
     }
 }
 

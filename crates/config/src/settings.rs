@@ -240,7 +240,9 @@ impl Settings {
                 .is_some_and(|place| place.environment.kind == other.environment.kind)
         });
         let (database_variable, database) = resolve_database_address(place.as_ref(), variable);
-        let password_command = place.as_ref().and_then(|place| place.password_command.clone());
+        let password_command = place
+            .as_ref()
+            .and_then(|place| place.password_command.clone());
         let mut policy = config.policy;
         let mut providers = config.providers;
         if let Some(place) = &place {

@@ -4,7 +4,8 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use payments::calibration::ProviderCalibrationReport;
-use payments::ids::ProviderName;
+use payments::evidence::ObservedCharge;
+use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{
     ChargeItems, LiveReconciliationSettings, ProviderChargeCache, ReconciliationFinding,
     ReconciliationState,
@@ -14,6 +15,7 @@ use payments::time::Instant;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
+use crate::ask_provider::ChargeReadings;
 use crate::clock;
 use crate::live::{DatabasesSharingProvider, ReconciliationPersistence, ReconciliationStorage};
 
@@ -50,6 +52,8 @@ struct SharedAccountState {
     /// state.
     added: Option<ProviderChargeCache>,
     is_loaded: bool,
+    /// The charges that were read ahead for the next batch of a plan. They are never saved.
+    readings: ChargeReadings,
 }
 
 pub struct ProviderAccountContext {
@@ -98,6 +102,7 @@ impl ProviderAccountContext {
                 state: ReconciliationState::new(&scope),
                 added: None,
                 is_loaded: false,
+                readings: ChargeReadings::new(),
             }),
             scope,
         })
@@ -131,6 +136,35 @@ impl ProviderAccountContext {
             .findings()
             .filter(|one| one.database == database);
         own.cloned().collect()
+    }
+
+    /// Returns the saved charges with these ids that no paid row records.
+    pub(crate) fn saved_charges(&self, ids: &[&ProviderRef]) -> Vec<ObservedCharge> {
+        let shared = self.lock_shared_state();
+        let saved = shared.state.cached_provider_charges();
+        ids.iter()
+            .filter_map(|id| saved.unrecorded_charge(id))
+            .cloned()
+            .collect()
+    }
+
+    /// Whether an earlier comparison may know that many of these open payments have no money.
+    pub(crate) fn may_know_abandoned(&self, open_payments: usize, least: usize) -> bool {
+        let state = &self.lock_shared_state().state;
+        state.has_position() && open_payments > state.findings().count() + least
+    }
+
+    pub(crate) fn keep_readings(&self, readings: ChargeReadings) {
+        self.lock_shared_state().readings.extend(readings);
+    }
+
+    /// Removes and returns what was read ahead about these charges, so that a reading is used only once.
+    pub(crate) fn take_readings<'i>(
+        &self,
+        ids: impl Iterator<Item = &'i ProviderRef>,
+    ) -> ChargeReadings {
+        let readings = &mut self.lock_shared_state().readings;
+        ids.filter_map(|id| readings.remove_entry(id)).collect()
     }
 
     fn lock_shared_state(&self) -> MutexGuard<'_, SharedAccountState> {

@@ -24,9 +24,12 @@ use super::calibration::calibrate_provider;
 use super::clock;
 
 mod attribution;
+mod fresh_list;
 mod from_lists;
 mod open_charges;
 mod order_search;
+
+pub(crate) use fresh_list::{ChargeReadings, read_charges_ahead};
 
 /// Selects whether a provider look-up may rely on saved charge evidence, which any operator can overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

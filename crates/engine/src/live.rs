@@ -225,6 +225,41 @@ impl Reconciler {
         &mut self,
         now: Instant,
     ) -> Vec<LiveReconciliationSummary> {
+        self.load_earlier_runs(now).await;
+        let has_candidates = self.queue_rule_candidates(now).await;
+        let is_due = has_candidates || self.next_reconciliation_time(now).is_none();
+        self.reconcile_or_recheck_mismatches(now, is_due).await;
+        if self.databases.has_slow_database() {
+            // Publish the findings of the fast databases first, and then wait for the slow one.
+            self.publish_summaries(now, ReconciliationProgress::WaitingForSlow);
+            self.databases.slow_databases = SlowDatabasePolicy::Await;
+            self.databases.reset_failures_and_recheck().await;
+            self.reconcile_or_recheck_mismatches(now, is_due).await;
+        }
+        self.publish_summaries(now, ReconciliationProgress::Finished)
+    }
+
+    /// Compares up to this moment, and has each database leave out the open payments that put no money at risk. It
+    /// leaves out none if the comparison is incomplete.
+    pub async fn set_aside_payments_without_money(mut self, now: Instant) {
+        self.databases.slow_databases = SlowDatabasePolicy::Await;
+        self.load_earlier_runs(now).await;
+        self.reconcile_or_recheck_mismatches(now, true).await;
+        let is_current = *self.state.phase() == LiveReconciliationPhase::Current;
+        for (index, store) in self.databases.stores().enumerate().filter(|_| is_current) {
+            let unfinished = PartialReconciliationPolicy::HoldsSoFar;
+            let open = (self.state).criteria_for_payments_not_at_risk(
+                &self.scope,
+                index,
+                &BTreeSet::new(),
+                unfinished,
+                now,
+            );
+            store.set_criteria_for_payments_not_at_risk(&self.scope.provider, open);
+        }
+    }
+
+    async fn load_earlier_runs(&mut self, now: Instant) {
         self.databases.reset_failures_and_recheck().await;
         self.account
             .load_saved_state(&mut self.databases, now)
@@ -243,17 +278,6 @@ impl Reconciler {
                 EarlierRuns::None
             };
         }
-        let has_candidates = self.queue_rule_candidates(now).await;
-        let is_due = has_candidates || self.next_reconciliation_time(now).is_none();
-        self.reconcile_or_recheck_mismatches(now, is_due).await;
-        if self.databases.has_slow_database() {
-            // Publish the findings of the fast databases first, and then wait for the slow one.
-            self.publish_summaries(now, ReconciliationProgress::WaitingForSlow);
-            self.databases.slow_databases = SlowDatabasePolicy::Await;
-            self.databases.reset_failures_and_recheck().await;
-            self.reconcile_or_recheck_mismatches(now, is_due).await;
-        }
-        self.publish_summaries(now, ReconciliationProgress::Finished)
     }
 
     /// Has the state queue the charges of newly offered candidates. Returns whether there is any to read.

@@ -6,6 +6,7 @@ use crate::account::ProviderAccountContext;
 use crate::ask_provider::EvidenceFreshness;
 use crate::clock;
 use crate::executor::{LookUpResultStorage, find_stored_look_up};
+use crate::live::{Reconciler, ReconciliationRunMode};
 use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
 use crate::observer::{Observer, SnapshotDetailLevel};
 use guard::action::RequestedAction;
@@ -26,6 +27,15 @@ use tokio::sync::watch;
 
 /// The number of provider look-ups that are stored in one database round trip.
 const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
+
+/// Up to this many abandoned payments are part of a plan over all payments, which may mark them as failed.
+pub const MAX_ABANDONED_TO_ASK_ABOUT: usize = 50;
+
+/// The number of parts into which a batch is split after a timeout.
+const BATCH_SPLIT_FACTOR: usize = 5;
+
+/// After this many single records have timed out, the database counts as too slow for the others too.
+const MAX_SLOW_RECORDS: usize = 2;
 
 /// The database, the payment providers and the operator with which a plan is made and carried out.
 pub struct OperatorSession {
@@ -105,6 +115,38 @@ impl OperatorSession {
         ))
     }
 
+    /// Reads the payments that a plan over all of them asks about, and returns how many were left out as abandoned.
+    pub async fn read_payments_to_resume(
+        &self,
+    ) -> Result<(UnresolvedPaymentBacklog, usize), StoreError> {
+        let count = |backlog: &UnresolvedPaymentBacklog| {
+            backlog.unknown.value().map(|list| list.records.len())
+        };
+        let all = self.read_unresolved_payments().await?;
+        let Some(open) = count(&all).filter(|open| *open > MAX_ABANDONED_TO_ASK_ABOUT) else {
+            return Ok((all, 0));
+        };
+        let mut has_compared = false;
+        for account in &self.providers {
+            account.ensure_state_loaded().await;
+            if account.may_know_abandoned(open, MAX_ABANDONED_TO_ASK_ABOUT)
+                && account.unselected_databases.is_empty()
+            {
+                let reconciler = Reconciler::new(Arc::clone(account), ReconciliationRunMode::Once);
+                Box::pin(reconciler.set_aside_payments_without_money(clock::now().0)).await;
+                has_compared = true;
+            }
+        }
+        if !has_compared {
+            return Ok((all, 0));
+        }
+        let rest = self.read_unresolved_payments().await?;
+        Ok(match count(&rest).map(|left| open.saturating_sub(left)) {
+            Some(abandoned) if abandoned > MAX_ABANDONED_TO_ASK_ABOUT => (rest, abandoned),
+            Some(_) | None => (all, 0),
+        })
+    }
+
     /// Returns true if the payment uses an offline method, such as bank transfer or cash, so there
     /// is no provider to ask.
     pub fn is_offline_payment(&self, record: &Record) -> bool {
@@ -153,19 +195,35 @@ impl OperatorSession {
         facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
     }
 
-    /// Reads several records, and returns them in the same order.
+    /// Reads several records, and returns them in the same order. A batch that times out is read in smaller parts.
     pub async fn read_records(
         &self,
         ids: &[RecordId],
     ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
-        match self.store.load_records_with_history(ids).await {
-            Ok(all) => all
-                .into_iter()
-                .zip(ids)
-                .map(|(facts, id)| facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone())))
-                .collect(),
-            Err(error) => vec![Err(error.into()); ids.len()],
+        let mut all = Vec::with_capacity(ids.len());
+        let (mut size, mut slow_records) = (ids.len(), 0);
+        while let Some(part) = ids
+            .get(all.len()..)
+            .and_then(|rest| rest.chunks(size.max(1)).next())
+        {
+            match self.store.load_records_with_history(part).await {
+                Ok(read) => {
+                    all.extend(read.into_iter().zip(part).map(|(facts, id)| {
+                        facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
+                    }));
+                    size = size.saturating_mul(2);
+                }
+                Err(StoreError::TimedOut { .. }) if part.len() > 1 => {
+                    size = part.len().div_ceil(BATCH_SPLIT_FACTOR)
+                }
+                Err(error @ StoreError::TimedOut { .. }) if slow_records < MAX_SLOW_RECORDS => {
+                    slow_records += 1;
+                    all.push(Err(error.into()));
+                }
+                Err(error) => all.resize(ids.len(), Err(error.into())),
+            }
         }
+        all
     }
 
     fn authorise_look_up(&self, facts: &RecordWithHistory) -> Result<Armed, StepRefusal> {

@@ -153,6 +153,22 @@ impl SavedPlanStep {
         let notice = planned_correction(&self.promises);
         (&self.step, notice.map(|notice| notice.correction))
     }
+
+    /// Returns the charge with which this step marks its payment as paid, unless it is a correction or runs a command.
+    pub fn plainly_adopted_charge(&self) -> Option<&payments::ids::ProviderRef> {
+        if self.kind() != ("adopt", None)
+            || crate::plan::planned_external_command(&self.promises).is_some()
+        {
+            return None;
+        }
+        self.promises.iter().find_map(|line| {
+            if let PlanLine::NoCharge { provider_ref, .. } = line {
+                Some(provider_ref)
+            } else {
+                None
+            }
+        })
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

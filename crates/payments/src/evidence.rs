@@ -68,9 +68,12 @@ impl ChargeStatusClass {
             | Self::Refunding
             | Self::Disputed
             | Self::ChargedBack => true,
-            Self::Authorised | Self::Pending | Self::Open | Self::Failed | Self::Settled | Self::Unrecognised => {
-                false
-            }
+            Self::Authorised
+            | Self::Pending
+            | Self::Open
+            | Self::Failed
+            | Self::Settled
+            | Self::Unrecognised => false,
         }
     }
 

@@ -37,7 +37,9 @@ use super::caveats;
 use super::checkout;
 use super::clock;
 use super::conclude::{combine_look_up_results, responses_hold_all_payment_charges};
-use super::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest, ProviderRequestLimits, ReadOnlyHttpClient};
+use super::get_only::{
+    LookUpRequestKind, OnRateLimit, PacedRequest, ProviderRequestLimits, ReadOnlyHttpClient,
+};
 use super::json::{Json, JsonPointer};
 use super::object::ProviderObjectRole;
 use super::page::{ParsedChargePage, request_path_with_cursor};
@@ -51,8 +53,8 @@ use super::window::{ChargeListPeriod, MergedListPeriods};
 pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
 use account_list::RefundOrDisputeListCache;
 pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult};
-pub use together::MAX_CONCURRENT_LOOK_UPS;
 use together::ChargeListCache;
+pub use together::MAX_CONCURRENT_LOOK_UPS;
 
 /// The charges that one look-up of a provider adapter returned, and whether there may be more.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -452,9 +454,15 @@ impl<'a> LookUpRunner<'a> {
             .await;
         let may_have_subtotal = charge.class == ChargeStatusClass::Succeeded
             && charge.differs_in_amount(query)
-            && charge.whole.as_ref().is_ok_and(|whole| whole.details.subtotal.is_none());
+            && charge
+                .whole
+                .as_ref()
+                .is_ok_and(|whole| whole.details.subtotal.is_none());
         if may_have_subtotal && charge.has_any_id_of_payment(query) {
-            charge = self.add_ids_from_wrapper_objects(charge, query, trace).boxed().await;
+            charge = self
+                .add_ids_from_wrapper_objects(charge, query, trace)
+                .boxed()
+                .await;
         }
         if look_up.matched.is_none() && !charge.has_any_id_of_payment(query) {
             charge = self

@@ -7,9 +7,11 @@ use payments::live::{
 use payments::time::Seconds;
 
 use super::adapter::{
-    ListedChargeDetail, LookUpConsistency, LookUpDefinition, LookUpResponseShape,
+    ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,
+    LookUpResponseShape,
 };
 use super::http::HttpProvider;
+use super::object::{DISPUTE_OBJECT_NAME, REFUND_OBJECT_NAME};
 use super::template::LookUpIdKind;
 
 /// How far back charges are listed at a provider that limits the period of one list request. Such providers also limit
@@ -47,6 +49,21 @@ impl HttpProvider {
     pub fn look_ups_warn_about_paid_charges(&self) -> bool {
         let caveats = &self.declared.caveats;
         caveats.paid.is_some() || !caveats.refunds.is_shown()
+    }
+
+    /// Whether new charges, refunds and disputes all appear in lists without any delay.
+    pub fn lists_every_change_at_once(&self) -> bool {
+        let is_immediate = |list: &LookUpDefinition| {
+            list.consistency == LookUpConsistency::Strong
+                && list.lag == Seconds(0)
+                && list.sorting == ChargeListTimeFilter::Filtered
+        };
+        let lists = |object| {
+            (self.declared.changes.iter()).any(|list| list.object == object && is_immediate(list))
+        };
+        (self.declared.look_up_listing_charges_by_time()).is_some_and(is_immediate)
+            && lists(REFUND_OBJECT_NAME)
+            && lists(DISPUTE_OBJECT_NAME)
     }
 
     /// Whether a charge can be read by the provider's own id.

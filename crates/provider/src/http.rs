@@ -142,8 +142,9 @@ impl HttpProvider {
         let fingerprint =
             account_fingerprint(base.as_str(), &adapter, &credentials.encode_basic_auth());
         let pace = ProviderRateLimiters::new(&adapter.capacity, key_mode, limits.per_second);
-        let client = ReadOnlyHttpClient::new(base, adapter.headers.clone(), credentials, limits, pace)
-            .ok_or(ProviderSetupError::NoTls(name))?;
+        let client =
+            ReadOnlyHttpClient::new(base, adapter.headers.clone(), credentials, limits, pace)
+                .ok_or(ProviderSetupError::NoTls(name))?;
         Ok(Self {
             calibrations: Mutex::new(ProviderCalibrationCache {
                 adapter: Arc::new(adapter.clone()),
@@ -259,7 +260,8 @@ impl HttpProvider {
     pub(super) fn describe_failure_and_apply_backoff(&self, rest: LookUpCompleteness) -> String {
         match rest {
             LookUpCompleteness::NoResponse { why, retry_after_s } => {
-                self.client.pace
+                self.client
+                    .pace
                     .requests
                     .pause_requests(retry_after_s.unwrap_or(0));
                 why

@@ -77,7 +77,9 @@ impl HttpProvider {
         let now = clock::now();
         let window = TimeWindow { from: now, to: now };
         let lists = adapter.look_ups.iter().chain(&adapter.changes);
-        let lists = lists.chain(&adapter.failure_list).chain(adapter.reconciliation_list.iter());
+        let lists = lists
+            .chain(&adapter.failure_list)
+            .chain(adapter.reconciliation_list.iter());
         let mut rights = Vec::new();
         for look_up in lists.filter(|look_up| look_up.matched.is_none()) {
             let is_of_failures = adapter.failure_list.as_ref() == Some(look_up);
@@ -97,7 +99,12 @@ impl HttpProvider {
                 refusal,
             });
         }
-        if let Some(parent) = adapter.main.parent.as_ref().filter(|one| one.list.is_none()) {
+        if let Some(parent) = adapter
+            .main
+            .parent
+            .as_ref()
+            .filter(|one| one.list.is_none())
+        {
             rights.extend(asking.probe_permission_by_id(&parent.path).await);
         }
         rights
@@ -135,7 +142,11 @@ async fn read_charge_and_enclosing_objects(
             .fetch_checkout_or_invoice_of_charge(&charge, wrapper, steps)
             .await
         {
-            if found.whole.as_ref().is_ok_and(|whole| whole.details.subtotal.is_some()) {
+            if found
+                .whole
+                .as_ref()
+                .is_ok_and(|whole| whole.details.subtotal.is_some())
+            {
                 priced_by = Some(wrapper.name.clone());
             }
             charge = charge.merge_ids_from_related_object(&found);

@@ -51,8 +51,18 @@ pub struct ProviderRateLimiters {
 
 impl ProviderRateLimiters {
     /// `default_rate` applies if the adapter declares none. Providers allow fewer requests in test mode.
-    pub fn new(capacity: &ProviderRequestCapacity, mode: Option<LiveOrTestMode>, default_rate: usize) -> Self {
-        let share = |rate: usize| if mode == Some(LiveOrTestMode::Test) { rate / 2 } else { rate };
+    pub fn new(
+        capacity: &ProviderRequestCapacity,
+        mode: Option<LiveOrTestMode>,
+        default_rate: usize,
+    ) -> Self {
+        let share = |rate: usize| {
+            if mode == Some(LiveOrTestMode::Test) {
+                rate / 2
+            } else {
+                rate
+            }
+        };
         let limiter = |rate| Arc::new(RequestRateLimiter::new(rate));
         Self {
             requests: limiter(capacity.requests_per_second.map_or(default_rate, share)),
@@ -63,13 +73,22 @@ impl ProviderRateLimiters {
     }
 
     /// Returns the limiter that a request has to pass after the general one.
-    pub fn narrower_for(&self, target: &str, consistency: Option<LookUpConsistency>) -> Option<Arc<RequestRateLimiter>> {
+    pub fn narrower_for(
+        &self,
+        target: &str,
+        consistency: Option<LookUpConsistency>,
+    ) -> Option<Arc<RequestRateLimiter>> {
         if consistency == Some(LookUpConsistency::Search) && self.searches.is_some() {
             return self.searches.clone();
         }
         let rate = self.per_endpoint?;
-        let mut endpoints = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        let limiter = endpoints.entry(endpoint_of(target)).or_insert_with(|| Arc::new(RequestRateLimiter::new(rate)));
+        let mut endpoints = self
+            .endpoints
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let limiter = endpoints
+            .entry(endpoint_of(target))
+            .or_insert_with(|| Arc::new(RequestRateLimiter::new(rate)));
         Some(Arc::clone(limiter))
     }
 }
@@ -77,8 +96,15 @@ impl ProviderRateLimiters {
 /// Returns a request's path without its query and its ids. The first segment is the API's version.
 fn endpoint_of(target: &str) -> String {
     let path = target.split('?').next().unwrap_or_default();
-    let is_name = |segment: &str| segment.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_' || byte == b'-');
-    let segments = path.split('/').skip(2).map(|segment| if is_name(segment) { segment } else { "*" });
+    let is_name = |segment: &str| {
+        segment
+            .bytes()
+            .all(|byte| byte.is_ascii_lowercase() || byte == b'_' || byte == b'-')
+    };
+    let segments = path
+        .split('/')
+        .skip(2)
+        .map(|segment| if is_name(segment) { segment } else { "*" });
     segments.collect::<Vec<_>>().join("/")
 }
 
@@ -220,8 +246,15 @@ mod tests {
 
     #[test]
     fn requests_for_different_ids_share_an_endpoint() {
-        let targets = ["/v1/charges/ch_3Ab?expand[]=refunds", "/v1/charges/py_9", "/v1/charges?limit=100"];
-        assert_eq!(targets.map(endpoint_of), ["charges/*", "charges/*", "charges"]);
+        let targets = [
+            "/v1/charges/ch_3Ab?expand[]=refunds",
+            "/v1/charges/py_9",
+            "/v1/charges?limit=100",
+        ];
+        assert_eq!(
+            targets.map(endpoint_of),
+            ["charges/*", "charges/*", "charges"]
+        );
     }
 
     #[tokio::test]

@@ -47,7 +47,10 @@ impl ParsedChargePage {
         let mut add = |item: &Json| {
             let charge = read::parse_charge(adapter, object, item);
             page.last_id = charge.own_id.as_ref().map(ToString::to_string);
-            let is_left_out = look_up.except.as_ref().is_some_and(|except| except.holds(item));
+            let is_left_out = look_up
+                .except
+                .as_ref()
+                .is_some_and(|except| except.holds(item));
             if !is_left_out && look_up.only.as_ref().is_none_or(|only| only.holds(item)) {
                 page.charges.push(charge);
             }

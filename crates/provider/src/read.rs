@@ -242,7 +242,12 @@ fn parse_observed_charge(
             card: optional(&fields.card),
             extras,
             subtotal: (fields.subtotal.as_ref())
-                .and_then(|at| adapter.counting.parse_minor_units(json.value_at(at)?, &Currency::new(&money.currency)).ok())
+                .and_then(|at| {
+                    adapter
+                        .counting
+                        .parse_minor_units(json.value_at(at)?, &Currency::new(&money.currency))
+                        .ok()
+                })
                 .filter(|subtotal| *subtotal != money.amount),
             paid_at: timestamp_at_pointer(adapter, json, fields.paid_at.as_ref()),
             hold_expires_at: hold_expires_at.filter(|_| !class.has_ever_moved_money()),

@@ -264,7 +264,10 @@ pub async fn execute_install_script_accepting(
             .bind(environment.kind.as_str());
         name.execute(&mut *connection).await?;
         for privilege in privileges {
-            sqlx::query(ACCEPT_PRIVILEGE_SQL).bind(privilege).execute(&mut *connection).await?;
+            sqlx::query(ACCEPT_PRIVILEGE_SQL)
+                .bind(privilege)
+                .execute(&mut *connection)
+                .await?;
         }
         connection.execute("COMMIT").await
     };

@@ -200,7 +200,9 @@ fn advice_to_drop_privileges(excess: &[String], operator_role: &str) -> String {
         fixes.insert(0, connect);
     }
     let fixes = fixes.join(". Also ");
-    format!("{fixes}. The owner can accept a privilege that cannot be revoked, with unstuck install --apply --accept NAME")
+    format!(
+        "{fixes}. The owner can accept a privilege that cannot be revoked, with unstuck install --apply --accept NAME"
+    )
 }
 
 /// Reports whether schema `unstuck` matches what this version installs.

@@ -46,6 +46,7 @@ pub async fn run(
         session: &session,
         keeping,
         gaps: Vec::new(),
+        left_out: 0,
     };
     let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
         Some((scope, key)) => vec![
@@ -59,8 +60,14 @@ pub async fn run(
         planner.gaps.push(warning.to_string());
     }
     let saved = save_plan(&proposals, &session, variable)?;
-    if !args.json {
+    if !args.json && (planner.gaps.is_empty() || !proposals.is_empty()) {
         report::print_plan(&proposals, &saved, settings, out);
+    }
+    if !args.json && planner.left_out > 0 {
+        out.print_line(&format!(
+            "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
+            planner.left_out
+        ));
     }
     let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable);
     let key_stores = &session.server.unmapped_key_stores;
@@ -91,6 +98,7 @@ pub async fn run(
                 "rehearsal".to_owned(),
                 last_rehearsal.map(|last| last.to_json()).into(),
             );
+            fields.insert("left_out".to_owned(), planner.left_out.into());
             fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
         }
         out.print_json(&plan);
@@ -179,6 +187,8 @@ struct ResumePlanner<'a> {
     /// A message for each thing that could not be determined during planning. If there is any, the recovery steps are
     /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
+    /// The number of open payments that were not asked about, because they are known to have no money.
+    left_out: usize,
 }
 
 impl ResumePlanner<'_> {
@@ -277,8 +287,9 @@ impl ResumePlanner<'_> {
 
     /// Returns the id of every record that is stuck or has an unknown outcome, without duplicates.
     async fn backlog_record_ids(&mut self) -> Result<Vec<RecordId>, Failure> {
-        let backlog = self.session.read_unresolved_payments().await;
-        let backlog = backlog.map_err(Failure::for_undetermined_result)?;
+        let backlog = Box::pin(self.session.read_payments_to_resume()).await;
+        let (backlog, left_out) = backlog.map_err(Failure::for_undetermined_result)?;
+        self.left_out = left_out;
         if let (DatabaseQueryOutcome::Off { why }, DatabaseQueryOutcome::Off { .. }) =
             (&backlog.stuck, &backlog.unknown)
         {

@@ -617,7 +617,11 @@ fn json_field_pointer_keys(unless_wrapper: fn(TomlKeySpec) -> TomlKeySpec) -> Ve
             Pointers,
             "Parts of the price that `amount` leaves out, such as shipping.",
         ),
-        describe_key("subtotal", Pointer, "The price of a checkout or an invoice before tax and discounts. A payment of that amount agrees with its charge."),
+        describe_key(
+            "subtotal",
+            Pointer,
+            "The price of a checkout or an invoice before tax and discounts. A payment of that amount agrees with its charge.",
+        ),
         describe_key(
             "price",
             Pointers,
@@ -725,7 +729,11 @@ fn status_value_keys() -> Vec<TomlKeySpec> {
             Texts,
             "The bank returned the money to the customer.",
         ),
-        describe_key("settled", Texts, "A checkout or an invoice has ended as paid without a charge."),
+        describe_key(
+            "settled",
+            Texts,
+            "A checkout or an invoice has ended as paid without a charge.",
+        ),
     ]
 }
 
@@ -846,7 +854,11 @@ fn lookup_request_keys() -> Vec<TomlKeySpec> {
             ValueType::map_with_user_keys("POINTER", Scalars),
             "A condition as in `[[state]]`. Items that do not meet it are left out.",
         ),
-        describe_key("except", ValueType::map_with_user_keys("POINTER", Scalars), "A condition as in `[[state]]`. Items that meet it are left out."),
+        describe_key(
+            "except",
+            ValueType::map_with_user_keys("POINTER", Scalars),
+            "A condition as in `[[state]]`. Items that meet it are left out.",
+        ),
         describe_key(
             "abridged",
             Boolean,
@@ -978,7 +990,11 @@ fn rate_limit_and_batch_keys() -> Vec<TomlKeySpec> {
  your service, which shares the provider's limit.",
         )
         .with_default(10),
-        describe_key("requests_per_endpoint", count(), "A lower rate for each endpoint. It does not apply if the configuration sets `requests_per_second`."),
+        describe_key(
+            "requests_per_endpoint",
+            count(),
+            "A lower rate for each endpoint. It does not apply if the configuration sets `requests_per_second`.",
+        ),
         describe_key(
             "searches_per_second",
             count(),

@@ -15,6 +15,7 @@ use payments::live::{
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, age, format_timestamp};
 
+use super::fresh_list::{ChargeReading, ChargeReadings, read_from_list};
 use super::{BatchLookUp, EvidenceFreshness, PaymentBeingLookedUp};
 
 /// Fewer payments than this are always looked up one by one.
@@ -31,13 +32,6 @@ const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 50;
 /// The age up to which a saved charge is used without reading it again, at a provider that cannot list refunds and
 /// disputes.
 const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
-
-/// The time before and after a charge's creation for which the provider's charges are listed. Charges that are at most
-/// twice this time apart therefore share one listed period.
-const LIST_WINDOW_MARGIN: Seconds = Seconds(30);
-
-/// A period with fewer of the batch's charges than this is not listed, because reading them by id is faster.
-const MIN_CHARGES_PER_PERIOD: usize = 3;
 
 impl BatchLookUp<'_> {
     /// Returns a look-up result for each payment that the provider's charge lists cover, so that it needs no request of
@@ -133,44 +127,74 @@ impl BatchLookUp<'_> {
         subjects.iter().zip(saved).map(answer).collect()
     }
 
-    /// Looks payments up in charge lists that are fetched from the provider now. Previously saved charges serve only to
-    /// tell when each charge was made, and so which periods to list.
+    /// Looks payments up in charge lists that this process has fetched. Saved charges serve only to tell when each
+    /// charge was made, and so which periods to list.
     async fn look_up_in_fresh_charge_list(
-        &mut self,
+        &self,
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> Vec<Option<Evidence>> {
-        let unread = subjects
+        let saved: Vec<Option<ObservedCharge>> = subjects
             .iter()
-            .filter(|subject| self.sole_paid_charge(&self.learned, subject).is_none());
-        let times: Vec<Instant> = unread
-            .filter_map(|subject| {
-                self.paid_charge_if_order_has_no_other(subject)?
-                    .charge
-                    .created_at
-            })
+            .map(|subject| Some(self.paid_charge_if_order_has_no_other(subject)?.charge))
             .collect();
-        let mut periods = merge_touching_windows(times.iter().map(|at| TimeWindow {
-            from: LIST_WINDOW_MARGIN.before(*at),
-            to: LIST_WINDOW_MARGIN.after(*at).min(self.asked_at),
-        }));
-        periods.retain(|TimeWindow { from, to }| {
-            times.iter().filter(|at| (from..=to).contains(at)).count() >= MIN_CHARGES_PER_PERIOD
-        });
-        self.list_charges_in_periods(None, periods, &[]).await;
-        let answer = |subject: &PaymentBeingLookedUp<'_>| {
-            self.paid_charge_if_order_has_no_other(subject)?;
-            let CandidateCharge {
-                charge, read_at, ..
-            } = self.sole_paid_charge(&self.learned, subject)?;
-            let mut evidence = self.look_up_result_for_single_charge(subject, charge);
+        let mut readings = self.current_readings(&saved).await;
+        let mut unread = Vec::new();
+        for (subject, charge) in subjects.iter().zip(&saved) {
+            let Some(charge) = charge
+                .as_ref()
+                .filter(|one| !readings.contains_key(&one.provider_ref))
+            else {
+                continue;
+            };
+            match self.sole_paid_charge(&self.learned, subject) {
+                Some(CandidateCharge {
+                    charge: listed,
+                    read_at,
+                    ..
+                }) => {
+                    readings.insert(
+                        charge.provider_ref.clone(),
+                        ChargeReading {
+                            charge: listed,
+                            read_at,
+                        },
+                    );
+                }
+                None => unread.push(charge.clone()),
+            }
+        }
+        readings.extend(Box::pin(read_from_list(self.account.provider(), unread)).await);
+        let answer = |(subject, saved): (&PaymentBeingLookedUp<'_>, Option<ObservedCharge>)| {
+            let reading = readings.get(&saved?.provider_ref);
+            let ChargeReading { charge, read_at } =
+                reading.filter(|one| is_own_paid_charge(&one.charge, subject))?;
+            let mut evidence = self.look_up_result_for_single_charge(subject, charge.clone());
             evidence.steps.push(LookupTraceEntry {
                 asked: "the list of charges around the time of this one".to_owned(),
-                answered: format!("200, read at {}", format_timestamp(read_at)),
+                answered: format!("200, read at {}", format_timestamp(*read_at)),
                 ..LookupTraceEntry::default()
             });
             Some(evidence)
         };
-        subjects.iter().map(answer).collect()
+        subjects.iter().zip(saved).map(answer).collect()
+    }
+
+    /// Returns the charges that were read ahead and have had no refund or dispute since.
+    async fn current_readings(&self, charges: &[Option<ObservedCharge>]) -> ChargeReadings {
+        let mut readings = self
+            .account
+            .take_readings(charges.iter().flatten().map(|one| &one.provider_ref));
+        readings.retain(|_, one| MAX_SAVED_CHARGE_AGE.after(one.read_at) >= self.asked_at);
+        let Some(oldest) = readings.values().map(|one| one.read_at).min() else {
+            return readings;
+        };
+        match self.refunded_or_disputed_since(oldest).await {
+            Some(changed) => {
+                readings.retain(|_, one| !changed.iter().any(|id| one.charge.is_known_by_id(id)))
+            }
+            None => readings.clear(),
+        }
+        readings
     }
 
     fn look_up_result_for_single_charge(
@@ -211,14 +235,8 @@ impl BatchLookUp<'_> {
     ) -> Option<CandidateCharge> {
         let mut candidates = among.candidate_charges(&self.candidate_charge_query(subject));
         let only = candidates.pop().filter(|_| candidates.is_empty())?;
-        let stored = subject.sent.provider_ref.as_ref();
-        let is_paid = subject.sent.account.is_none()
-            && !subject.own.has_paid_sibling
-            && only.claim == CandidateMatchStrength::Named
-            && only.charge.class == ChargeStatusClass::Succeeded
-            && only.charge.money.refunded.unwrap_or_default() == 0
-            && only.charge.has_any_id_from_query(&subject.sent)
-            && stored.is_none_or(|id| only.charge.is_known_by_id(id));
+        let is_paid = only.claim == CandidateMatchStrength::Named
+            && is_own_paid_charge(&only.charge, subject);
         is_paid.then_some(only)
     }
 
@@ -229,7 +247,8 @@ impl BatchLookUp<'_> {
         }
         let window = TimeWindow {
             from: MAX_SAVED_CHARGE_AGE.before(from),
-            to: self.asked_at,
+            // The provider's clock may be ahead of ours.
+            to: MAX_SAVED_CHARGE_AGE.after(self.asked_at),
         };
         let changes = self
             .account
@@ -239,6 +258,16 @@ impl BatchLookUp<'_> {
             .ok()?;
         changes.refused.is_empty().then_some(changes.charges)
     }
+}
+
+fn is_own_paid_charge(charge: &ObservedCharge, subject: &PaymentBeingLookedUp<'_>) -> bool {
+    let stored = subject.sent.provider_ref.as_ref();
+    subject.sent.account.is_none()
+        && !subject.own.has_paid_sibling
+        && charge.class == ChargeStatusClass::Succeeded
+        && charge.money.refunded.unwrap_or_default() == 0
+        && charge.has_any_id_from_query(&subject.sent)
+        && stored.is_none_or(|id| charge.is_known_by_id(id))
 }
 
 fn total_duration(periods: &[TimeWindow]) -> Seconds {

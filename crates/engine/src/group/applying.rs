@@ -2,12 +2,13 @@
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
-//! after its batch. The audit log says what an earlier run has done, so nothing is done twice, and
+//! after its batch. The charges of the next batch are read meanwhile. The audit log says what an earlier run has done, so nothing is done twice, and
 //! a contradiction is not forgotten.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::{join, join_all};
 use guard::log::Outcome;
 use guard::plan::{Armed, planned_external_command};
 use guard::plan_line::PlanLine;
@@ -17,7 +18,7 @@ use guard::saved_plan::{
     PlanStepStatus, SavedPlanStep, VerifiedPlanStepOutcome,
 };
 use monitor::store_error::StoreError;
-use payments::ids::{LogId, PlanHash, RecordId};
+use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
 use payments::recovery::Correction;
 use store::contradictions::ContradictedChange;
 
@@ -26,7 +27,8 @@ use super::canary::{
 };
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
-use crate::ask_provider::EvidenceFreshness;
+use crate::ask_provider::{EvidenceFreshness, read_charges_ahead};
+use crate::calibration::calibrate_provider;
 use crate::clock;
 use crate::executor::{FinalProviderCheck, LookUpResultStorage};
 use crate::session::{OperatorSession, RecordProcessingError, is_provider_unreachable};
@@ -143,7 +145,15 @@ impl<'a> ApplyPlanJob<'a> {
             .map(|step| PlanStepWithResult { step, result: None })
             .collect();
         if self.halted.is_none() {
-            Box::pin(self.run_batch(&mut slots)).await;
+            let next = self.charges_to_read_ahead();
+            let mut readings = Vec::new();
+            // Reading ahead needs the saved charges, and the links that calibration finds.
+            for account in self.session.providers.iter().filter(|_| !next.is_empty()) {
+                account.ensure_state_loaded().await;
+                Box::pin(calibrate_provider(&self.session.store, account.provider())).await;
+                readings.push(read_charges_ahead(account, &next));
+            }
+            join(Box::pin(self.run_batch(&mut slots)), join_all(readings)).await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
         let new = slots
@@ -190,6 +200,18 @@ impl<'a> ApplyPlanJob<'a> {
         }
         let read = self.session.read_record(&next.id).await;
         read.is_ok_and(|facts| self.plan.only_requests_approval(&[facts]))
+    }
+
+    /// Returns the charges of the next batch's steps that only mark a payment as paid.
+    fn charges_to_read_ahead(&self) -> Vec<&'a ProviderRef> {
+        let may_only_ask = self.plan.only_requests_approval(&[]) && self.verified.is_empty();
+        if self.objection.is_some() || may_only_ask {
+            return Vec::new();
+        }
+        let next = self.rest.iter().take(BATCH_SIZE);
+        next.filter(|step| !self.applied.contains(&step.hash))
+            .filter_map(SavedPlanStep::plainly_adopted_charge)
+            .collect()
     }
 
     fn required_look_up_freshness(&self) -> EvidenceFreshness {

@@ -321,7 +321,11 @@ fn plan_resume(
         let money = charge.money();
         let what = format!("{} {money} as", charge.class.display_label());
         // The database compares this amount with the payment's, which may be the charge's subtotal.
-        let money = record.money.clone().filter(|ours| charge.is_for_price(ours)).unwrap_or(money);
+        let money = record
+            .money
+            .clone()
+            .filter(|ours| charge.is_for_price(ours))
+            .unwrap_or(money);
         let (evidence, payment, mut promises) =
             ends(&charge, &what, PaymentStatus::Succeeded, correction)?;
         let instruction =

@@ -396,7 +396,12 @@ fn operation_of<'a>(purchase: &'a Purchase, entry: &Entry) -> Option<&'a RecordI
 fn has_own_paid_operation_each(purchase: &Purchase, kept: &[Indexed<'_>]) -> bool {
     let operation = |(_, entry): &Indexed<'_>| {
         let row = purchase.rows.get(entry.booked_by?)?;
-        let is_paid = row.state == PaymentRowState::Paid && row.money.as_ref().map(|price| entry.charge.due_for_price(price)) == entry.charge.requested();
+        let is_paid = row.state == PaymentRowState::Paid
+            && row
+                .money
+                .as_ref()
+                .map(|price| entry.charge.due_for_price(price))
+                == entry.charge.requested();
         row.operation.as_ref().filter(|_| is_paid)
     };
     let operations: Option<BTreeSet<&RecordId>> = kept.iter().map(operation).collect();

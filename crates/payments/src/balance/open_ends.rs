@@ -125,7 +125,10 @@ impl Ledger<'_> {
         for (_, entry) in self.counted() {
             let status = entry.charge.status();
             let has_ended = status.has_ever_moved_money()
-                || matches!(status, ChargeStatusClass::Failed | ChargeStatusClass::Settled)
+                || matches!(
+                    status,
+                    ChargeStatusClass::Failed | ChargeStatusClass::Settled
+                )
                 || (status == ChargeStatusClass::Open && self.is_abandoned(entry));
             if let Some(known) = entry.row.and_then(|index| has_outcome.get_mut(index)) {
                 *known |= has_ended;

@@ -123,7 +123,9 @@ impl Ledger<'_> {
         };
         let (ours, captured) = (row.money.as_ref()?, charge.captured()?);
         // Some applications reduce the row's amount when they refund a part.
-        let is_equal = *ours == captured || charge.due_for_price(ours) == captured || charge.kept().as_ref() == Some(ours);
+        let is_equal = *ours == captured
+            || charge.due_for_price(ours) == captured
+            || charge.kept().as_ref() == Some(ours);
         let is_accepted = self.purchase.terms.short_payment == ShortPayment::Accepted
             && charge.requested().as_ref() == Some(ours)
             && captured.minor < ours.minor;

@@ -331,7 +331,11 @@ fn used_provider_object_kinds(
             .iter()
             .filter_map(|(_, field)| found.wrapper_fields.get(field));
         objects.extend(linking.chain(&found.object).cloned());
-        objects.extend(found.priced_by.clone().filter(|_| row.money.as_ref().is_some_and(|ours| *ours != found.charge.money())));
+        objects.extend(found.priced_by.clone().filter(|_| {
+            row.money
+                .as_ref()
+                .is_some_and(|ours| *ours != found.charge.money())
+        }));
     }
     objects
 }

@@ -64,13 +64,20 @@ impl ObservedCharge {
 
     /// Whether this charge was made for `price`: it asks for that amount, or for what tax and discounts have made of it.
     pub fn is_for_price(&self, price: &Money) -> bool {
-        let subtotal = self.details.subtotal.and_then(|minor| self.in_own_currency(minor));
+        let subtotal = self
+            .details
+            .subtotal
+            .and_then(|minor| self.in_own_currency(minor));
         self.money() == *price || subtotal.as_ref() == Some(price)
     }
 
     /// Returns the amount that this charge should take if our payment is for `price`.
     pub fn due_for_price(&self, price: &Money) -> Money {
-        if self.is_for_price(price) { self.money() } else { price.clone() }
+        if self.is_for_price(price) {
+            self.money()
+        } else {
+            price.clone()
+        }
     }
 
     /// Returns the amount that was captured, before refunds.

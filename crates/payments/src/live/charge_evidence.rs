@@ -272,6 +272,10 @@ impl ProviderChargeCache {
         self.open.contains_key(id)
     }
 
+    pub fn unrecorded_charge(&self, id: &ProviderRef) -> Option<&crate::evidence::ObservedCharge> {
+        Some(&self.open.get(id)?.charge)
+    }
+
     pub(super) fn charges_without_paid_row(&self) -> impl Iterator<Item = &TrackedCharge> {
         self.open.values()
     }

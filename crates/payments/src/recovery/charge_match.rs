@@ -67,7 +67,9 @@ impl RecoveryInputs<'_> {
                 return refuse(format!("{name} was reversed or refunded."));
             }
             ChargeStatusClass::Settled => {
-                return refuse(format!("{name} was settled without a charge, by a trial, a discount or a payment outside the provider."));
+                return refuse(format!(
+                    "{name} was settled without a charge, by a trial, a discount or a payment outside the provider."
+                ));
             }
             // Some providers report no amount until the customer has paid.
             ChargeStatusClass::Pending | ChargeStatusClass::Open if hit.money.amount == 0 => {

@@ -202,15 +202,26 @@ impl LookUpRunner<'_> {
     }
 
     /// Asks for an object that does not exist. Only the status 403 shows that the key may not read its kind.
-    pub async fn probe_permission_by_id(&self, path: &RequestPathTemplate) -> Option<KeyReadPermission> {
-        let target = request_path_for_provider_id(path, &ProviderRef::new("0"), AllowedIdCharacters::Any).ok()?;
+    pub async fn probe_permission_by_id(
+        &self,
+        path: &RequestPathTemplate,
+    ) -> Option<KeyReadPermission> {
+        let target =
+            request_path_for_provider_id(path, &ProviderRef::new("0"), AllowedIdCharacters::Any)
+                .ok()?;
         let kind = target.rsplit('/').nth(1)?.replace('_', " ");
-        let answer = self.send_request(ProviderRequestOptions::default(), &target, &mut Vec::new()).await;
+        let answer = self
+            .send_request(ProviderRequestOptions::default(), &target, &mut Vec::new())
+            .await;
         let refusal = match answer {
             Err(LookUpCompleteness::NoResponse { why, .. }) if why.starts_with("403") => Some(why),
             Ok(_) | Err(_) => None,
         };
-        Some(KeyReadPermission { list: format!("{kind} by id"), is_needed: false, refusal })
+        Some(KeyReadPermission {
+            list: format!("{kind} by id"),
+            is_needed: false,
+            refusal,
+        })
     }
 
     pub(super) fn parse_list_items(

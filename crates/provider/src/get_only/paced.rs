@@ -46,25 +46,38 @@ impl ReadOnlyHttpClient {
         loop {
             for limiter in [&self.pace.requests].into_iter().chain(&narrower) {
                 if let Err(too_soon) = limiter.wait_for_turn().await {
-                    return Err(format!("not sent, because the next request has to wait {} s", too_soon.wait_s));
+                    return Err(format!(
+                        "not sent, because the next request has to wait {} s",
+                        too_soon.wait_s
+                    ));
                 }
             }
             let reply = match request.call {
-                LookUpRequestKind::Get => self.get(request.target, request.account, request.headers).await,
-                LookUpRequestKind::Status(query, created_at) => self.send_status_query(query, request.target, created_at).await,
+                LookUpRequestKind::Get => {
+                    self.get(request.target, request.account, request.headers)
+                        .await
+                }
+                LookUpRequestKind::Status(query, created_at) => {
+                    self.send_status_query(query, request.target, created_at)
+                        .await
+                }
             };
             let reply = reply.map_err(|why| why.to_string())?;
             if reply.status != 429 {
                 return Ok(reply);
             }
             // The response does not say which of the provider's limits was reached.
-            let is_search = request.consistency == Some(LookUpConsistency::Search) && narrower.is_some();
+            let is_search =
+                request.consistency == Some(LookUpConsistency::Search) && narrower.is_some();
             let general = Some(&self.pace.requests).filter(|_| !is_search);
             for limiter in general.into_iter().chain(&narrower) {
                 limiter.slow_down(Instant::now());
             }
             let pause = reply.retry_after_s.unwrap_or(1);
-            if request.on_rate_limit == OnRateLimit::Report || retries == MAX_RATE_LIMIT_RETRIES || pause > MAX_RETRY_AFTER_SECONDS {
+            if request.on_rate_limit == OnRateLimit::Report
+                || retries == MAX_RATE_LIMIT_RETRIES
+                || pause > MAX_RETRY_AFTER_SECONDS
+            {
                 return Ok(reply);
             }
             retries += 1;

@@ -21,10 +21,16 @@ pub(super) async fn read_extra_privileges(
     let rights = asking
         .run_query::<(String, String)>(NamedQuery::Rights, &[])
         .await;
-    let mut rights: Result<Vec<String>, _> = rights.map(|all| all.iter().map(|(right, on)| format!("{right} on {on}")).collect());
+    let mut rights: Result<Vec<String>, _> = rights.map(|all| {
+        all.iter()
+            .map(|(right, on)| format!("{right} on {on}"))
+            .collect()
+    });
     if let Ok(rights) = &mut rights
         && (1..MAX_PRIVILEGES_READ).contains(&rights.len())
-        && let Ok(accepted) = asking.run_query::<String>(NamedQuery::AcceptedRights, &[]).await
+        && let Ok(accepted) = asking
+            .run_query::<String>(NamedQuery::AcceptedRights, &[])
+            .await
     {
         rights.retain(|right| !accepted.contains(right));
     }

@@ -117,8 +117,14 @@ fn blind_spots(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<String> {
         }))
     };
     all.extend(purchase.recovery_steps(case).filter_map(unknown_id));
-    let is_paid_elsewhere = |charge: &&ObservedCharge| charge.class == ChargeStatusClass::Settled && charge.money.amount > 0;
-    let settled = purchase.charges.iter().map(|one| &one.seen.charge).filter(is_paid_elsewhere);
+    let is_paid_elsewhere = |charge: &&ObservedCharge| {
+        charge.class == ChargeStatusClass::Settled && charge.money.amount > 0
+    };
+    let settled = purchase
+        .charges
+        .iter()
+        .map(|one| &one.seen.charge)
+        .filter(is_paid_elsewhere);
     all.extend(settled.map(|charge| {
         format!(
             "The provider shows {} ({}) as paid without a charge, as after a bank transfer. Check your bank account.",

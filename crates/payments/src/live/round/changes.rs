@@ -47,7 +47,12 @@ impl ReconciliationRound<'_> {
             self.lists_whole_window && !self.scope.capabilities.lists_partial_charge_data();
         for account in self.accounts.iter().rev() {
             let lists = &mut self.state.progress_mut(account.as_ref()).changes;
-            let names = || self.scope.change_lists.iter().chain(&self.scope.failure_list);
+            let names = || {
+                self.scope
+                    .change_lists
+                    .iter()
+                    .chain(&self.scope.failure_list)
+            };
             lists.retain(|name, _| names().any(|known| known == name));
             for name in names().rev() {
                 let list = lists.entry(name.clone()).or_default();

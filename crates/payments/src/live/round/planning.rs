@@ -115,7 +115,10 @@ impl ReconciliationRound<'_> {
         (state.periods).mark_due(|one| state.list_check.misses_charge_in(one.window));
 
         let shows_changes = (capabilities.lists_changes || capabilities.lists_by_update_time())
-            && state.refused_lists().iter().all(|name| self.scope.failure_list.as_ref() == Some(name))
+            && state
+                .refused_lists()
+                .iter()
+                .all(|name| self.scope.failure_list.as_ref() == Some(name))
             && state.assumed_at.is_none_or(|at| at < window.from);
         let pages = u64::try_from(charges / CHARGES_PER_PAGE).unwrap_or(u64::MAX);
         let interval = WHOLE_WINDOW_INTERVAL.max(Seconds(pages.saturating_mul(SECONDS_PER_PAGE)));

@@ -1,0 +1,133 @@
+//! Reads known charges afresh from the provider's list, for the steps of a large plan. Nothing here uses the database,
+//! so the charges of the next batch can be read while one is written.
+
+use std::collections::BTreeMap;
+
+use futures_util::stream::{self, StreamExt as _};
+
+use crate::account::ProviderAccountContext;
+use crate::clock;
+use payments::evidence::ObservedCharge;
+use payments::ids::ProviderRef;
+use payments::query::TimeWindow;
+use payments::time::{Instant, Seconds, age};
+use provider::{ChargeListCursor, HttpProvider};
+
+/// Charges that are further apart than this are not read from one list.
+const MAX_GAP_IN_LIST: Seconds = Seconds(60);
+
+/// Fewer charges than this are read faster by their ids.
+const MIN_CHARGES_PER_LIST: usize = 3;
+
+/// A run of charges is listed in slices side by side. Each slice has at least this many charges and this length.
+const MIN_CHARGES_PER_SLICE: usize = 10;
+const MIN_SLICE_LENGTH: Seconds = Seconds(5);
+const MAX_CONCURRENT_SLICES: usize = 10;
+
+/// A charge as this process has read it.
+#[derive(Debug, Clone)]
+pub(crate) struct ChargeReading {
+    pub charge: ObservedCharge,
+    pub read_at: Instant,
+}
+
+pub(crate) type ChargeReadings = BTreeMap<ProviderRef, ChargeReading>;
+
+/// Reads the charges that the next batch of a plan will ask about. The batch uses a reading only after the lists of
+/// refunds and disputes have shown that it still holds.
+pub async fn read_charges_ahead(account: &ProviderAccountContext, ids: &[&ProviderRef]) {
+    if account.provider().lists_every_change_at_once() {
+        let readings = read_from_list(account.provider(), account.saved_charges(ids)).await;
+        account.keep_readings(readings);
+    }
+}
+
+/// Reads these saved charges again. A charge that the list does not show in time is left out, and so is one whose order
+/// has another charge in the list.
+pub(super) async fn read_from_list(
+    provider: &HttpProvider,
+    mut saved: Vec<ObservedCharge>,
+) -> ChargeReadings {
+    saved.retain(|charge| charge.created_at.is_some());
+    saved.sort_by_key(|charge| charge.created_at);
+    let read_at = clock::now().0;
+    let mut lists = Vec::new();
+    for slice in slices(&saved, provider.can_filter_charge_list_by_time()) {
+        lists.push(list_slice(provider, slice, &saved));
+    }
+    let listed = stream::iter(lists)
+        .buffer_unordered(MAX_CONCURRENT_SLICES)
+        .concat()
+        .await;
+    let reading = |wanted: &ObservedCharge| {
+        let (same, others): (Vec<_>, Vec<_>) = listed
+            .iter()
+            .filter(|one| is_related(one, wanted))
+            .partition(|one| one.is_same_charge(wanted));
+        let charge = same
+            .first()
+            .filter(|_| others.iter().all(|one| one.is_unpaid()))?;
+        Some((
+            wanted.provider_ref.clone(),
+            ChargeReading {
+                charge: (*charge).clone(),
+                read_at,
+            },
+        ))
+    };
+    saved.iter().filter_map(reading).collect()
+}
+
+fn is_related(listed: &ObservedCharge, wanted: &ObservedCharge) -> bool {
+    listed.is_same_charge(wanted)
+        || (listed.order.is_some() && listed.order == wanted.order)
+        || (listed.reference.is_some() && listed.reference == wanted.reference)
+}
+
+fn period_of(charges: &[ObservedCharge]) -> Option<TimeWindow> {
+    Some(TimeWindow {
+        from: charges.first()?.created_at?,
+        to: Seconds(1).after(charges.last()?.made_at()?.max(charges.last()?.created_at?)),
+    })
+}
+
+/// Divides charges, which are sorted by time, into those that share a list.
+fn slices(charges: &[ObservedCharge], can_filter_by_time: bool) -> Vec<&[ObservedCharge]> {
+    let is_near = |one: &ObservedCharge, next: &ObservedCharge| {
+        let times = one.created_at.zip(next.created_at);
+        !can_filter_by_time || times.is_some_and(|(one, next)| age(one, next) <= MAX_GAP_IN_LIST)
+    };
+    let runs = charges
+        .chunk_by(is_near)
+        .filter(|run| run.len() >= MIN_CHARGES_PER_LIST);
+    runs.flat_map(|run| {
+        let length = period_of(run)
+            .filter(|_| can_filter_by_time)
+            .map_or(0, |period| age(period.from, period.to).0);
+        let by_length = usize::try_from(length / MIN_SLICE_LENGTH.0).unwrap_or(usize::MAX);
+        run.chunks(
+            run.len()
+                .div_ceil(by_length.min(run.len() / MIN_CHARGES_PER_SLICE).max(1)),
+        )
+    })
+    .collect()
+}
+
+/// Returns the listed charges that are related to a wanted one. It stops once asking by id would have been cheaper.
+async fn list_slice(
+    provider: &HttpProvider,
+    slice: &[ObservedCharge],
+    wanted: &[ObservedCharge],
+) -> Vec<ObservedCharge> {
+    let mut rest = period_of(slice).map(ChargeListCursor::from);
+    let (mut related, mut requests) = (Vec::new(), 0);
+    while let Some(list) = rest.take().filter(|_| requests < slice.len())
+        && let Ok(pages) = provider.list_next_charge_pages(list).await
+    {
+        requests += pages.requests.max(1);
+        rest = pages.rest;
+        let charges = pages.charges.into_iter();
+        related.extend(charges.filter(|one| wanted.iter().any(|wanted| is_related(one, wanted))));
+    }
+    related
+}

@@ -1,0 +1,75 @@
+//! Large plans use what live reconciliation has listed, and still write only what is true at that moment.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::check::{ACKNOWLEDGE, check, run};
+use super::{HOUR, Shop};
+use crate::support::command::Place;
+
+const FINISH: &str = "[schemas.shop.finish]
+late_worker = 'guarded'
+[schemas.shop.finish.adopt]
+payments = { state = 'paid', intent = '{ref}' }";
+
+/// Each write waits for this lock.
+const WAITING_TRIGGER: &str = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(7); RETURN NEW; END';
+    CREATE TRIGGER wait BEFORE UPDATE ON pays FOR EACH ROW EXECUTE FUNCTION public.wait()";
+
+fn plan(place: &Place, code: i32) -> Value {
+    serde_json::from_str(&run(place, &["resume", "--all", "--json"], code).output).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_charge_that_is_refunded_after_it_was_read_ahead_is_not_marked_as_paid() {
+    let mut shop = Shop::open().await;
+    for order in 100..140 {
+        let ago = HOUR - i64::from(order);
+        shop.row(order, "", "open", ago).await;
+        shop.pay(&order.to_string(), Some(order), ago);
+    }
+    shop.ground.run(WAITING_TRIGGER).await;
+    let place = shop.operators_machine_with(FINISH).await;
+    check(&place, 2);
+    let id = plan(&place, 0)["plan"].as_str().unwrap().to_owned();
+
+    shop.ground.run("SELECT pg_advisory_lock(7)").await;
+    let words = [&["resume", "--apply", &id, "--act"], &ACKNOWLEDGE[..]].concat();
+    let mut apply = place.command(&words);
+    let applying = tokio::task::spawn_blocking(move || apply.output().unwrap());
+    let waiting =
+        "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted";
+    while shop.ground.number(waiting).await == 0 && !applying.is_finished() {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    // The first batch is being written, and the second has been read.
+    shop.stripe.refund("130", 500);
+    shop.stripe.take_requests();
+    shop.ground.run("SELECT pg_advisory_unlock(7)").await;
+    let output = applying.await.unwrap();
+
+    let open = "SELECT string_agg(cart, ' ') FROM pays WHERE state = 'open'";
+    assert_eq!(shop.ground.text(open).await, "ord-130", "{output:?}");
+    assert!(
+        shop.stripe.take_requests() < 20,
+        "the others are not read again"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_does_not_ask_about_payments_that_are_known_to_be_abandoned() {
+    let mut shop = Shop::open().await;
+    for order in 100..200 {
+        shop.row(order, "", "open", HOUR).await;
+    }
+    let place = shop.operators_machine_with(FINISH).await;
+    check(&place, 0);
+    // One of them is paid after all, since the last check.
+    shop.pay("150", Some(150), 40);
+    shop.stripe.take_requests();
+    let plan = plan(&place, 0);
+    assert_eq!(plan["left_out"], 99, "{plan}");
+    assert_eq!(plan["steps"][0]["step"], "adopt");
+    assert!(shop.stripe.take_requests() < 40);
+}
