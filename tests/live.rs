@@ -11,6 +11,7 @@ mod recheck;
 mod resuming;
 mod saved_state;
 mod states;
+mod stripe_chain;
 
 use std::sync::Arc;
 

@@ -482,6 +482,54 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
 }
 
 #[tokio::test]
+async fn in_production_only_usable_privileges_count_and_the_owner_can_accept_harmless_ones() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    let options = production(&mut ground).await;
+    let read_only = async || {
+        PgStore::new(options.clone())
+            .connect()
+            .await
+            .unwrap()
+            .read_only
+    };
+    let host = "CREATE SCHEMA host; CREATE TABLE host.queue (id int); GRANT INSERT ON host.queue TO PUBLIC;
+        CREATE FUNCTION on_new_user() RETURNS trigger SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+        CREATE VIEW all_payments AS TABLE payments";
+    ground.run(host).await;
+    assert_eq!(read_only().await, None);
+    ground.run("GRANT USAGE ON SCHEMA host TO PUBLIC").await;
+    assert!(read_only().await.unwrap().contains("INSERT on host.queue"));
+
+    ground
+        .run("SELECT unstuck.accept_privilege('INSERT on host.queue')")
+        .await;
+    assert_eq!(read_only().await, None);
+    let logged = "SELECT detail FROM unstuck.action_log WHERE action = 'accept privilege'";
+    assert_eq!(ground.text(logged).await, "INSERT on host.queue");
+    for privilege in [
+        "UPDATE on public.payments",
+        "DELETE on public.all_payments",
+        "INSERT on unstuck.action_log",
+        "CREATE on schema unstuck",
+        "EXECUTE as its owner on function unstuck.write",
+        "SUPERUSER on role root",
+        "MEMBER on role pg_write_all_data",
+    ] {
+        let accepted = sqlx::query("SELECT unstuck.accept_privilege($1)")
+            .bind(privilege)
+            .execute(&mut ground.admin)
+            .await;
+        assert!(
+            accepted
+                .unwrap_err()
+                .to_string()
+                .contains("cannot be accepted"),
+            "{privilege}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
     let mut ground = Ground::new(Tables::Installed).await;
     let options = production(&mut ground).await;

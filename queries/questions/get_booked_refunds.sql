@@ -5,7 +5,7 @@
 WITH booked AS MATERIALIZED (
   SELECT b.id, max(b.at) AS at
   FROM (
-    SELECT NULL::text AS id, NULL::timestamptz AS at WHERE false
+    SELECT NULL::text AS id, $1::timestamptz AS at WHERE false
 -- if refunds
     UNION ALL
     SELECT r.payment_id, r.created_at FROM refunds r WHERE r.created_at_raw > {$1 as refunds.created_at} AND r.created_at <= $2::timestamptz AND r.is_booked

@@ -231,12 +231,13 @@ async fn a_busy_window_is_compared_in_parts_and_later_rounds_list_only_the_newes
         "rows are not read one by one"
     );
 
-    shop.set(900, "state = 'failed'").await;
     assert_eq!(found(&mut reconciler, 300).await, expected);
     assert!(shop.stripe.take_requests() < 10);
-    // The hourly pass sees the row that changed after its charge was compared.
+
+    // The checksum of its period shows a row that changed after its charge was compared.
+    shop.set(900, "state = 'failed'").await;
     assert!(
-        found(&mut reconciler, 3_700)
+        found(&mut reconciler, 600)
             .await
             .contains(&"pi_900 not_recorded".to_owned())
     );

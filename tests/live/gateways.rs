@@ -174,6 +174,11 @@ fn square(request: &Request) -> Response {
     };
     let dispute = |id, hours| json!({"id": hours, "state": "LOST", "disputed_payment": {"payment_id": id}, "created_at": hours_ago(hours)});
     match request.path.rsplit('/').next().unwrap() {
+        "payments"
+            if request.query.get("end_time").unwrap() < hours_ago(10).to_rfc3339().as_str() =>
+        {
+            (200, json!({"payments": []}))
+        }
         "payments" => (200, json!({"payments": [payment("main")]})),
         "refunds" => (403, json!({"errors": []})),
         "disputes" => (

@@ -1,14 +1,19 @@
 //! Large plans use what live reconciliation has listed, and still write only what is true at that moment.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use engine::session::OperatorSession;
+use payments::ids::RecordId;
 use serde_json::Value;
+use store::postgres::PgStore;
 
 use super::check::{ACKNOWLEDGE, check, run};
-use super::{HOUR, Shop};
+use super::{HOUR, MAPPING, Shop};
+use crate::support::acting::described;
 use crate::support::command::Place;
 
-const FINISH: &str = "[schemas.shop.finish]
+pub(super) const FINISH: &str = "[schemas.shop.finish]
 late_worker = 'guarded'
 [schemas.shop.finish.adopt]
 payments = { state = 'paid', intent = '{ref}' }";
@@ -26,7 +31,7 @@ async fn a_charge_that_is_refunded_after_it_was_read_ahead_is_not_marked_as_paid
     let mut shop = Shop::open().await;
     for order in 100..140 {
         let ago = HOUR - i64::from(order);
-        shop.row(order, "", "open", ago).await;
+        shop.row(order, &format!("pi_{order}"), "open", ago).await;
         shop.pay(&order.to_string(), Some(order), ago);
     }
     shop.ground.run(WAITING_TRIGGER).await;
@@ -55,6 +60,34 @@ async fn a_charge_that_is_refunded_after_it_was_read_ahead_is_not_marked_as_paid
         shop.stripe.take_requests() < 20,
         "the others are not read again"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_record_that_times_out_does_not_drop_its_batch() {
+    let mut shop = Shop::open().await;
+    for order in 100..112 {
+        shop.row(order, &format!("pi_{order}"), "open", HOUR).await;
+        shop.pay(&order.to_string(), Some(order), HOUR);
+    }
+    let slow = "CREATE FUNCTION slow(cart text) RETURNS int STABLE LANGUAGE plpgsql AS
+            'BEGIN IF cart = ''ord-103'' THEN PERFORM pg_sleep(60); END IF; RETURN 500; END';
+        ALTER TABLE pays RENAME TO all_pays;
+        CREATE VIEW pays AS SELECT id, cart, intent, state, made, slow(cart) AS cents, currency, method, account FROM all_pays;
+        GRANT SELECT ON pays TO PUBLIC";
+    shop.ground.run(slow).await;
+    let mut options = shop.ground.options();
+    options.mapping = Some(Arc::new(described(MAPPING)));
+    options.read_within = Duration::from_secs(2);
+    let store = Arc::new(PgStore::new(options));
+    let session = OperatorSession::connect(store, Vec::new(), crate::support::acting::context())
+        .await
+        .unwrap();
+    let ids: Vec<RecordId> = (6..18)
+        .map(|id| RecordId::new("payment", id.to_string()))
+        .collect();
+    let read = session.read_records(&ids).await;
+    let failed: Vec<usize> = (0..ids.len()).filter(|at| read[*at].is_err()).collect();
+    assert_eq!(failed, [3]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -59,6 +59,7 @@ fn finding(kind: FindingKind, of: &Record) -> ReconciliationFinding {
 fn looked_up(number: u64, state: PaymentState, next: &str) -> PaymentLookupSummary {
     let record = payment(number);
     PaymentLookupSummary {
+        too_much: None,
         id: record.id,
         version: record.version,
         at: ago(5),

@@ -105,7 +105,7 @@ async fn refresh_details_on_change(
             .iter()
             .map(|(order, payment)| (payment.as_ref(), Some(order)))
             .collect();
-        if let Ok(names) = Box::pin(store.customer_details_by_ids(&ids)).await {
+        if let Ok(names) = Box::pin(store.customer_details_in_background(&ids)).await {
             details.orders.extend(orders.into_keys().zip(names));
         }
         if **published.borrow() != details {

@@ -241,6 +241,7 @@ impl BackgroundLookUpTask {
 
 fn summary_with_unknown_state(target: &VersionedRecordId, at: Instant) -> PaymentLookupSummary {
     PaymentLookupSummary {
+        too_much: None,
         id: target.id.clone(),
         version: target.version.clone(),
         at,

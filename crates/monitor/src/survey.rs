@@ -8,9 +8,10 @@ use guard::action::recovery_step_short_name;
 use guard::payment_state::PaymentState;
 use guard::plan::decide_recovery_for_lease_holder;
 use guard::record_facts::RecordWithHistory;
+use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
 use payments::live::ReconciliationFinding;
-use payments::money::Totals;
+use payments::money::{Money, Totals};
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::recovery::RecoveryStep;
@@ -29,6 +30,9 @@ pub struct PaymentLookupSummary {
     pub next: String,
     /// Whether the payment can be resumed as part of a bulk plan.
     pub is_finishable: bool,
+    /// What the extra charge holds, if the purchase was charged twice. It may differ from the payment's amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub too_much: Option<Money>,
 }
 
 impl PaymentLookupSummary {
@@ -59,11 +63,16 @@ impl PaymentLookupSummary {
                 | RecoveryStep::FinishAsReversed { .. }
                 | RecoveryStep::Correct { .. }
         );
+        let balance = facts.balance()?;
+        let twice =
+            (balance.discrepancies.iter()).filter(|one| one.kind == FindingKind::ChargedTwice);
+        let extra = twice.filter_map(|one| one.money.clone());
         Some(Self {
             id: record.id.clone(),
             version: record.version.clone(),
             at: facts.newest_provider_look_up()?.started_at,
-            state: PaymentState::from_newest_look_up(facts)?,
+            state: PaymentState::from_balance(&balance),
+            too_much: extra.reduce(|sum, one| sum.checked_add(&one).unwrap_or(sum)),
             next: next.to_owned(),
             is_finishable: is_final && facts.open_resume_request().is_none(),
         })
@@ -89,6 +98,10 @@ impl PaymentLookupSummary {
             state,
             next: if is_finishable { "adopt" } else { "lookup" }.to_owned(),
             is_finishable,
+            too_much: finding
+                .money
+                .clone()
+                .filter(|_| state == PaymentState::ChargedTwice),
         })
     }
 }
@@ -147,7 +160,18 @@ impl PaymentStateBreakdown {
         let Some(result) = result else {
             return self.unasked.add(record);
         };
-        self.shares.entry(result.state).or_default().add(record);
+        let share = self.shares.entry(result.state).or_default();
+        match result
+            .too_much
+            .as_ref()
+            .filter(|_| result.state == PaymentState::ChargedTwice)
+        {
+            Some(money) => {
+                share.count += 1;
+                share.money.add(money);
+            }
+            None => share.add(record),
+        }
         if result.is_finishable {
             *self.finishable.entry(result.next.clone()).or_default() += 1;
         }

@@ -172,6 +172,10 @@ fn merge_charge_ids(hit: &mut ObservedCharge, other: &ObservedCharge) {
             hit.aliases.push(alias.clone());
         }
     }
+    hit.details.subtotal = hit.details.subtotal.or(other
+        .details
+        .subtotal
+        .filter(|_| other.money() == hit.money()));
     hit.reference = hit.reference.take().or_else(|| other.reference.clone());
     hit.order = hit.order.take().or_else(|| other.order.clone());
     hit.provider_key = hit

@@ -88,7 +88,7 @@ impl ProviderRateLimiters {
             .unwrap_or_else(PoisonError::into_inner);
         let limiter = endpoints
             .entry(endpoint_of(target))
-            .or_insert_with(|| Arc::new(RequestRateLimiter::new(rate)));
+            .or_insert_with(|| Arc::new(RequestRateLimiter::spread_evenly(rate)));
         Some(Arc::clone(limiter))
     }
 }
@@ -111,13 +111,16 @@ fn endpoint_of(target: &str) -> String {
 /// Allows a number of requests a second, and none during a pause that the provider asked for.
 #[derive(Debug)]
 pub struct RequestRateLimiter {
+    /// The most requests that may start in one period.
     fastest: usize,
+    period: Duration,
     state: Mutex<RateLimiterState>,
 }
 
 #[derive(Debug, Default)]
 struct RateLimiterState {
-    per_second: usize,
+    /// The number of requests that may now start in one period.
+    allowed: usize,
     /// The time at which the rate was last lowered or raised.
     adjusted_at: Option<Instant>,
     /// The start times of the last requests, oldest first. Some may be in the future.
@@ -147,10 +150,24 @@ impl RequestRateLimiter {
         let per_second = per_second.max(1);
         Self {
             fastest: per_second,
+            period: ONE_SECOND,
             state: Mutex::new(RateLimiterState {
-                per_second,
+                allowed: per_second,
                 ..RateLimiterState::default()
             }),
+        }
+    }
+
+    /// Creates a rate limiter that spreads the requests over each second. The first requests of a burst arrive late, because
+    /// they open their connections, so the provider would otherwise see them together with the next burst.
+    fn spread_evenly(per_second: usize) -> Self {
+        const PERIODS_PER_SECOND: u8 = 4;
+        match per_second / usize::from(PERIODS_PER_SECOND) {
+            0 => Self::new(per_second),
+            per_period => Self {
+                period: ONE_SECOND / u32::from(PERIODS_PER_SECOND),
+                ..Self::new(per_period)
+            },
         }
     }
 
@@ -189,7 +206,7 @@ impl RequestRateLimiter {
     pub fn slow_down(&self, now: Instant) {
         let mut state = self.lock_state();
         if state.adjusted_at.is_none_or(|at| now >= at + ONE_SECOND) {
-            state.per_second = (state.per_second / 2).max(self.fastest.min(2));
+            state.allowed = (state.allowed / 2).max(self.fastest.min(2));
             state.adjusted_at = Some(now);
         }
     }
@@ -197,19 +214,19 @@ impl RequestRateLimiter {
     fn reserve_start_time(&self, now: Instant) -> Result<Instant, RateLimitDelay> {
         self.ensure_not_paused()?;
         let mut state = self.lock_state();
-        if state.per_second < self.fastest
+        if state.allowed < self.fastest
             && state
                 .adjusted_at
                 .is_some_and(|at| now >= at + RATE_RECOVERY_INTERVAL)
         {
-            state.per_second = state.per_second.saturating_mul(2).min(self.fastest);
+            state.allowed = state.allowed.saturating_mul(2).min(self.fastest);
             state.adjusted_at = Some(now);
         }
-        let over = state.starts.len().saturating_sub(state.per_second);
+        let over = state.starts.len().saturating_sub(state.allowed);
         state.starts.drain(..over);
-        let is_full = state.starts.len() == state.per_second;
+        let is_full = state.starts.len() == state.allowed;
         let oldest = state.starts.front().filter(|_| is_full);
-        let turn = oldest.map_or(now, |oldest| now.max(*oldest + ONE_SECOND));
+        let turn = oldest.map_or(now, |oldest| now.max(*oldest + self.period));
         if turn.saturating_duration_since(now) > MAX_RATE_LIMIT_WAIT {
             return Err(RateLimitDelay::from_next_allowed_time(turn, now));
         }

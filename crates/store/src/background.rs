@@ -12,8 +12,12 @@ use super::poll::rates::{
 };
 use super::poll::rules;
 use super::postgres::PgStore;
-use super::reading::{PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, expect_single_row};
+use super::reading::{
+    PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter, expect_single_row,
+};
+use super::rows::Field;
 use super::{lock_ignoring_poison, monotonic_now};
+use mapping::named_query::NamedQuery;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
 
@@ -32,7 +36,7 @@ const RULE_CHECK_PAUSE_TO_WORK_RATIO: u32 = 100;
 
 /// After connecting, older rows are checked for this long in longer batches without a pause,
 /// because a user who opens a console wants to see recent violations.
-const STARTUP_RULE_CHECK_DURATION: Duration = Duration::from_secs(1);
+const STARTUP_RULE_CHECK_DURATION: Duration = Duration::from_millis(500);
 const STARTUP_RULE_BATCH_DURATION: Duration = Duration::from_millis(250);
 
 const SHORT_BACKGROUND_PAUSE: Duration = Duration::from_millis(50);
@@ -126,6 +130,25 @@ impl PgStore {
         self.read_on_polling_connection(time, what, work)
             .await
             .unwrap_or_else(lost)
+    }
+
+    pub(super) async fn run_background_query<T: Field>(
+        &self,
+        query: NamedQuery,
+        given: &[SqlParameter],
+    ) -> Result<Vec<T>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let mut line = self.background_connection.lock().await;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            QueryTransaction {
+                bound: &bound,
+                reading,
+            }
+            .run_query(query, given)
+            .await
+        };
+        self.read_in_background(&mut line, self.options.read_within, query.as_str(), work)
+            .await
     }
 
     async fn back_fill_request_rates(

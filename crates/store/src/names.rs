@@ -37,12 +37,7 @@ impl PgStore {
     ) -> Result<Vec<PaymentDisplayInfo>, StoreError> {
         let mut names = Vec::with_capacity(ids.len());
         for ids in ids.chunks(PAYMENTS_PER_QUERY) {
-            let asked: Value = ids
-                .iter()
-                .enumerate()
-                .map(|(n, (payment, order))| json!({ "n": n, "payment": payment, "order": order }))
-                .collect();
-            let given = [SqlParameter::json(&asked)];
+            let given = [ids_parameter(ids)];
             names.extend(
                 self.run_interactive_query::<PaymentDisplayInfo>(NamedQuery::Names, &given)
                     .await?
@@ -51,4 +46,30 @@ impl PgStore {
         }
         Ok(names)
     }
+
+    /// Reads the same as [`Self::customer_details_by_ids`] for a screen that does not wait for it, without opening a
+    /// connection for that.
+    pub async fn customer_details_in_background(
+        &self,
+        ids: &[(Option<&PaymentId>, Option<&OrderId>)],
+    ) -> Result<Vec<PaymentDisplayInfo>, StoreError> {
+        let mut names = Vec::with_capacity(ids.len());
+        for ids in ids.chunks(PAYMENTS_PER_QUERY) {
+            names.extend(
+                self.run_background_query::<PaymentDisplayInfo>(
+                    NamedQuery::Names,
+                    &[ids_parameter(ids)],
+                )
+                .await?,
+            );
+        }
+        Ok(names)
+    }
+}
+
+fn ids_parameter(ids: &[(Option<&PaymentId>, Option<&OrderId>)]) -> SqlParameter {
+    let asked: Value = (ids.iter().enumerate())
+        .map(|(n, (payment, order))| json!({ "n": n, "payment": payment, "order": order }))
+        .collect();
+    SqlParameter::json(&asked)
 }

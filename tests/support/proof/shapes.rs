@@ -121,8 +121,8 @@ const MAY_BE_CALLED: &[&str] = &[
     "bool_or",
     "btrim",
     "by",
-    "chr",
     "character",
+    "chr",
     "coalesce",
     "concat",
     "concat_ws",
@@ -228,6 +228,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "varying",
     "when",
     "where",
+    "width_bucket",
 ];
 
 /// Texts, quoted names and comments: what stands in them is not SQL.

@@ -102,9 +102,9 @@ impl ReconciliationStorage {
                 .is_some_and(|saved| saved.version < ReconciliationState::FORMAT_VERSION)
         });
         for state in earlier.filter_map(|file| read_json::<ReconciliationState>(&file)) {
-            if (state.last_successful_calibration())
-                .is_some_and(|one| self.items.has_environment(&one.database))
-            {
+            if (state.last_successful_calibration()).is_some_and(|one| {
+                one.database.is_empty() || self.items.has_environment(&one.database)
+            }) {
                 items.merge(&state.findings_as_items(&self.provider));
             }
         }

@@ -110,6 +110,7 @@ impl TrackedCharge {
             refund_visibility: details.refund_visibility,
             is_payout: details.is_payout,
             dashboard: details.dashboard,
+            subtotal: details.subtotal,
             ..ChargeDetails::default()
         };
         Self {

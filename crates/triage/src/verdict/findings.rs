@@ -38,6 +38,7 @@ pub(super) fn paid_row_without_capture<'a>(
     charge.payment.filter(|row| {
         row.status == Some(PaymentStatus::Succeeded)
             && !charge.seen.status().has_ever_moved_money()
+            && charge.seen.status() != ChargeStatusClass::Settled
             && is_provider_state_newer_than_row(case_facts, charge, row)
     })
 }

@@ -396,6 +396,7 @@ impl ReconciliationRound<'_> {
             };
             let is_settled = |class: ChargeStatusClass| {
                 class.has_ever_moved_money()
+                    || class == ChargeStatusClass::Settled
                     || (row.state == PaymentRowState::Refunded
                         && class == ChargeStatusClass::Failed)
             };
