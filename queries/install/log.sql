@@ -298,7 +298,7 @@ CREATE OR REPLACE FUNCTION unstuck.accept_privilege(p_name text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  target text := pg_catalog.substring(p_name, '^(?:INSERT|UPDATE|DELETE|TRUNCATE|REFERENCES|TRIGGER|MAINTAIN|USAGE) on (.+)$');
+  target text := pg_catalog.substring(p_name, '^(?!OWNER)[A-Z]+ on (.+)$');
   held   pg_catalog.pg_class;
 BEGIN
   SELECT c.* INTO held FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace

@@ -112,6 +112,7 @@ async fn the_findings_of_an_earlier_release_are_taken_over_from_any_key() {
     );
     // Format 2 kept its findings among the tracked charges.
     state["version"] = json!(2);
+    state["calibration"]["database"] = json!("shop");
     state["tracked"] = json!({"pi_77": items["items"]["entries"]["pi_77"]["content"]});
     let file = directory.path().join(format!("{}.json", "0".repeat(64)));
     std::fs::write(&file, state.to_string()).unwrap();

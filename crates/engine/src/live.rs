@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::select_all;
+use futures_util::future::{OptionFuture, join, select_all};
 use tokio::sync::watch;
 
 use super::account::ProviderAccountContext;
@@ -371,19 +371,30 @@ impl Reconciler {
                 step,
                 ReconciliationStep::List(_) | ReconciliationStep::AskRows(_)
             );
+            let mut saving = None;
             if is_listing && has_listed {
                 stretch = stretch.saturating_mul(5).min(MAX_ROWS_PER_COMPARISON);
                 // Save the progress, because a monitoring system may kill a long run.
                 round.cache_completely_listed_periods();
-                self.publish_and_save_state(round.state()).await;
+                if self.databases.first_database_failure().is_some() {
+                    self.publish_and_save_state(round.state()).await;
+                } else {
+                    self.account.share_reconciliation_state(round.state());
+                    let account = Arc::clone(&self.account);
+                    saving = Some(Box::pin(async move {
+                        account.save_state(&account.databases_using_account()).await
+                    }));
+                }
                 self.publish_partial_results(round.state(), now).await;
             }
             has_listed |= is_listing;
-            problem = self
-                .new_reconciliation_worker(now, stretch)
-                .run_step(step, &mut round)
-                .await
-                .err();
+            let mut worker = self.new_reconciliation_worker(now, stretch);
+            let (done, _) = join(
+                worker.run_step(step, &mut round),
+                OptionFuture::from(saving),
+            )
+            .await;
+            problem = done.err();
         }
         self.new_reconciliation_worker(now, stretch)
             .recheck_tracked_charges(&mut round)

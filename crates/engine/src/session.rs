@@ -260,11 +260,15 @@ impl OperatorSession {
         };
         let mut all: Vec<RecordLookUpResult> = looked_up.into_iter().map(answered).collect();
         if storage == LookUpResultStorage::Database {
-            for some in all.chunks_mut(LOOK_UP_STORE_BATCH_SIZE) {
-                self.store_look_ups(some).await;
-            }
+            self.store_look_ups_in_batches(&mut all).await;
         }
         all
+    }
+
+    pub(crate) async fn store_look_ups_in_batches(&self, all: &mut [RecordLookUpResult]) {
+        for some in all.chunks_mut(LOOK_UP_STORE_BATCH_SIZE) {
+            self.store_look_ups(some).await;
+        }
     }
 
     /// Stores the results of provider look-ups, and replaces each idempotency record by a copy that is read afterwards.

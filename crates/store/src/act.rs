@@ -26,7 +26,29 @@ use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::LogId;
 use pgconnect::DatabaseSession;
 
+/// How long a connection that was opened ahead counts as new.
+const MAX_SPARE_SESSION_AGE: std::time::Duration = std::time::Duration::from_secs(5);
+
 impl PgStore {
+    /// Opens the connections with which a batch stores its look-ups and makes its changes, so that it need not wait for
+    /// them. One that cannot be opened now is opened when it is needed.
+    pub async fn open_write_sessions_ahead(&self) {
+        let open = || Box::pin(reading::open_console_session(&self.options));
+        let sessions = <[_; 2]>::from(tokio::join!(open(), open()));
+        let opened = sessions
+            .into_iter()
+            .flatten()
+            .map(|session| (crate::monotonic_now(), session));
+        *crate::lock_ignoring_poison(&self.write_sessions) = opened.collect();
+    }
+
+    pub async fn close_unused_write_sessions(&self) {
+        let unused = std::mem::take(&mut *crate::lock_ignoring_poison(&self.write_sessions));
+        for (_, session) in unused {
+            session.close().await;
+        }
+    }
+
     /// Carries out one change that has passed the guard, as a batch of one.
     pub async fn execute_guarded_change(&self, armed: Armed) -> Outcome {
         outcome_of_single_call_batch(self.execute_guarded_changes(vec![armed]).await)
@@ -222,7 +244,13 @@ pub(super) async fn open_write_session(store: &PgStore) -> Result<DatabaseSessio
             why: why.trim_end_matches('.').to_owned(),
         });
     }
-    reading::open_console_session(&store.options).await
+    let spare = crate::lock_ignoring_poison(&store.write_sessions).pop();
+    match spare {
+        Some((opened, session)) if crate::monotonic_now() < opened + MAX_SPARE_SESSION_AGE => {
+            Ok(session)
+        }
+        Some(_) | None => reading::open_console_session(&store.options).await,
+    }
 }
 
 /// Returns the audit log id of the intent that was just written, or the action's outcome if its intent was not logged.

@@ -298,6 +298,7 @@ impl DatabaseInspection {
         requests.extend(self.idempotency_table_search_query());
         requests.extend(self.named_query_request(NamedQuery::Environment, &[]));
         requests.extend(self.named_query_request(NamedQuery::Rights, &[]));
+        requests.extend(self.named_query_request(NamedQuery::AcceptedRights, &[]));
         if self.version == SchemaVersion::Current {
             requests.push(reading::StatementRequest::catalogue_query(
                 INSTALLED_MAPPING_SQL,

@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use super::act::call::{GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use super::act::open_write_session;
 use super::postgres::PgStore;
-use super::reading::SqlParameter;
+use super::reading::{
+    PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
+};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::live::{OpenItems, ReconciliationState};
@@ -26,15 +28,40 @@ impl PgStore {
             .collect())
     }
 
-    pub async fn load_progress(
+    /// Returns the progress under a key, and then the items of a subject as [`Self::load_open_items`] does.
+    pub async fn load_progress_and_items<T: DeserializeOwned>(
         &self,
         key: &str,
-    ) -> Result<Option<ReconciliationState>, StoreError> {
-        let given = [SqlParameter::Text(key.to_owned())];
-        Ok(self
-            .read_documents(NamedQuery::LiveState, &given)
-            .await?
-            .pop())
+        subject: &str,
+    ) -> Result<(Option<ReconciliationState>, Option<OpenItems<T>>), StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let request = |query, name: &str| {
+            bound.named_query_request(query, &[SqlParameter::Text(name.to_owned())])
+        };
+        let Some((progress, items)) =
+            request(NamedQuery::LiveState, key).zip(request(NamedQuery::OpenItems, subject))
+        else {
+            return Ok((None, None));
+        };
+        let ahead = PrefetchRequests::new(
+            [progress.clone(), items.clone()],
+            TransactionAfterPrefetch::Commit,
+        );
+        let work = async |reading: &mut ReadOnlyConnection| {
+            let progress = last_document(reading.fetch(&progress).await.unwrap_or_default());
+            match reading.fetch(&items).await {
+                Ok(items) => Ok((progress, last_document(items))),
+                Err(StoreError::CannotAnswer { .. }) => Ok((progress, None)),
+                Err(error) => Err(error),
+            }
+        };
+        self.read_interactive_with_prefetch(
+            self.options.read_within,
+            "reading the saved state",
+            ahead,
+            work,
+        )
+        .await
     }
 
     pub async fn load_states_of_earlier_releases(
@@ -80,6 +107,10 @@ impl PgStore {
         line.close().await;
         saved
     }
+}
+
+fn last_document<T: DeserializeOwned>(mut found: Vec<Value>) -> Option<T> {
+    serde_json::from_value(found.pop()?).ok()
 }
 
 fn expect_done(

@@ -33,6 +33,8 @@ pub struct PgStore {
     pub(super) shared_state: std::sync::Mutex<SharedPollingState>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<InterruptedGuardedCall>>,
     pub(super) background_connection: Mutex<Option<ReadOnlyConnection>>,
+    /// Unused connections for the next writes, with the times at which they were opened.
+    pub(super) write_sessions: std::sync::Mutex<Vec<(Instant, pgconnect::DatabaseSession)>>,
     pub(super) operations: std::sync::Mutex<DiscoveredIdsByRecord>,
     pub(super) rewound: std::sync::Mutex<Box<SimulatedCrashState>>,
     /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
@@ -73,6 +75,7 @@ impl PgStore {
             shared_state: std::sync::Mutex::default(),
             cut_off: std::sync::Mutex::default(),
             background_connection: Mutex::default(),
+            write_sessions: std::sync::Mutex::default(),
             operations: std::sync::Mutex::default(),
             rewound: std::sync::Mutex::default(),
             writes: watch::Sender::default(),

@@ -127,7 +127,7 @@ impl BatchLookUp<'_> {
         let outdated = match self.store.paid_row_checksums(&run).await {
             Ok(found) => {
                 let database = self.account.index_of_database(self.store);
-                (self.state).verify_paid_rows(
+                (self.state).verify_no_paid_row_is_lost(
                     database,
                     (&run, &found),
                     &self.account.scope,

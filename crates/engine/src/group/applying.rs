@@ -28,10 +28,11 @@ use super::canary::{
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
 use crate::ask_provider::{EvidenceFreshness, read_charges_ahead};
-use crate::calibration::calibrate_provider;
 use crate::clock;
 use crate::executor::{FinalProviderCheck, LookUpResultStorage};
-use crate::session::{OperatorSession, RecordProcessingError, is_provider_unreachable};
+use crate::session::{
+    OperatorSession, RecordLookUpResult, RecordProcessingError, is_provider_unreachable,
+};
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
 /// the others.
@@ -145,15 +146,7 @@ impl<'a> ApplyPlanJob<'a> {
             .map(|step| PlanStepWithResult { step, result: None })
             .collect();
         if self.halted.is_none() {
-            let next = self.charges_to_read_ahead();
-            let mut readings = Vec::new();
-            // Reading ahead needs the saved charges, and the links that calibration finds.
-            for account in self.session.providers.iter().filter(|_| !next.is_empty()) {
-                account.ensure_state_loaded().await;
-                Box::pin(calibrate_provider(&self.session.store, account.provider())).await;
-                readings.push(read_charges_ahead(account, &next));
-            }
-            join(Box::pin(self.run_batch(&mut slots)), join_all(readings)).await;
+            Box::pin(self.run_batch(&mut slots)).await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
         let new = slots
@@ -236,10 +229,35 @@ impl<'a> ApplyPlanJob<'a> {
             | EvidenceFreshness::Fresh
             | EvidenceFreshness::FreshInBulk) => basis,
         };
-        let answers = self
-            .session
-            .look_up_at_providers(records, LookUpResultStorage::Database, basis)
-            .await;
+        let (session, next) = (self.session, self.charges_to_read_ahead());
+        if records.len() < FIRST_BATCH_SIZE {
+            let answers =
+                session.look_up_at_providers(records, LookUpResultStorage::Database, basis);
+            return self
+                .plan_again_and_write(due, Box::pin(answers).await)
+                .await;
+        }
+        let asking =
+            Box::pin(session.look_up_at_providers(records, LookUpResultStorage::Memory, basis));
+        let (mut answers, ()) = join(asking, session.store.open_write_sessions_ahead()).await;
+        // The look-up has loaded the saved charges and the calibration that reading ahead needs.
+        let mut readings = Vec::new();
+        for account in &session.providers {
+            readings.push(read_charges_ahead(account, &next));
+        }
+        let writing = async {
+            session.store_look_ups_in_batches(&mut answers).await;
+            self.plan_again_and_write(due, answers).await;
+        };
+        join(Box::pin(writing), join_all(readings)).await;
+        session.store.close_unused_write_sessions().await;
+    }
+
+    async fn plan_again_and_write(
+        &mut self,
+        due: Vec<&mut PlanStepWithResult<'a>>,
+        answers: Vec<RecordLookUpResult>,
+    ) {
         if answers.len() >= FIRST_BATCH_SIZE && answers.iter().all(is_provider_unreachable) {
             self.halt(PROVIDER_DOWN_MESSAGE);
         }

@@ -73,10 +73,7 @@ impl ReconciliationStorage {
             file.and_then(|file| read_json(&file)).into_iter().collect();
         let stored = databases.run_query_on_each(|store| {
             let (key, subject) = (self.key.clone(), self.items.subject().to_owned());
-            async move {
-                let progress = store.load_progress(&key).await.ok().flatten();
-                Ok((progress, store.load_open_items(&subject).await?))
-            }
+            async move { store.load_progress_and_items(&key, &subject).await }
         });
         let mut shared = Vec::new();
         for (state, items) in stored.await.into_iter().map(Option::unwrap_or_default) {

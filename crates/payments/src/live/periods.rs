@@ -276,6 +276,19 @@ impl Periods {
         fitting.map(|one| one.window).collect()
     }
 
+    /// Whether a period has more paid rows in a database than when it was compared.
+    pub fn has_gained_rows(
+        &self,
+        database: usize,
+        window: TimeWindow,
+        found: PaidRowChecksum,
+    ) -> bool {
+        let known = self
+            .containing(window.from)
+            .and_then(|one| one.rows.get(database));
+        known.is_some_and(|known| found.count > known.count)
+    }
+
     /// Compares the checksums of one database with those of a run of periods. Returns the periods that have become stale.
     pub fn verify(
         &mut self,

@@ -151,6 +151,22 @@ impl ReconciliationState {
         self.periods.run_starting_at(at)
     }
 
+    /// Verifies like [`Self::verify_paid_rows`], but accepts a period that has gained paid rows, as it does during a
+    /// resume. A look-up misses a charge only if the row that recorded it is lost.
+    pub fn verify_no_paid_row_is_lost(
+        &mut self,
+        database: usize,
+        (run, found): (&[TimeWindow], &[PaidRowChecksum]),
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) -> Vec<TimeWindow> {
+        let all = run.iter().copied().zip(found.iter().copied());
+        let (run, found): (Vec<_>, Vec<_>) = all
+            .filter(|(window, found)| !self.periods.has_gained_rows(database, *window, *found))
+            .unzip();
+        self.verify_paid_rows(database, (&run, &found), scope, now)
+    }
+
     /// Takes one database's checksums of a run of periods. Returns the periods whose listing no longer counts: those
     /// whose paid rows have changed, each up to the last charge of those rows.
     pub fn verify_paid_rows(

@@ -223,7 +223,7 @@ async fn a_payment_that_was_never_sent_is_proven_absent() {
         [
             // Five minutes for the clocks on both sides, and two until a charge appears.
             "/v1/payment_intents?created[gte]=1764510900&created[lte]=1764512220&limit=100&expand[]=data.latest_charge.refunds",
-            "/v1/charges?created[gte]=1764510900&created[lte]=1764512220&limit=100&expand[]=data.refunds",
+            "/v1/charges?created[gte]=1764510900&created[lte]=1764512220&limit=100&expand[]=data.refunds&expand[]=data.payment_intent",
             "/v1/payment_intents/search?query=metadata%5B%22order_id%22%5D%3A%22ord_a%22&limit=100&expand[]=data.latest_charge.refunds",
         ]
     );

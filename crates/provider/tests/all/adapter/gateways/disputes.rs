@@ -229,7 +229,9 @@ async fn paypals_disputes_are_read_one_by_one_to_learn_who_won() {
     for (status, outcome, class) in [
         (200, "RESOLVED_SELLER_FAVOUR", ChargeStatusClass::Succeeded),
         (200, "RESOLVED_BUYER_FAVOUR", ChargeStatusClass::ChargedBack),
-        (200, "RESOLVED_WITH_PAYOUT", ChargeStatusClass::Disputed),
+        (200, "RESOLVED_WITH_PAYOUT", ChargeStatusClass::Succeeded),
+        (200, "ACCEPTED", ChargeStatusClass::ChargedBack),
+        (200, "NONE", ChargeStatusClass::Disputed),
         (403, "RESOLVED_SELLER_FAVOUR", ChargeStatusClass::Disputed),
     ] {
         let whole = json!({"dispute_id": "D1", "status": "RESOLVED", "dispute_outcome": {"outcome_code": outcome}});
