@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -44,6 +44,9 @@ class MixedSales(Sales):
         declined = {"status": "requires_payment_method", "amount_received": 0}
         return super().intent(number) | (declined if self.is_declined(number) else {})
 
+    def event(self, number: int) -> Json:
+        return super().event(number) | {"type": "payment_intent.payment_failed"}
+
     def refund(self, number: int) -> Json:
         return {
             "object": "refund",
@@ -58,19 +61,27 @@ class MixedSales(Sales):
 
 
 class RefundingStripe(StripeMock):
-    response_seconds = 0.02
+    response_seconds = 0.01
     sales: MixedSales
 
     def respond_to(self, path: str, query: dict[str, str]) -> tuple[int, Json]:
-        if path != "/v1/refunds" or "created[gte]" not in query:
-            return super().respond_to(path, query)
-        first = self.sales.first_at(int(query["created[gte]"]) - REFUND_DELAY)
-        end = self.sales.first_at(min(int(query["created[lte]"]), int(time.time())) - REFUND_DELAY + 1)
+        if path == "/v1/refunds" and "created[gte]" in query:
+            return 200, self.page_of_every(REFUNDED_EVERY, 0, REFUND_DELAY, self.sales.refund, query)
+        if path == "/v1/events":  # `check` asks only for the events of failed payments.
+            return 200, self.page_of_every(DECLINED_EVERY, DECLINED_REMAINDER, 0, self.sales.event, query)
+        return super().respond_to(path, query)
+
+    def page_of_every(
+        self, step: int, remainder: int, delay: int, render: Callable[[int], Json], query: dict[str, str]
+    ) -> Json:
+        """Returns a page of the objects that one sale in `step` gets, `delay` seconds after it."""
+        first = self.sales.first_at(int(query["created[gte]"]) - delay)
+        end = self.sales.first_at(min(int(query["created[lte]"]), int(time.time())) - delay + 1)
         if "starting_after" in query:
             end = min(end, number_of(query["starting_after"]))
-        numbers = range(math.ceil(first / REFUNDED_EVERY) * REFUNDED_EVERY, end, REFUNDED_EVERY)[::-1]
-        data = [self.sales.refund(number) for number in numbers[:LARGEST_PAGE]]
-        return 200, {"object": "list", "url": path, "has_more": len(numbers) > LARGEST_PAGE, "data": data}
+        numbers = range(first + (remainder - first) % step, end, step)[::-1]
+        data = [render(number) for number in numbers[:LARGEST_PAGE]]
+        return {"object": "list", "has_more": len(numbers) > LARGEST_PAGE, "data": data}
 
 
 @dataclass(frozen=True)
@@ -165,7 +176,7 @@ def open_shop(bench: Bench, per_day: int) -> Iterator[SellingShop]:
     """The shop has sold for the 72 hours that `check` compares."""
     sales = MixedSales(int(time.time()) - 3 * DAY, Fraction(per_day, DAY), 0)
     with RefundingStripe(sales) as stripe:
-        provider = PROVIDER.format(url=stripe.url) + "requests_per_second = 100\n"
+        provider = PROVIDER.format(url=stripe.url) + "requests_per_second = 200\n"
         with Service(bench, Schema(TABLE, POLICY + MAPPING), provider) as service:
             shop = SellingShop(service, stripe)
             shop.sell_until_now()

@@ -74,20 +74,17 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
             LookUpPurpose::Charges,
         )
     };
-    let read_changes = |section| {
-        look_up::parse_look_up(
-            section,
-            &absent,
-            &objects,
-            auth.as_ref(),
-            LookUpPurpose::Changes,
-        )
+    let read_list = |section, purpose| {
+        look_up::parse_look_up(section, &absent, &objects, auth.as_ref(), purpose)
     };
+    let read_changes = |section| read_list(section, LookUpPurpose::Changes);
     let look_ups = look_ups.into_iter().map(read_look_up).collect();
     let reconciliation_list = top.read_subtable("sweep").map(read_look_up);
     let changes = top.read_table_list("changes").into_iter().map(read_changes);
     let changes = changes.collect();
-    let failure_list = top.read_subtable("failures").map(read_changes);
+    let failure_list = top
+        .read_subtable("failures")
+        .map(|section| read_list(section, LookUpPurpose::Failures));
     let kind = parse_required_value(&mut top, "name", parse_plain_text);
     let adapter = Adapter {
         name: ProviderName::new(&kind),

@@ -51,11 +51,12 @@ fn parse_not_found_pattern(mut section: TomlSection<'_>) -> NotFoundPattern {
     }
 }
 
-/// Whether a look-up section of an adapter file finds charges, or lists their refunds and disputes.
+/// Whether a look-up section of an adapter file finds charges, lists their refunds and disputes, or lists late failures.
 #[derive(Debug, Clone, Copy)]
 pub enum LookUpPurpose {
     Charges,
     Changes,
+    Failures,
 }
 
 /// Parses one `[[lookup]]` table of an adapter file. `absent` holds the patterns from the file's top-level `not_found`
@@ -193,6 +194,7 @@ fn is_allowed_to_be_optional(look_up: &LookUpDefinition, purpose: LookUpPurpose)
     let is_search = look_up.shape != LookUpResponseShape::One
         && look_up.consistency == LookUpConsistency::Search;
     match (purpose, look_up.matched) {
+        (LookUpPurpose::Failures, _) => look_up.shape != LookUpResponseShape::One,
         (LookUpPurpose::Changes, _)
         | (_, Some(LookUpIdKind::ProviderKey | LookUpIdKind::Order)) => is_search,
         (LookUpPurpose::Charges, Some(LookUpIdKind::ProviderRef)) => {
