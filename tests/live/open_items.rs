@@ -213,3 +213,27 @@ async fn an_order_that_was_paid_twice_stays_an_alarm_until_it_is_acknowledged() 
     );
     check(&place, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_look_alike_that_a_person_has_looked_at_is_no_alarm() {
+    let mut shop = Shop::open().await;
+    let payers = "ALTER TABLE pays ADD COLUMN payer text DEFAULT gen_random_uuid()";
+    shop.ground.run(payers).await;
+    for (order, ago) in [(11, 3 * HOUR), (12, HOUR)] {
+        shop.row(order, &format!("pi_{order}"), "paid", ago).await;
+        shop.pay(&order.to_string(), Some(order), ago);
+    }
+    let same_payer = "UPDATE pays SET payer = 'anna' WHERE cart IN ('ord-11', 'ord-12')";
+    shop.ground.run(same_payer).await;
+    let place = shop.operators_machine().await;
+    let configuration = std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap();
+    let place = place.file("unstuck.toml", &(configuration + "customer_id = 'payer'"));
+    let warned = run(&place, &["check", "--audit"], 1).output;
+    assert!(warned.contains("I20"), "{warned}");
+
+    let later = "SELECT id::text FROM pays WHERE cart = 'ord-12'";
+    let later = shop.ground.text(later).await;
+    let words = [&["acknowledge", &later, "--act"], &ACKNOWLEDGE[..]].concat();
+    run(&place, &words, 0);
+    run(&place, &["check", "--audit"], 0);
+}

@@ -21,7 +21,8 @@ mod state;
 pub use count::{Charged, RefundObstacle};
 pub use discrepancy::{Discrepancy, FindingKind};
 pub use limits::{
-    CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, ORDER_UPDATE_GRACE, REFUND_SENDING_GRACE,
+    CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, MAX_PROVIDER_CLOCK_SKEW, ORDER_UPDATE_GRACE,
+    REFUND_SENDING_GRACE,
 };
 pub use look_alike::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
 pub use open_ends::OpenEnd;

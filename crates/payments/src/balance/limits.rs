@@ -15,6 +15,9 @@ pub const REFUND_SENDING_GRACE: Seconds = Seconds(3_600);
 /// The hold of a placed order is reported this long before it expires.
 pub const HOLD_EXPIRY_WARNING: Seconds = Seconds(86_400);
 
+/// The greatest difference between the provider's clock and ours.
+pub const MAX_PROVIDER_CLOCK_SKEW: Seconds = Seconds(120);
+
 /// The longest time between two attempts at one purchase, where nothing else shows that they belong together.
 pub(super) const MAX_GAP_BETWEEN_ATTEMPTS: Seconds = Seconds(86_400);
 

@@ -2,16 +2,13 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
+use super::limits::MAX_PROVIDER_CLOCK_SKEW;
 use super::owner::Owners;
 use super::{Entry, Owner, PaymentRowState, Purchase, Role, Row, RowReading, Tie};
 use crate::evidence::ObservedCharge;
-use crate::time::Seconds;
 
 /// The number of charges that name no row among which a paid row without an id looks for its own.
 const MAX_UNNAMED_CANDIDATES: usize = 64;
-
-/// The longest time by which the provider's clock may make a charge seem older than its row.
-const MAX_CHARGE_TIME_BEFORE_ROW: Seconds = Seconds(120);
 
 pub(super) fn pair_charges_with_rows(purchase: &Purchase) -> Vec<Entry> {
     let owners = Owners::new(purchase);
@@ -114,7 +111,7 @@ fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
         return;
     };
     let times = row.created_at.zip(entry.charge.made_at());
-    if times.is_none_or(|(created, made)| MAX_CHARGE_TIME_BEFORE_ROW.before(created) <= made) {
+    if times.is_none_or(|(created, made)| MAX_PROVIDER_CLOCK_SKEW.before(created) <= made) {
         entry.row = Some(index);
     }
 }

@@ -4,15 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::super::case::{SettlementLine, SupportCase};
+use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::time::{Instant, Seconds, age};
 
 /// The longest time between a charge and its line in a settlement report.
 const MAX_SETTLEMENT_DELAY: Seconds = Seconds(14 * 24 * 3_600);
-
-/// The maximum difference between the provider's clock and ours.
-pub(super) const MAX_PROVIDER_CLOCK_SKEW: Seconds = Seconds(120);
 
 /// Groups the different provider ids that refer to the same charge.
 #[derive(Debug, Default)]
@@ -47,8 +45,7 @@ impl SettlementMatchCandidate<'_> {
     /// and id prefix.
     fn may_match_settlement_line(&self, name: &str, line: &SettlementLine) -> bool {
         let soon = self.at.zip(line.at).is_none_or(|(made, at)| {
-            crate::verdict::names::MAX_PROVIDER_CLOCK_SKEW.before(made) <= at
-                && at <= MAX_SETTLEMENT_DELAY.after(made)
+            MAX_PROVIDER_CLOCK_SKEW.before(made) <= at && at <= MAX_SETTLEMENT_DELAY.after(made)
         });
         let amounts = self.amount.zip(line.amount.map(i64::saturating_abs));
         amounts

@@ -2,7 +2,7 @@
 
 use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
 use crate::verdict::case_facts::LinkedCharge;
-use crate::verdict::names::MAX_PROVIDER_CLOCK_SKEW;
+use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::ids::RecordId;
 use payments::time::{Instant, age, format_duration};
 

@@ -4,7 +4,7 @@
 use super::{
     DoubleChargedPurchase, MAX_INTERNAL_CLOCK_SKEW, format_delay_suffix, format_optional_time,
 };
-use crate::verdict::names::MAX_PROVIDER_CLOCK_SKEW;
+use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::time::{age, format_duration};
 
 pub(super) fn detect_deleted_idempotency_record(
