@@ -382,7 +382,7 @@ impl Reconciler {
                     self.account.share_reconciliation_state(round.state());
                     let account = Arc::clone(&self.account);
                     saving = Some(Box::pin(async move {
-                        account.save_state(&account.databases_using_account()).await
+                        account.save_state(&account.databases_using_account()).await;
                     }));
                 }
                 self.publish_partial_results(round.state(), now).await;

@@ -214,7 +214,7 @@ impl OperatorSession {
                     size = size.saturating_mul(2);
                 }
                 Err(StoreError::TimedOut { .. }) if part.len() > 1 => {
-                    size = part.len().div_ceil(BATCH_SPLIT_FACTOR)
+                    size = part.len().div_ceil(BATCH_SPLIT_FACTOR);
                 }
                 Err(error @ StoreError::TimedOut { .. }) if slow_records < MAX_SLOW_RECORDS => {
                     slow_records += 1;

@@ -190,7 +190,7 @@ impl BatchLookUp<'_> {
         };
         match self.refunded_or_disputed_since(oldest).await {
             Some(changed) => {
-                readings.retain(|_, one| !changed.iter().any(|id| one.charge.is_known_by_id(id)))
+                readings.retain(|_, one| !changed.iter().any(|id| one.charge.is_known_by_id(id)));
             }
             None => readings.clear(),
         }

@@ -68,7 +68,7 @@ impl ReconciliationWorker<'_> {
                 Box::pin(self.test_api_key_on_paid_payments(round)).await?;
             }
             ReconciliationStep::ReadGroups(since) => {
-                self.read_payment_methods_and_accounts(since, round).await
+                self.read_payment_methods_and_accounts(since, round).await;
             }
             ReconciliationStep::VerifyRows(run) => {
                 let checksums = self.read_checksums(&run).await;
@@ -124,7 +124,7 @@ impl ReconciliationWorker<'_> {
                 }
             }
             ReconciliationStep::Read(asked) => {
-                Box::pin(self.read_charges_by_id(asked, round)).await?
+                Box::pin(self.read_charges_by_id(asked, round)).await?;
             }
             ReconciliationStep::Judge => self.recheck_tracked_charges(round).await,
         }
@@ -204,7 +204,7 @@ impl ReconciliationWorker<'_> {
                 .await
             {
                 Err(ReconciliationFailure::Provider { why }) => {
-                    round.note_failed_account(account.as_ref(), &why)?
+                    round.note_failed_account(account.as_ref(), &why)?;
                 }
                 listed => listed?,
             }
