@@ -237,3 +237,30 @@ async fn a_look_alike_that_a_person_has_looked_at_is_no_alarm() {
     run(&place, &words, 0);
     run(&place, &["check", "--audit"], 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_debit_that_has_just_been_paid_gets_its_grace_and_no_all_clear() {
+    let mut shop = Shop::open().await;
+    shop.row(11, "pi_11", "open", 2 * DAY).await;
+    shop.pay("11", Some(11), 2 * DAY);
+    shop.stripe.set_processing("11");
+    let place = shop.operators_machine().await;
+    check(&place, 0);
+
+    let intent = json!({"status": "succeeded", "amount_received": 500});
+    shop.stripe.change("pi_11", &intent);
+    shop.stripe
+        .change("ch_11", &json!({"status": "succeeded", "paid": true}));
+    let earlier = |field: &str| {
+        format!(
+            r#"UPDATE unstuck.live_state SET state = regexp_replace(state::text, '"({field})": "[^"]+"',
+                 '"\1": ' || to_jsonb(now() - interval '7 hours'), 'g')::jsonb"#
+        )
+    };
+    shop.ground.run(&earlier("round_at|read_at")).await;
+    let line = check(&place, 3)["line"].to_string();
+    assert!(line.contains("still has time to record it"), "{line}");
+
+    shop.ground.run(&earlier("round_at|seen_paid_at")).await;
+    assert_eq!(charges(&check(&place, 2)), ["pi_11"]);
+}

@@ -76,6 +76,7 @@ pub enum ReconciliationBlindSpot {
     NoList,
     UnknownRows { count: usize },
     RefusedList { name: String },
+    JustPaid { count: usize },
 }
 
 impl ReconciliationBlindSpot {
@@ -91,6 +92,9 @@ impl ReconciliationBlindSpot {
                 .to_owned(),
             Self::UnknownRows { count } => {
                 format!("unpaid payments that the provider cannot tell about ({count})")
+            }
+            Self::JustPaid { count } => {
+                format!("pending charges that are now paid and may still be recorded ({count})")
             }
             Self::LateChanges => "refunds and disputes of older payments".to_owned(),
             Self::RefusedList { name } => {

@@ -125,7 +125,9 @@ impl ChargeComparer<'_> {
     }
 
     fn is_within_grace(&self, charge: &TrackedCharge) -> bool {
-        self.grace.after(charge.made_at()) > self.now
+        self.grace
+            .after(charge.seen_paid_at.unwrap_or(charge.made_at()))
+            > self.now
     }
 
     /// Evaluates a charge that matches no order. Such a charge is never reported as a double
@@ -219,7 +221,9 @@ impl ChargeComparer<'_> {
                 may_pay,
                 is_awaited: at.is_some_and(|at| {
                     balance.open_ends.contains(&OpenEnd::PlacedHold(at))
-                        || (one.charge.has_unrefunded_amount() && self.is_within_grace(one.charge))
+                        || (entry.is_some_and(|entry| entry.booked_by.is_none())
+                            && one.charge.has_unrefunded_amount()
+                            && self.is_within_grace(one.charge))
                 }),
             };
             kept.push((one.index, outcome));

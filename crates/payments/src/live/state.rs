@@ -357,6 +357,9 @@ impl ReconciliationState {
             LiveReconciliationPhase::Current if !self.history_gaps(scope, last).is_empty() => {
                 return None;
             }
+            LiveReconciliationPhase::Current if self.count_just_paid() > 0 => {
+                every.min(RECONCILIATION_RETRY_DELAY)
+            }
             LiveReconciliationPhase::Current
             | LiveReconciliationPhase::Blocked(
                 ReconciliationFailure::Calibration { .. }
@@ -578,6 +581,9 @@ impl ReconciliationState {
             (Some(problem), _) => LiveReconciliationStatus::NotKnown {
                 why: problem.to_string(),
             },
+            (None, LiveReconciliationPhase::Current) if self.count_just_paid() > 0 => {
+                LiveReconciliationStatus::CatchingUp
+            }
             (None, LiveReconciliationPhase::Current) => LiveReconciliationStatus::Compared,
             (None, LiveReconciliationPhase::CatchingUp) if self.unread.is_empty() => {
                 LiveReconciliationStatus::CatchingUp
@@ -612,6 +618,13 @@ impl ReconciliationState {
         }
     }
 
+    fn count_just_paid(&self) -> usize {
+        self.tracked
+            .values()
+            .filter(|one| one.is_just_paid())
+            .count()
+    }
+
     fn blind_spots(
         &self,
         scope: &LiveReconciliationSettings,
@@ -635,6 +648,8 @@ impl ReconciliationState {
         } else if !capabilities.lists_changes && !capabilities.lists_by_update_time() {
             gaps.push(ReconciliationBlindSpot::LateChanges);
         }
+        let count = self.count_just_paid();
+        gaps.extend((count > 0).then_some(ReconciliationBlindSpot::JustPaid { count }));
         let refused = self.refused_lists().into_iter().cloned();
         gaps.extend(refused.map(|name| ReconciliationBlindSpot::RefusedList { name }));
         gaps

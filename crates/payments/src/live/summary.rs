@@ -22,7 +22,7 @@ const UNFINISHED_RECONCILIATION_HINT: &str = "The next run continues. To finish 
 #[strum(serialize_all = "snake_case")]
 pub enum LiveReconciliationStatus {
     NotStarted,
-    /// Only the newest part of the reconciliation window has been compared so far.
+    /// Only the newest part of the reconciliation window has been compared so far, or a charge has just been paid.
     CatchingUp,
     Compared,
     /// Some or all of the provider's charges are deliberately left out of live reconciliation.
@@ -164,7 +164,14 @@ impl LiveReconciliationSummary {
                 if unfinished == PartialReconciliationPolicy::IsNotKnown =>
             {
                 let asks_rows = self.not_covered.contains(&ReconciliationBlindSpot::NoList);
+                let is_just_paid =
+                    |gap: &_| matches!(gap, ReconciliationBlindSpot::JustPaid { .. });
                 let progress = match self.describe_compared_period(now) {
+                    _ if self.not_covered.iter().any(is_just_paid) => {
+                        return Some(format!(
+                            "a pending charge at {provider} is now paid, and the shop still has time to record it. Check again in a minute"
+                        ));
+                    }
                     _ if asks_rows => "some unpaid payments have not been looked up yet".to_owned(),
                     Some(extent) if self.status == LiveReconciliationStatus::CatchingUp => {
                         format!("so far only the last {extent}")

@@ -91,6 +91,9 @@ pub struct TrackedCharge {
         skip_serializing_if = "std::ops::Not::not"
     )]
     pub(super) is_awaited: bool,
+    /// When it was first read as paid, if it had been read as pending. A debit is paid days after it was made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) seen_paid_at: Option<Instant>,
     #[serde(skip)]
     pub(super) custody: Custody,
 }
@@ -124,6 +127,7 @@ impl TrackedCharge {
             finding: None,
             may_pay: Vec::new(),
             is_awaited: false,
+            seen_paid_at: None,
             custody: Custody::Progress,
         }
     }
@@ -142,6 +146,12 @@ impl TrackedCharge {
     /// Copies ids, references and reconciliation results from an earlier fetch of the charge. A list and a request by
     /// id do not always return the same ids and references.
     pub(super) fn merge_earlier_fetch(&mut self, earlier: Self) {
+        let was_pending =
+            earlier.charge.class == ChargeStatusClass::Pending && earlier.finding.is_none();
+        let is_newly_paid = was_pending && self.has_unrefunded_amount();
+        self.seen_paid_at = is_newly_paid
+            .then_some(self.read_at)
+            .or(earlier.seen_paid_at);
         let old = earlier.charge;
         for id in old.aliases.into_iter().chain([old.provider_ref]) {
             if !self.charge.is_known_by_id(&id) {
@@ -176,6 +186,12 @@ impl TrackedCharge {
 
     pub(super) fn made_at(&self) -> Instant {
         self.charge.created_at.unwrap_or(self.read_at)
+    }
+
+    /// Whether it was pending and is now paid, and the shop still has time to record that. Nobody knows how long ago it
+    /// was paid, so this is neither a finding nor an all-clear.
+    pub(super) fn is_just_paid(&self) -> bool {
+        self.seen_paid_at.is_some() && self.is_awaited
     }
 
     /// Whether it is time to fetch the charge again. The interval grows with the charge's age, so that an old mismatch
