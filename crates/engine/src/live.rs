@@ -48,7 +48,7 @@ mod storage;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
 /// next round.
-pub const RECONCILIATION_ROUND_TIME_LIMIT: Duration = Duration::from_secs(45);
+pub const RECONCILIATION_ROUND_TIME_LIMIT: Duration = Duration::from_secs(50);
 
 /// The shorter reconciliation interval that the console uses while the provider has a charge newer
 /// than [`RECENT_CHARGE_MAX_AGE`].

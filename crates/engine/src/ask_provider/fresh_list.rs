@@ -19,10 +19,7 @@ const MAX_GAP_IN_LIST: Seconds = Seconds(60);
 /// Fewer charges than this are read faster by their ids.
 const MIN_CHARGES_PER_LIST: usize = 3;
 
-/// A run of charges is listed in slices side by side. Each slice has at least this many charges and this length.
-const MIN_CHARGES_PER_SLICE: usize = 10;
-const MIN_SLICE_LENGTH: Seconds = Seconds(5);
-const MAX_CONCURRENT_SLICES: usize = 10;
+const MAX_CONCURRENT_LISTS: usize = 10;
 
 /// A charge as this process has read it.
 #[derive(Debug, Clone)]
@@ -52,11 +49,11 @@ pub(super) async fn read_from_list(
     saved.sort_by_key(|charge| charge.created_at);
     let read_at = clock::now().0;
     let mut lists = Vec::new();
-    for slice in slices(&saved, provider.can_filter_charge_list_by_time()) {
-        lists.push(list_slice(provider, slice, &saved));
+    for run in runs(&saved, provider.can_filter_charge_list_by_time()) {
+        lists.push(list_run(provider, run, &saved));
     }
     let listed = stream::iter(lists)
-        .buffer_unordered(MAX_CONCURRENT_SLICES)
+        .buffer_unordered(MAX_CONCURRENT_LISTS)
         .concat()
         .await;
     let reading = |wanted: &ObservedCharge| {
@@ -92,25 +89,44 @@ fn period_of(charges: &[ObservedCharge]) -> Option<TimeWindow> {
 }
 
 /// Divides charges, which are sorted by time, into those that share a list.
-fn slices(charges: &[ObservedCharge], can_filter_by_time: bool) -> Vec<&[ObservedCharge]> {
+fn runs(charges: &[ObservedCharge], can_filter_by_time: bool) -> Vec<&[ObservedCharge]> {
     let is_near = |one: &ObservedCharge, next: &ObservedCharge| {
         let times = one.created_at.zip(next.created_at);
         !can_filter_by_time || times.is_some_and(|(one, next)| age(one, next) <= MAX_GAP_IN_LIST)
     };
-    let runs = charges
+    charges
         .chunk_by(is_near)
-        .filter(|run| run.len() >= MIN_CHARGES_PER_LIST);
-    runs.flat_map(|run| {
-        let length = period_of(run)
-            .filter(|_| can_filter_by_time)
-            .map_or(0, |period| age(period.from, period.to).0);
-        let by_length = usize::try_from(length / MIN_SLICE_LENGTH.0).unwrap_or(usize::MAX);
-        run.chunks(
-            run.len()
-                .div_ceil(by_length.min(run.len() / MIN_CHARGES_PER_SLICE).max(1)),
-        )
-    })
-    .collect()
+        .filter(|run| run.len() >= MIN_CHARGES_PER_LIST)
+        .collect()
+}
+
+/// Lists the first pages of a run, and then the rest in slices of that size side by side. Smaller slices would waste
+/// requests on pages that are half empty.
+async fn list_run(
+    provider: &HttpProvider,
+    run: &[ObservedCharge],
+    wanted: &[ObservedCharge],
+) -> Vec<ObservedCharge> {
+    let Some(period) = period_of(run).filter(|_| provider.can_filter_charge_list_by_time()) else {
+        return list_slice(provider, run, wanted).await;
+    };
+    let Ok(first) = provider.list_next_charge_pages(period.into()).await else {
+        return Vec::new();
+    };
+    let mut related = first.charges;
+    related.retain(|one| wanted.iter().any(|wanted| is_related(one, wanted)));
+    let mut unread = run.to_vec();
+    unread.retain(|charge| !related.iter().any(|one| one.is_same_charge(charge)));
+    let per_slice = run.len() - unread.len();
+    if first.rest.is_some() && per_slice >= first.requests.max(1) {
+        let mut slices = Vec::new();
+        for slice in unread.chunks(per_slice) {
+            slices.push(list_slice(provider, slice, wanted));
+        }
+        let slices = stream::iter(slices).buffer_unordered(MAX_CONCURRENT_LISTS);
+        related.extend(slices.concat().await);
+    }
+    related
 }
 
 /// Returns the listed charges that are related to a wanted one. It stops once asking by id would have been cheaper.
