@@ -229,7 +229,7 @@ async fn a_look_alike_that_a_person_has_looked_at_is_no_alarm() {
     let configuration = std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap();
     let place = place.file("unstuck.toml", &(configuration + "customer_id = 'payer'"));
     let warned = run(&place, &["check", "--audit"], 1).output;
-    assert!(warned.contains("I20"), "{warned}");
+    assert!(warned.contains("1 payment repeats one"), "{warned}");
 
     let later = "SELECT id::text FROM pays WHERE cart = 'ord-12'";
     let later = shop.ground.text(later).await;
@@ -254,7 +254,7 @@ async fn a_debit_that_has_just_been_paid_gets_its_grace_and_no_all_clear() {
     let earlier = |field: &str| {
         format!(
             r#"UPDATE unstuck.live_state SET state = regexp_replace(state::text, '"({field})": "[^"]+"',
-                 '"\1": ' || to_jsonb(now() - interval '7 hours'), 'g')::jsonb"#
+                 '"\1": ' || to_jsonb(now() - interval '7 hours')::text, 'g')::jsonb"#
         )
     };
     shop.ground.run(&earlier("round_at|read_at")).await;

@@ -110,6 +110,41 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
+        "crates/engine/src/ask_provider/fresh_list.rs",
+        "concat",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/group/applying.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/provider/src/ask/listing.rs",
+        "try_join_all",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/group/applying.rs",
+        "answers",
+        "the look-ups of a small batch, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/session.rs",
+        "ensure_state_loaded",
+        "reads the saved evidence before there is a plan",
+    ),
+    (
+        "crates/engine/src/session.rs",
+        "set_aside_payments_without_money",
+        "lists the payments before there is a plan",
+    ),
+    (
+        "crates/store/src/names.rs",
+        "run_background_query",
+        "reads names for a screen, which is no action",
+    ),
+    (
         "crates/engine/src/session.rs",
         "take_snapshot",
         "a poll that lists the payments before there is a plan",
