@@ -7,13 +7,13 @@ groups:
         expr: |
           unstuck_level != 3
           and time() - unstuck_data_timestamp_seconds < 600
-          unless ignoring (alarm, level) unstuck_alarm_count{level="not_known"}
+          unless ignoring (alarm, level) unstuck_alarm_items{level="not_known"}
 
       # The count of each critical alarm. Only a conclusive check sets it back to 0, so a page does
       # not resolve because the database, the provider or the check itself has gone away.
       - record: unstuck:critical_count
         expr: |
-          unstuck_alarm_count{level="critical"}
+          unstuck_alarm_items{level="critical"}
           or (0 * last_over_time(unstuck:critical_count[1d]) and ignoring (alarm, level) unstuck:check_conclusive)
           or last_over_time(unstuck:critical_count[1d])
 
@@ -46,12 +46,12 @@ groups:
         annotations: { summary: "The open alarm {{ $labels.alarm }} has grown to {{ $value }}. Run unstuck." }
 
       - alert: PaymentsWarning
-        expr: unstuck_alarm_count{level="warning"}
+        expr: unstuck_alarm_items{level="warning"}
         for: 15m
         labels: { severity: ticket }
         annotations: { summary: "The alarm {{ $labels.alarm }} needs attention. Run unstuck." }
       - alert: PaymentsNotKnown
-        expr: unstuck_level == 3 or count without (alarm, level) (unstuck_alarm_count{level="not_known"})
+        expr: unstuck_level == 3 or count without (alarm, level) (unstuck_alarm_items{level="not_known"})
         for: 10m
         labels: { severity: ticket }
         annotations: { summary: "unstuck cannot tell whether payments are stuck. Run unstuck doctor to see why." }

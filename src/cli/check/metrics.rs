@@ -18,7 +18,7 @@ const METRICS: [(&str, &str); 13] = [
         "The overall status: 0 OK, 1 warning, 2 critical, 3 not known.",
     ),
     (
-        "alarm_count",
+        "alarm_items",
         "The number of payments, rows or findings that a raised alarm concerns. An alarm that is not raised has no sample.",
     ),
     (
@@ -203,7 +203,7 @@ fn emit_alarm_metrics(
             Level::Caution | Level::Ok => "warning",
         };
         let (alarm, level) = (("alarm", key), ("level", level));
-        put("alarm_count", &[alarm, level], Some(count.into()));
+        put("alarm_items", &[alarm, level], Some(count.into()));
         for sum in money.into_iter().collect::<Totals>().iter() {
             let labels = [alarm, level, ("currency", sum.currency.code())];
             put("alarm_money_minor_units", &labels, Some(sum.minor.into()));
