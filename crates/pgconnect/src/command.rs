@@ -43,7 +43,7 @@ impl SecretCommand {
         })
     }
 
-    /// Runs the command like [`Self::run`], for a caller that cannot await. It may be called inside a runtime.
+    /// Runs the command for a caller that cannot await. It may be called inside a runtime.
     ///
     /// # Errors
     /// The command cannot be started, fails, takes too long or prints nothing.
