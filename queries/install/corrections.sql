@@ -4,9 +4,11 @@
 
 -- The correction that a call or a stored plan names, or NULL.
 CREATE OR REPLACE FUNCTION unstuck.correction(o jsonb) RETURNS text
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT o -> 'expect' ->> 'correction'
+BEGIN
+  RETURN o -> 'expect' ->> 'correction';
+END
 $body$;
 
 -- Whether a call or a stored plan names a correction of a payment that is final.
@@ -19,13 +21,17 @@ $body$;
 -- The charges of a look-up that count for a call. A correction leaves out those that were refunded in full, except the one that it
 -- names. A charge with a pending refund always counts.
 CREATE OR REPLACE FUNCTION unstuck.counted_charges(o jsonb, p_observed jsonb) RETURNS jsonb
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT coalesce(pg_catalog.jsonb_agg(h.one), '[]'::jsonb)
-  FROM pg_catalog.jsonb_array_elements(p_observed) AS h(one)
-  WHERE (unstuck.correction(o) IS NOT NULL AND h.one ->> 'ref' <> o -> 'expect' ->> 'provider_ref' AND h.one ->> 'class' = 'reversed'
-    AND coalesce((h.one ->> 'refunded')::bigint, (h.one ->> 'amount')::bigint) >= coalesce((h.one ->> 'captured')::bigint, (h.one ->> 'amount')::bigint)
-    AND NOT h.one @> '{"refunds": [{"state": "pending"}]}') IS NOT TRUE
+BEGIN
+  RETURN (
+    SELECT coalesce(pg_catalog.jsonb_agg(h.one), '[]'::jsonb)
+    FROM pg_catalog.jsonb_array_elements(p_observed) AS h(one)
+    WHERE (unstuck.correction(o) IS NOT NULL AND h.one ->> 'ref' <> o -> 'expect' ->> 'provider_ref' AND h.one ->> 'class' = 'reversed'
+      AND coalesce((h.one ->> 'refunded')::bigint, (h.one ->> 'amount')::bigint) >= coalesce((h.one ->> 'captured')::bigint, (h.one ->> 'amount')::bigint)
+      AND NOT h.one @> '{"refunds": [{"state": "pending"}]}') IS NOT TRUE
+  );
+END
 $body$;
 
 -- Checks the correction that a call names, if it names one: it is turned on, the rows are in the state that it corrects, and nothing

@@ -137,46 +137,60 @@ $body$;
 -- Whether a charge ever moved money, wherever that money is now. A dispute, a chargeback and a
 -- pending refund all began with a payment.
 CREATE OR REPLACE FUNCTION unstuck.moved(p_charge jsonb) RETURNS boolean
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT coalesce(p_charge ->> 'class', '') IN ('succeeded', 'reversed', 'refunding', 'disputed', 'charged_back')
-    OR coalesce((p_charge ->> 'captured')::bigint, 0) > 0 OR coalesce((p_charge ->> 'refunded')::bigint, 0) > 0
+BEGIN
+  RETURN coalesce(p_charge ->> 'class', '') IN ('succeeded', 'reversed', 'refunding', 'disputed', 'charged_back')
+    OR coalesce((p_charge ->> 'captured')::bigint, 0) > 0 OR coalesce((p_charge ->> 'refunded')::bigint, 0) > 0;
+END
 $body$;
 
 -- Every id of one charge: reports, events and our own tables may use any of them.
 CREATE OR REPLACE FUNCTION unstuck.refs(p_charge jsonb) RETURNS text[]
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.array_agg(x.ref) FROM (
-    SELECT p_charge ->> 'ref' AS ref
-    UNION
-    SELECT pg_catalog.jsonb_array_elements_text(CASE pg_catalog.jsonb_typeof(p_charge -> 'aliases') WHEN 'array' THEN p_charge -> 'aliases' ELSE '[]'::jsonb END)
-  ) x WHERE x.ref <> ''
+BEGIN
+  RETURN (
+    SELECT pg_catalog.array_agg(x.ref) FROM (
+      SELECT p_charge ->> 'ref' AS ref
+      UNION
+      SELECT pg_catalog.jsonb_array_elements_text(CASE pg_catalog.jsonb_typeof(p_charge -> 'aliases') WHEN 'array' THEN p_charge -> 'aliases' ELSE '[]'::jsonb END)
+    ) x WHERE x.ref <> ''
+  );
+END
 $body$;
 
 -- Whether a look-up is disputed.
 CREATE OR REPLACE FUNCTION unstuck.disputed(p_evidence bigint) RETURNS boolean
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT EXISTS (SELECT 1 FROM unstuck.evidence_dispute d WHERE d.evidence_id = p_evidence)
+BEGIN
+  RETURN EXISTS (SELECT 1 FROM unstuck.evidence_dispute d WHERE d.evidence_id = p_evidence);
+END
 $body$;
 
 -- Whether loaded settlement reports or events replaced the look-up, so that the provider itself was
 -- not asked.
 CREATE OR REPLACE FUNCTION unstuck.is_from_reports(p_evidence bigint) RETURNS boolean
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT EXISTS (
+BEGIN
+  RETURN EXISTS (
     SELECT 1 FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.steps) AS s (step)
-    WHERE e.id = p_evidence AND s.step ->> 'asked' ~ '^(settlement report|verified event)')
+    WHERE e.id = p_evidence AND s.step ->> 'asked' ~ '^(settlement report|verified event)');
+END
 $body$;
 
 -- The newest disputed look-up of a record. Once there is one, a person must decide about the
 -- payment, and it can no longer be proven that nothing was charged.
 CREATE OR REPLACE FUNCTION unstuck.any_disputed(p_scope text, p_key text) RETURNS bigint
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.max(e.id) FROM unstuck.evidence e JOIN unstuck.evidence_dispute d ON d.evidence_id = e.id WHERE e.scope = p_scope AND e.key = p_key
+BEGIN
+  RETURN (
+    SELECT pg_catalog.max(e.id) FROM unstuck.evidence e JOIN unstuck.evidence_dispute d ON d.evidence_id = e.id WHERE e.scope = p_scope AND e.key = p_key
+  );
+END
 $body$;
 
 -- The charges of a look-up and their owners, without the fields that may change between two

@@ -4,16 +4,21 @@
 
 -- The log row of the operation's latest hold, unless it was released.
 CREATE OR REPLACE FUNCTION unstuck.last_hold(p_scope text, p_key text) RETURNS unstuck.action_log
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT h.*
+DECLARE
+  hold unstuck.action_log;
+BEGIN
+  SELECT h.* INTO hold
   FROM (
     SELECT l.* FROM unstuck.action_log l
     WHERE l.scope = p_scope AND l.key = p_key AND l.entry = 'outcome' AND l.result = 'done' AND l.action IN ('hold', 'release')
     ORDER BY l.id DESC
     LIMIT 1
   ) h
-  WHERE h.action = 'hold'
+  WHERE h.action = 'hold';
+  RETURN CASE WHEN FOUND THEN hold END;
+END
 $body$;
 
 -- An operation as the service's rows show it, with an operator's hold in place of its lease.

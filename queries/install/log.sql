@@ -90,12 +90,14 @@ ALTER TABLE unstuck.action_log ENABLE ALWAYS TRIGGER only_grows;
 -- The canonical text of a row, independent of session settings. The hash chain is computed over
 -- this text.
 CREATE OR REPLACE FUNCTION unstuck.log_text(l unstuck.action_log) RETURNS text
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.jsonb_build_array(
+BEGIN
+  RETURN pg_catalog.jsonb_build_array(
     l.id, pg_catalog.to_char(l.at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'), l.entry, l.action, l.scope, l.key, l.operator,
     l.session_role, l.application, l.environment, l.plan_hash, l.reason, l.ticket, l.result, l.detail, l.intent_id, l.evidence_id, l.data
-  )::text
+  )::text;
+END
 $body$;
 
 -- Locks the audit log until the end of the transaction, because each row's number and hash depend
@@ -131,22 +133,26 @@ $body$;
 -- the audit log permanently unreadable. The rows of a settlement report are limited where they are
 -- read.
 CREATE OR REPLACE FUNCTION unstuck.too_long(o jsonb) RETURNS text
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.format('The %s is %s characters long, but the limit is %s. Nothing was changed. Shorten it and try again.', x.what, x.size, x.most)
-  FROM (
-    SELECT 0 AS nth, pg_catalog.replace(f.name, '_', ' ') AS what, pg_catalog.length(f.value #>> '{}') AS size,
-      CASE WHEN f.name IN ('reason', 'note', 'why', 'failure_reason') THEN 4000 ELSE 500 END AS most
-    FROM pg_catalog.jsonb_each(CASE pg_catalog.jsonb_typeof(o) WHEN 'object' THEN o ELSE '{}'::jsonb END) AS f(name, value)
-    WHERE pg_catalog.jsonb_typeof(f.value) = 'string'
-    UNION ALL
-    SELECT 1, 'evidence', pg_catalog.length((o -> 'evidence')::text), 200000
-    UNION ALL
-    SELECT 2, 'order', pg_catalog.length((o - 'evidence' - 'rows')::text), 100000
-  ) x
-  WHERE x.size > x.most
-  ORDER BY x.nth, x.what
-  LIMIT 1
+BEGIN
+  RETURN (
+    SELECT pg_catalog.format('The %s is %s characters long, but the limit is %s. Nothing was changed. Shorten it and try again.', x.what, x.size, x.most)
+    FROM (
+      SELECT 0 AS nth, pg_catalog.replace(f.name, '_', ' ') AS what, pg_catalog.length(f.value #>> '{}') AS size,
+        CASE WHEN f.name IN ('reason', 'note', 'why', 'failure_reason') THEN 4000 ELSE 500 END AS most
+      FROM pg_catalog.jsonb_each(CASE pg_catalog.jsonb_typeof(o) WHEN 'object' THEN o ELSE '{}'::jsonb END) AS f(name, value)
+      WHERE pg_catalog.jsonb_typeof(f.value) = 'string'
+      UNION ALL
+      SELECT 1, 'evidence', pg_catalog.length((o -> 'evidence')::text), 200000
+      UNION ALL
+      SELECT 2, 'order', pg_catalog.length((o - 'evidence' - 'rows')::text), 100000
+    ) x
+    WHERE x.size > x.most
+    ORDER BY x.nth, x.what
+    LIMIT 1
+  );
+END
 $body$;
 
 -- The operator's name for an unverified row: the name that the caller gave, and the database user.
@@ -175,9 +181,11 @@ $body$;
 -- Parses a number in a call. Anything else gives NULL, so that a malformed call is refused instead
 -- of raising an error.
 CREATE OR REPLACE FUNCTION unstuck.number(p text) RETURNS bigint
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT CASE WHEN p ~ '^-?[0-9]{1,18}$' THEN p::bigint END
+BEGIN
+  RETURN CASE WHEN p ~ '^-?[0-9]{1,18}$' THEN p::bigint END;
+END
 $body$;
 
 -- Appends a row to the audit log and returns its id. `o` is a call, or the intent that it follows,

@@ -2,6 +2,7 @@
 //! read and write them. No other function of schema `unstuck` names a table of the service.
 
 mod dynamic;
+mod prepared;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -44,6 +45,9 @@ const CORRECTION_FUNCTION: &str = "service_correction";
 const FUNCTION_SESSION_SETTINGS: &str = "SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = 'ISO, MDY' \
     SET intervalstyle = 'postgres' SET extra_float_digits = 1 SET bytea_output = 'hex' SET jit = off";
 
+/// Makes a reading function plan its query once for each session, and not for each set of arguments.
+const ONE_PLAN: &str = "SET plan_cache_mode = force_generic_plan";
+
 /// The SQL functions and privileges that have to be installed for a table mapping.
 #[derive(Debug)]
 pub struct GeneratedInstallSql<'s> {
@@ -61,6 +65,8 @@ struct GeneratedFunction {
     /// The part of the SQL function's definition between its name and its body, such as its parameters and return type.
     head: String,
     body: String,
+    /// The result type, if `body` is a query that is installed inside PL/pgSQL.
+    query_result: Option<&'static str>,
 }
 
 impl<'s> GeneratedInstallSql<'s> {
@@ -81,20 +87,21 @@ impl<'s> GeneratedInstallSql<'s> {
             let body = templates
                 .render_file(&format!("install/service/{name}.sql"))
                 .map_or_else(nothing, |select| select.sql().to_owned());
-            let (language, body) = if schema.is_citus_coordinator() {
+            let (body, query_result) = if schema.is_citus_coordinator() {
                 (
-                    "plpgsql",
                     dynamic::dynamic_sql_function_body(&body, takes, gives),
+                    None,
                 )
             } else {
-                ("sql", body)
+                (body, Some(*gives))
             };
             functions.push(GeneratedFunction {
                 name,
                 head: format!(
-                    "({takes}) RETURNS {gives}\nLANGUAGE {language} STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"
+                    "({takes}) RETURNS {gives}\nLANGUAGE plpgsql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS} {ONE_PLAN}"
                 ),
                 body,
+                query_result,
             });
         }
         let writer = format!(
@@ -104,16 +111,19 @@ impl<'s> GeneratedInstallSql<'s> {
             name: "service_writes",
             head: format!("(p_target unstuck.target, p_step text) RETURNS boolean\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"),
             body: finish::can_write_function_body(schema),
+            query_result: None,
         });
         functions.push(GeneratedFunction {
             name: CORRECTION_FUNCTION,
             head: format!("(unstuck.target, text) RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"),
             body: finish::correction_function_body(schema, &templates),
+            query_result: None,
         });
         functions.push(GeneratedFunction {
             name: "service_lock_rows",
             head: format!("(text, text, text) RETURNS void\n{writer}"),
             body: finish::lock_rows_function_body(&for_functions, &templates),
+            query_result: None,
         });
         functions.push(GeneratedFunction {
             name: "service_write",
@@ -121,14 +131,18 @@ impl<'s> GeneratedInstallSql<'s> {
                 "(p_target unstuck.target, p_step text, p_values jsonb) RETURNS text\n{writer}"
             ),
             body: finish::write_rows_function_body(schema),
+            query_result: None,
         });
-        let reader = format!(
-            "() RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"
-        );
+        let reader = |language: &str| {
+            format!(
+                "() RETURNS text\nLANGUAGE {language} STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"
+            )
+        };
         functions.push(GeneratedFunction {
             name: "service_hidden",
-            head: reader.clone(),
+            head: reader("plpgsql"),
             body: row_security_check_function_body(schema, &functions),
+            query_result: Some("text"),
         });
         // Plans hold this hash, so a function that is not in use is left out of it.
         let bodies: Vec<&str> = functions
@@ -139,8 +153,9 @@ impl<'s> GeneratedInstallSql<'s> {
         let mark = guard::plan::hash_plan_parts(&bodies).to_string();
         functions.push(GeneratedFunction {
             name: "service_mapping",
-            head: reader,
+            head: reader("sql"),
             body: format!("SELECT {}::text", quote_literal(&mark)),
+            query_result: None,
         });
         let statements = DirectWriteAction::VARIANTS
             .iter()
@@ -172,7 +187,12 @@ impl<'s> GeneratedInstallSql<'s> {
     }
 
     fn function_source(&self, function: &GeneratedFunction) -> String {
-        format!("\n-- mapping {}\n{}\n", self.mark, function.body.trim())
+        let body = function.body.trim();
+        let body = function.query_result.map_or_else(
+            || body.to_owned(),
+            |gives| prepared::function_body(body, gives),
+        );
+        format!("\n-- mapping {}\n{body}\n", self.mark)
     }
 
     /// Returns the column privileges that are needed to write the service's tables, as a comma-separated list in the

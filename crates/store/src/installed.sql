@@ -63,8 +63,7 @@ found AS (
   SELECT 'function ' || f.proname || '(' || coalesce((SELECT string_agg(t.typname, ', ' ORDER BY a.nth)
       FROM unnest(f.proargtypes::oid[]) WITH ORDINALITY AS a(id, nth) JOIN pg_type t ON t.oid = a.id), '') || ')' AS what,
     concat_ws('|', CASE WHEN f.prosrc = $1::jsonb ->> f.proname::text THEN 'made from the mapping' ELSE f.prosrc END,
-      -- On Citus the generated functions that only read are PL/pgSQL.
-      CASE WHEN f.prosrc = $1::jsonb ->> f.proname::text AND f.provolatile = 's' AND l.lanname = 'plpgsql' THEN 'sql' ELSE l.lanname END, f.prosecdef, f.provolatile, f.proconfig::text, (SELECT r.rolname FROM pg_roles r WHERE r.oid = f.proowner), (
+      l.lanname, f.prosecdef, f.provolatile, f.proconfig::text, (SELECT r.rolname FROM pg_roles r WHERE r.oid = f.proowner), (
       SELECT string_agg(coalesce(g.rolname, 'everybody') || ' ' || a.privilege_type, ',' ORDER BY g.rolname COLLATE "C")
       FROM aclexplode(coalesce(f.proacl, acldefault('f', f.proowner))) a LEFT JOIN pg_roles g ON g.oid = a.grantee WHERE a.grantee NOT IN (f.proowner, ours.nspowner))) AS how
   FROM pg_proc f JOIN ours ON ours.oid = f.pronamespace JOIN pg_language l ON l.oid = f.prolang
