@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the figures of docs/measured.md, and prints them as Markdown.
+"""Measures the figures of docs/about/measured.md, and prints them as Markdown.
 
 Needs Linux, Python 3.10, psql and a PostgreSQL installation, from which it starts a temporary server. The
 providers are mocks on the loopback interface. hookrecon is installed from PyPI into the folder `target`.
@@ -36,7 +36,7 @@ BENCHMARKS: dict[str, Callable[[Bench], Figures]] = {
     "monitor": monitor.measure,
     "cost": cost.measure,
 }
-PAGES = [ROOT / "docs/measured.md", ROOT / "README.md"]
+PAGES = [ROOT / "docs/about/measured.md", ROOT / "README.md"]
 
 
 def describe_machine(bench: Bench) -> Figures:

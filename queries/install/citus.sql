@@ -2,7 +2,7 @@
 
 -- A function reaches the workers by logging in there as its owner. This script gives the role no
 -- password. If the workers require one, set it and add it to pg_dist_authinfo. See
--- docs/databases.md.
+-- docs/guides/databases.md.
 ALTER ROLE unstuck_books LOGIN;
 
 -- Schema version 1 granted a privilege on these whole tables on Citus. Privileges on single columns

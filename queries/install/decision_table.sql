@@ -1,5 +1,5 @@
 -- Every resume is stored as one decision. If the mapping has [finish], the installed function
--- carries it out at once. Otherwise it waits for the service: for a recoverer (docs/recoverer.md),
+-- carries it out at once. Otherwise it waits for the service: for a recoverer (docs/guides/recoverer.md),
 -- or for anything else that makes the rows agree with it. A recoverer is never given a correction.
 
 CREATE TABLE IF NOT EXISTS unstuck.decision (

@@ -23,7 +23,7 @@ BEGIN
     AND (r.rolsuper OR r.oid = (SELECT d.datdba FROM pg_catalog.pg_database d WHERE d.datname = pg_catalog.current_database()))
   LIMIT 1;
   IF FOUND THEN
-    RAISE EXCEPTION 'schema unstuck was installed by %, so % cannot change it. Run the command as %, or have that user transfer the schema with the statements under "Changing the owner" in docs/upgrading.md', other, current_user, other;
+    RAISE EXCEPTION 'schema unstuck was installed by %, so % cannot change it. Run the command as %, or have that user transfer the schema with the statements under "Changing the owner" in docs/start/upgrading.md', other, current_user, other;
   END IF;
   IF pg_catalog.to_regclass('unstuck.schema_version') IS NOT NULL THEN
     SELECT pg_catalog.max(v.version) INTO installed FROM unstuck.schema_version v;

@@ -11,22 +11,19 @@ use sqlx::ConnectOptions as _;
 use crate::support::closed_port::with_closed_port;
 use crate::support::demo::Place;
 use crate::support::pty::Ended;
+use crate::support::source::files;
 use crate::support::team::{Team, ask, world};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Each once, in the order of its page.
 fn commands() -> Vec<String> {
-    let pages = fs::read_dir(format!("{ROOT}/docs"))
-        .unwrap()
-        .map(|entry| entry.unwrap().path());
-    let mut pages: BTreeSet<_> = pages
-        .filter(|path| path.extension().is_some_and(|end| end == "md"))
-        .collect();
-    pages.insert(Path::new(ROOT).join("README.md"));
+    let mut pages = files(Path::new(ROOT), "docs", "md");
+    pages.push("README.md".to_owned());
+    pages.sort();
     let text: String = pages
         .iter()
-        .map(|page| fs::read_to_string(page).unwrap())
+        .map(|page| fs::read_to_string(Path::new(ROOT).join(page)).unwrap())
         .collect();
     let (block, mut seen) = (Regex::new("(?s)```sh\n.*?```").unwrap(), BTreeSet::new());
     let lines = block

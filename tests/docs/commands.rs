@@ -1,4 +1,4 @@
-//! Generates `docs/commands.md` from the command line's definition, and checks the commands that pages name.
+//! Generates `docs/reference/commands.md` from the command line's definition, and checks the commands that pages name.
 
 use std::fmt::Write as _;
 
@@ -105,7 +105,7 @@ fn the_readme_keeps_to_the_two_commands_and_the_exit_codes_are_reported() {
             "README.md has a line {line:?} to copy"
         );
     }
-    let codes = page("docs/commands.md");
+    let codes = page("docs/reference/commands.md");
     let meanings = [
         (ExitCode::Ok, "ok"),
         (ExitCode::Finding, "warning"),
@@ -226,7 +226,7 @@ fn the_page_of_commands_is_current() {
     let sections = commands
         .iter()
         .map(|(parent, command)| section(parent, command));
-    let name = "docs/commands.md";
+    let name = "docs/reference/commands.md";
     generated(name, "overview", &table(["command", "purpose"], overview));
     generated(
         name,

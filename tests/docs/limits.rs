@@ -1,4 +1,4 @@
-//! Generates `docs/limits.md` from the constants that set the limits.
+//! Generates `docs/reference/limits.md` from the constants that set the limits.
 
 use std::fmt::Debug;
 
@@ -406,7 +406,7 @@ fn the_page_of_limits_is_current() {
             table(["limit", "value"], limits.into_iter().map(row))
         )
     });
-    let name = "docs/limits.md";
+    let name = "docs/reference/limits.md";
     generated(name, "fixed", &groups.collect::<Vec<_>>().join("\n"));
     generated(name, "provider", &provider_limits());
     generated(name, "database", &database_limits());

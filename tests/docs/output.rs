@@ -1,4 +1,4 @@
-//! Checks `docs/json.md` and `docs/metrics.md` against the output of the real binary.
+//! Checks `docs/reference/json.md` against the output of the real binary.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,7 +72,7 @@ impl Service {
     }
 }
 
-/// The fields of one section of `docs/json.md`, compared with real values.
+/// The fields of one section of `docs/reference/json.md`, compared with real values.
 struct Fields<'p> {
     /// The type of each field by its path, such as `alarms[].key`.
     documented: BTreeMap<&'p str, &'p str>,
@@ -185,7 +185,7 @@ async fn the_json_of_the_commands_has_the_documented_fields() {
         printed.push((heading, vec![line]));
     }
 
-    let text = page("docs/json.md");
+    let text = page("docs/reference/json.md");
     let mut wrong = BTreeSet::new();
     for (heading, values) in printed {
         let mut fields = Fields::of(section(&text, heading));
@@ -199,10 +199,10 @@ async fn the_json_of_the_commands_has_the_documented_fields() {
                 .map(|problem| format!("{heading}: {problem}")),
         );
     }
-    assert!(wrong.is_empty(), "docs/json.md: {wrong:#?}");
+    assert!(wrong.is_empty(), "docs/reference/json.md: {wrong:#?}");
 }
 
-/// Returns the labels of each metric in `docs/metrics.md`.
+/// Returns the labels of each metric in `docs/reference/json.md`.
 fn documented_metrics(text: &str) -> BTreeMap<&str, Vec<&str>> {
     let rows = rows(section(text, "Prometheus metrics"));
     let metrics = rows
@@ -216,7 +216,7 @@ fn every_declared_metric_is_documented() {
     let declared: BTreeSet<String> = unstuck::cli::check::declared_metrics()
         .map(|(name, _)| format!("unstuck_{name}"))
         .collect();
-    let text = page("docs/metrics.md");
+    let text = page("docs/reference/json.md");
     let documented = documented_metrics(&text).into_keys().map(str::to_owned);
     assert_eq!(documented.collect::<BTreeSet<_>>(), declared);
 }
@@ -224,7 +224,7 @@ fn every_declared_metric_is_documented() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_metrics_have_the_documented_labels() {
     let service = Service::start().await;
-    let text = page("docs/metrics.md");
+    let text = page("docs/reference/json.md");
     let documented = documented_metrics(&text);
     let label = Regex::new(r#"(\w+)=""#).unwrap();
     let printed = service.output("check --format prometheus");
@@ -243,7 +243,7 @@ async fn the_printed_metrics_have_the_documented_labels() {
         let (name, _) = value.split_once('=').unwrap();
         assert!(
             nagios.contains(&format!("`{name}`")),
-            "docs/metrics.md lacks {name}"
+            "docs/reference/json.md lacks {name}"
         );
     }
 }

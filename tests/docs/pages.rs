@@ -1,28 +1,25 @@
 //! Reads the pages of the manual, and rewrites their generated parts.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use regex::Regex;
+
+use crate::support::source::files;
 
 pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns the Markdown files at the top of the repository and in `docs`.
+/// Returns the Markdown files at the top of the repository and under `docs`.
 pub fn pages() -> Vec<String> {
-    let found = |folder: &str| {
-        let entries = std::fs::read_dir(root().join(folder))
-            .expect("a folder")
-            .filter_map(Result::ok);
-        let pages = entries
-            .map(|entry| entry.path())
-            .filter(|path| path.extension().is_some_and(|end| end == "md"));
-        pages
-            .filter_map(|path| Some(format!("{folder}{}", path.file_name()?.to_str()?)))
-            .collect::<Vec<_>>()
-    };
-    let mut pages = [found(""), found("docs/")].concat();
+    let names = std::fs::read_dir(root())
+        .expect("a folder")
+        .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let mut pages: Vec<String> = names
+        .filter(|name| Path::new(name).extension().is_some_and(|end| end == "md"))
+        .collect();
+    pages.extend(files(&root(), "docs", "md"));
     pages.sort();
     pages
 }

@@ -75,7 +75,7 @@ fn describe(query: &str) -> (String, String) {
 
 #[test]
 fn the_page_of_built_in_rules_is_current() {
-    let name = "docs/built-in-rules.md";
+    let name = "docs/reference/built-in-rules.md";
     let queries = files(&root(), "queries/rules", "sql");
     let (ids, sections): (Vec<_>, Vec<_>) =
         queries.iter().map(|path| describe(&page(path))).unzip();
@@ -110,7 +110,7 @@ fn the_page_of_built_in_rules_is_current() {
 #[test]
 fn the_recovery_table_has_every_row_that_the_code_returns() {
     let returned: BTreeSet<u8> = payments::recovery::Decision::RECOVERY_TABLE_ROWS.collect();
-    let text = page("docs/recovery-table.md");
+    let text = page("docs/reference/recovery-table.md");
     let listed = rows(section(&text, "The table"));
     let listed: BTreeSet<u8> = listed
         .iter()

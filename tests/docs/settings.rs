@@ -192,18 +192,22 @@ fn the_page_of_the_configuration_is_current() {
     let keys = TomlFileKind::Configuration.top_level_key_specs();
     let mut all = sections(&keys);
     all.retain(|section| !section.path().starts_with("schemas"));
-    generated("docs/configuration.md", "keys", &reference(&all));
+    generated("docs/reference/configuration.md", "keys", &reference(&all));
 }
 
 #[test]
 fn the_page_of_adapters_is_current() {
     let keys = TomlFileKind::Adapter.top_level_key_specs();
-    generated("docs/adapter.md", "keys", &reference(&sections(&keys)));
+    generated(
+        "docs/providers/adapter.md",
+        "keys",
+        &reference(&sections(&keys)),
+    );
 }
 
 #[test]
 fn the_page_of_mappings_is_current() {
-    let name = "docs/mapping.md";
+    let name = "docs/reference/mapping.md";
     let keys = TomlFileKind::Configuration.top_level_key_specs();
     let all = sections(&keys);
     let keys_of = |path: &str| {

@@ -6,13 +6,13 @@ use super::pages::{generated, page, root};
 
 #[test]
 fn the_table_of_keys_is_current() {
-    generated("docs/keys.md", "keys", &keymap::keymap_markdown());
+    generated("docs/reference/keys.md", "keys", &keymap::keymap_markdown());
 }
 
 #[test]
 fn the_table_of_incidents_is_current() {
     generated(
-        "docs/first-incident.md",
+        "docs/start/first-incident.md",
         "stories",
         &demo::incident::incidents_markdown_table(),
     );

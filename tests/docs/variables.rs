@@ -9,9 +9,9 @@ use regex::Regex;
 use unstuck::cli::args::CommonArgs;
 use unstuck::cli::install::INSTALL_URL_VARIABLE;
 
-use super::pages::{code_words, generated, page, pages, table};
+use super::pages::{code_words, generated, page, pages, section, table};
 
-const PAGE: &str = "docs/environment.md";
+const PAGE: &str = "docs/reference/commands.md";
 
 /// The variables that are used outside the settings.
 const OUTSIDE_SETTINGS: [&str; 6] = [
@@ -97,7 +97,9 @@ fn every_variable_that_is_read_is_on_the_page() {
     generated(PAGE, "secrets", &table(["variable", "adapter"], secrets));
 
     let variable = Regex::new("^[A-Z][A-Z_]*[A-Z]$").unwrap();
-    let words = code_words(&page(PAGE)).into_iter().map(|(_, word)| word);
+    let text = page(PAGE);
+    let words = code_words(section(&text, "Environment variables"));
+    let words = words.into_iter().map(|(_, word)| word);
     let documented: BTreeSet<String> = words.filter(|word| variable.is_match(word)).collect();
     assert_eq!(documented, used_variables());
 }

@@ -90,7 +90,7 @@ async fn worker(ground: &mut Ground, name: &str) -> PgConnection {
         .unwrap()
 }
 
-/// What docs/recoverer.md asks of the service: its row locked, the decision taken, its row written, in one transaction.
+/// What docs/guides/recoverer.md asks of the service: its row locked, the decision taken, its row written, in one transaction.
 async fn carry_out(service: &mut PgConnection, id: i64) -> (String, String) {
     let mut tx = service.begin().await.unwrap();
     tx.execute("SELECT 1 FROM shop.transfers WHERE invoice = 2 FOR UPDATE")

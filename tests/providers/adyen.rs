@@ -15,8 +15,15 @@ const TABLES: &str = "
 
 /// The shop, its operator and an approver.
 async fn shop() -> (Shop, Place, Place) {
-    let page = include_str!("../../docs/providers.md");
-    let block = page.rsplit("```toml\n").next().unwrap();
+    let page = include_str!("../../docs/providers/providers.md");
+    let section = page.split_once("## Adyen and Braintree").unwrap().1;
+    let block = section
+        .split("\n## ")
+        .next()
+        .unwrap()
+        .rsplit("```toml\n")
+        .next()
+        .unwrap();
     let (mapping, _) = block.split_once("```").unwrap();
     let mut shop = Box::pin(Shop::open(TABLES, mapping, "")).await;
     let operator = shop.machine("kim", "unstuck_operator").await;

@@ -127,7 +127,7 @@ fn find_built_in_adapter(
         section.report_error(
             &word.span(),
             "there is no built-in adapter for this provider, because it has no usable status call. \
-             Remove the section: docs/providers.md explains how its events and settlement reports \
+             Remove the section: docs/providers/providers.md explains how its events and settlement reports \
              are used instead",
         );
     } else if adapter.is_none() {

@@ -10,11 +10,11 @@ pub const STRIPE_SECTION_TEMPLATE: &str = "\
 ## environment variable below, remove one # from the next two lines, and run `unstuck init` again.
 # [providers.stripe]
 # secret_env = \"UNSTUCK_STRIPE_KEY\"
-## Stripe is a guess from your data. For another provider, see docs/providers.md.
+## Stripe is a guess from your data. For another provider, see docs/providers/providers.md.
 ";
 
 const GENERIC_PROVIDER_TEMPLATE: &str = "\
-## Without a provider, nothing can be looked up. docs/providers.md lists the adapters. Fill in this section,
+## Without a provider, nothing can be looked up. docs/providers/providers.md lists the adapters. Fill in this section,
 ## remove one # from its lines, and run `unstuck init` again.
 # [providers.acquirer]
 # adapter = \"generic\"
@@ -99,7 +99,7 @@ fn commented_adapter_section(kind: &str) -> Option<String> {
     let auth = adapter.auth?;
     let mut lines = vec![
         format!(
-            "## Your data suggests the provider {kind}. docs/providers.md says what its variables hold. Set them,"
+            "## Your data suggests the provider {kind}. docs/providers/providers.md says what its variables hold. Set them,"
         ),
         "## remove one # from the next lines, and run `unstuck init` again.".to_owned(),
         format!("# [providers.{kind}]"),

@@ -61,7 +61,7 @@ const MIN_RECONCILIATION_PAUSE: Seconds = Seconds(5);
 const MAX_RECONCILIATION_PAUSE: Seconds = Seconds(60);
 
 const FIRST_RUN_REMARK: &str = "No stored progress was found, so problems from before the window are not known. If every run \
-    says this, keep the state directory, as docs/monitoring.md shows";
+    says this, keep the state directory, as docs/guides/monitoring.md shows";
 
 /// What a reconciler has found of earlier runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

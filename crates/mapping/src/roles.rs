@@ -1,4 +1,4 @@
-//! The roles that the columns of each relation may fill. `docs/mapping.md` explains them.
+//! The roles that the columns of each relation may fill. `docs/reference/mapping.md` explains them.
 
 use super::ColumnRoleKind::{
     self, Amount, Duration, Filter, Id, Link, Number, Points, ProviderKey, Scope, Serial, Setting,

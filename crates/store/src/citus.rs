@@ -8,7 +8,7 @@ pub(super) const UNSUPPORTED_QUERY_MESSAGE: &str = "Citus cannot run this query"
 
 pub(super) const WORKER_LOGIN_REFUSED_MESSAGE: &str = "a Citus worker refused this role's login. Ask an administrator to allow it in the worker's \
  pg_hba.conf, or to give the role a password and add that to pg_dist_authinfo (see \
- docs/databases.md)";
+ docs/guides/databases.md)";
 
 /// The prefixes of the error messages with which Citus refuses to plan a query, which it reports as an internal error.
 /// None of these messages contains a value from the data.

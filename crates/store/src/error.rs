@@ -73,7 +73,7 @@ fn convert_server_error(reported: &dyn DatabaseError, what: &str) -> StoreError 
                 sqlstate: code.to_string(),
                 meaning: format!(
                     "{what}: Citus would have to copy more than 16 MB to one server for this \
-                     query. See docs/databases.md"
+                     query. See docs/guides/databases.md"
                 ),
             }
         }

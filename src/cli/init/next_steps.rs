@@ -66,7 +66,7 @@ pub async fn print_next_steps(
     }
     let Some(limit) = history.and_then(suggest_approval_limit) else {
         return out.print_line(
-            "Every resume needs approval until you set a limit, as docs/guard.md describes.",
+            "Every resume needs approval until you set a limit, as docs/reference/guard.md describes.",
         );
     };
     let currency = limit.currency.code();

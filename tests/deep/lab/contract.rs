@@ -1,4 +1,4 @@
-//! The recoverer that `docs/recoverer.md` shows, run as it stands there: another service's own code on the contract.
+//! The recoverer that `docs/guides/recoverer.md` shows, run as it stands there: another service's own code on the contract.
 
 use std::time::Duration;
 
@@ -252,10 +252,10 @@ async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none()
 
 #[test]
 fn the_page_shows_the_recoverer_that_is_tested() {
-    let page = include_str!("../../../docs/recoverer.md");
+    let page = include_str!("../../../docs/guides/recoverer.md");
     let code = include_str!("port.rs").split_once("\n\n").unwrap().1;
     assert!(
         page.contains(&format!("```rust\n{code}```\n")),
-        "docs/recoverer.md shows tests/deep/lab/port.rs as it is"
+        "docs/guides/recoverer.md shows tests/deep/lab/port.rs as it is"
     );
 }

@@ -1,4 +1,4 @@
-//! A recoverer that a payments team can port. `docs/recoverer.md` shows this file, and a test runs it.
+//! A recoverer that a payments team can port. `docs/guides/recoverer.md` shows this file, and a test runs it.
 
 use sqlx::PgPool;
 

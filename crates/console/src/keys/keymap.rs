@@ -1,4 +1,4 @@
-//! The key table, from which the help, the footers and `docs/keys.md` are generated.
+//! The key table, from which the help, the footers and `docs/reference/keys.md` are generated.
 //!
 //! It maps keys to commands and does not know what a command does. No single key changes anything:
 //! an action needs the menu, a plan and a confirmation. Tests reject conflicting bindings, bindings
@@ -196,7 +196,7 @@ pub fn binding_key_labels(binding: &Binding) -> String {
         .join(" ")
 }
 
-/// Returns the key table as Markdown, for `docs/keys.md`.
+/// Returns the key table as Markdown, for `docs/reference/keys.md`.
 pub fn keymap_markdown() -> String {
     let mut out = String::new();
     for scope in KeyBindingScope::ALL {

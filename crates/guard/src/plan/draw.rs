@@ -218,7 +218,7 @@ fn plan_provider_look_up(record_facts: &RecordWithHistory) -> PlannedChange {
     let Some(provider) = &record_facts.detail.record.provider else {
         return Err(StepRefusal::new(
             "The provider of this payment is not known.",
-            "Set it in unstuck.toml (see docs/your-provider.md), or escalate the record.",
+            "Set it in unstuck.toml (see docs/providers/your-provider.md), or escalate the record.",
         ));
     };
     let promises = vec![

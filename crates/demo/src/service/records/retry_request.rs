@@ -1,6 +1,6 @@
 //! The recoverer's calls to the functions of schema `unstuck`.
 //!
-//! `docs/recoverer.md` describes them for a team that writes its own recoverer.
+//! `docs/guides/recoverer.md` describes them for a team that writes its own recoverer.
 
 use serde_json::Value;
 use sqlx::Row;
