@@ -22,6 +22,21 @@ jobs:
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: sudo -E env "PATH=$PATH" .ci/deep
 
+  # A tag ships binaries for macOS, so every change has to build there.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: dtolnay/rust-toolchain@stable
+      - uses: Swatinem/rust-cache@v2
+      - name: for production
+        run: cargo run --locked -p unstuck --no-default-features -- --version
+      - name: with the demo
+        run: cargo run --locked -p unstuck -- --version
+      - name: collect the licences of the crates
+        run: .ci/licences >target/licences-of-crates.txt
+
   # Every night, and on request before a release: the packages, PostgreSQL 14 and 18, and the soak test.
   release:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -1,5 +1,5 @@
-# Not tried yet: nobody has pushed a tag. Builds the binary for production and the one with the demo, with checksums,
-# and the wheels. They are attached to the GitHub release. Nothing is uploaded to PyPI.
+# For a version's tag, makes a GitHub release and attaches the archives, the Debian packages, the wheels and the licences.
+# Nothing is uploaded to a registry. This workflow has not run yet, because no tag has been pushed.
 name: release
 on:
   push: { tags: ['v*'] }
@@ -11,8 +11,18 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
+      - uses: dtolnay/rust-toolchain@stable
+      - name: the tag names the version in Cargo.toml
+        run: |
+          package_id=$(cargo pkgid --locked -p unstuck)
+          test "$GITHUB_REF_NAME" = "v${package_id##*[#@]}"
+      - name: collect the licences of the crates
+        run: .ci/licences all >licences-of-crates.txt
       - uses: taiki-e/create-gh-release-action@v1
         with: { changelog: CHANGELOG.md, token: '${{ secrets.GITHUB_TOKEN }}' }
+      - name: attach the licences to the release
+        run: gh release upload "$GITHUB_REF_NAME" LICENSE LICENSE-APACHE LICENSE-POSTGRESQL licences-of-crates.txt
+        env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
 
   binaries:
     needs: release
@@ -31,27 +41,52 @@ jobs:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@stable
         with: { targets: '${{ matrix.target }}' }
+      - name: collect the licences of the crates
+        run: mkdir -p target && .ci/licences '${{ matrix.target }}' >target/licences-of-crates.txt
       - name: for production
         uses: taiki-e/upload-rust-binary-action@v1
         with:
           bin: unstuck
+          package: unstuck
+          locked: true
           target: ${{ matrix.target }}
           profile: dist
           no-default-features: true
           archive: unstuck-$tag-$target
           checksum: sha256
-          include: README.md,CHANGELOG.md,LICENSE,LICENSE-APACHE,unstuck.example.toml
+          include: README.md,CHANGELOG.md,LICENSE,LICENSE-APACHE,target/licences-of-crates.txt,unstuck.example.toml
           token: ${{ secrets.GITHUB_TOKEN }}
       - name: with the demo
         uses: taiki-e/upload-rust-binary-action@v1
         with:
           bin: unstuck
+          package: unstuck
+          locked: true
           target: ${{ matrix.target }}
           profile: dist
           archive: unstuck-demo-$tag-$target
           checksum: sha256
-          include: README.md,CHANGELOG.md,LICENSE,LICENSE-APACHE,LICENSE-POSTGRESQL,unstuck.example.toml
+          include: README.md,CHANGELOG.md,LICENSE,LICENSE-APACHE,LICENSE-POSTGRESQL,target/licences-of-crates.txt,unstuck.example.toml
           token: ${{ secrets.GITHUB_TOKEN }}
+
+  debian:
+    needs: release
+    strategy:
+      fail-fast: false
+      matrix:
+        # A package needs a glibc at least as new as the one that it was built with.
+        os: [ubuntu-22.04, ubuntu-22.04-arm]
+    runs-on: ${{ matrix.os }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: dtolnay/rust-toolchain@stable
+      - run: sudo -E env "PATH=$PATH" .ci/package
+      - name: attach both packages and their checksums to the release
+        run: |
+          cp target/debian/*.deb .
+          for package in *.deb; do sha256sum "$package" >"$package.sha256"; done
+          gh release upload "$GITHUB_REF_NAME" ./*.deb ./*.deb.sha256
+        env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
 
   wheels:
     needs: release
@@ -71,7 +106,7 @@ jobs:
       - uses: dtolnay/rust-toolchain@stable
         with: { targets: '${{ matrix.target }}' }
       - name: collect the licences of the crates
-        run: mkdir -p target && .ci/licences >target/licences-of-crates.txt
+        run: mkdir -p target && .ci/licences '${{ matrix.target }}' >target/licences-of-crates.txt
       # The profile and the features come from pyproject.toml.
       - uses: PyO3/maturin-action@v1
         with:
