@@ -16,7 +16,6 @@ mod deep {
     mod drill;
     mod faults;
     mod incidents;
-    mod keys;
     mod lab;
     mod lost;
     mod outage;

@@ -2,7 +2,6 @@
 
 mod catching_up;
 mod check;
-mod console;
 mod databases;
 mod findings;
 mod gateways;
@@ -10,7 +9,6 @@ mod open_items;
 mod recheck;
 mod resuming;
 mod saved_state;
-mod states;
 mod stripe_chain;
 
 use std::sync::Arc;

@@ -1,15 +1,9 @@
-//! The first tier, `cargo test`: what is pure, the store on one shared PostgreSQL, the screens.
+//! The first tier, `cargo test`: the quick tests that need the binary or PostgreSQL, and the scans of the tree.
 
-#[cfg(test)]
-mod age;
 #[cfg(test)]
 mod audit;
 #[cfg(test)]
-mod bulk;
-#[cfg(test)]
-mod calm;
-#[cfg(test)]
-mod causes;
+mod change_feed;
 #[cfg(test)]
 mod cli;
 #[cfg(test)]
@@ -17,27 +11,17 @@ mod cluster;
 #[cfg(test)]
 mod corrections;
 #[cfg(test)]
+mod data_warnings;
+#[cfg(test)]
 mod docs;
 #[cfg(test)]
-mod drill;
-#[cfg(test)]
-mod fleet;
-#[cfg(test)]
-mod flows;
-#[cfg(test)]
-mod habits;
-#[cfg(test)]
 mod init;
-#[cfg(test)]
-mod keys;
 #[cfg(test)]
 mod layers;
 #[cfg(test)]
 mod linked;
 #[cfg(test)]
 mod live;
-#[cfg(test)]
-mod lower_bounds;
 #[cfg(test)]
 mod mapped;
 #[cfg(test)]
@@ -55,21 +39,11 @@ mod purchases;
 #[cfg(test)]
 mod queries;
 #[cfg(test)]
-mod reconciliation;
-#[cfg(test)]
-mod recording;
-#[cfg(test)]
 mod rehearse;
 #[cfg(test)]
 mod resume;
 #[cfg(test)]
 mod roles;
-#[cfg(test)]
-mod screens;
-#[cfg(test)]
-mod second;
-#[cfg(test)]
-mod service_retry;
 #[cfg(test)]
 mod shell;
 #[cfg(test)]
@@ -77,6 +51,3 @@ mod simulator;
 #[cfg(test)]
 #[expect(dead_code, reason = "the other tier uses the rest")]
 mod support;
-#[cfg(test)]
-#[cfg(test)]
-mod ticket;

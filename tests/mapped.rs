@@ -24,9 +24,9 @@ use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
-use super::calm::{assess, line};
 use crate::support::acting::described;
 use crate::support::command::Place;
+use crate::support::model::alarms::{assess, line};
 use crate::support::store::{Ground, Tables};
 
 /// A database with these tables, and the console on it with this description.

@@ -648,8 +648,9 @@ async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() 
             .unwrap();
         let facts = ground.store().connect().await.unwrap();
         assert_eq!(facts.read_only.is_some(), only_reads, "{group}");
-        let mut console =
-            crate::support::console::Console::showing(crate::support::scenario::incident());
+        let mut console = crate::support::model::console::Console::showing(
+            crate::support::model::samples::incident(),
+        );
         console.send(console::Msg::Connected(Box::new(facts)));
         console
             .keys("2l")

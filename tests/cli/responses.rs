@@ -5,10 +5,8 @@ use std::path::Path;
 use config::ConfigError;
 use engine::clock;
 use engine::responses::ResponseCountsReport;
-use monitor::snapshot::Snapshot;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
-use payments::answer::DatabaseQueryOutcome;
 use payments::time::{Instant, Seconds};
 use responses::split::LineSplitter;
 use responses::tally::LogResponseCounter;
@@ -16,8 +14,8 @@ use serde_json::{Value, json};
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
-use crate::support::console::Console;
-use crate::support::scenario::calm;
+use crate::support::model::console::Console;
+use crate::support::model::samples::healthy;
 use crate::support::store::{Ground, Tables};
 
 const ENVIRONMENT: &str = "[environments.demo]\nkind = \"demo\"\n";
@@ -249,7 +247,7 @@ async fn a_source_that_fails_is_not_known_and_never_zero() {
 
 #[test]
 fn the_screens_show_a_log_as_they_show_a_table() {
-    let mut snapshot = calm();
+    let mut snapshot = healthy();
     let now = snapshot.db_now;
     let mut tally = LogResponseCounter::default();
     LineSplitter::default().push(log_until(now).as_bytes(), |line| {
@@ -264,16 +262,4 @@ fn the_screens_show_a_log_as_they_show_a_table() {
         .shows("409: 3 (23.0%)")
         .shows("From the log access.log")
         .shows("k␛422");
-}
-
-#[test]
-fn without_a_source_the_screen_names_the_key_that_turns_it_on() {
-    let snapshot = Snapshot {
-        rates: DatabaseQueryOutcome::disabled_for_schema("no table is mapped"),
-        offenders: DatabaseQueryOutcome::disabled_for_schema("no table is mapped"),
-        ..calm()
-    };
-    Console::showing(snapshot)
-        .keys("4")
-        .shows("add [responses] with file = \"PATH\"");
 }

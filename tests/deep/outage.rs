@@ -14,13 +14,14 @@ use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::shell::poll;
 
+use crate::support::PATIENCE;
 use crate::support::cluster::own;
 use crate::support::keys::Key;
+use crate::support::model::{rendered, samples};
 use crate::support::pty::{Ended, Pty};
 use crate::support::scene::{Scene, by_hand};
 use crate::support::seat::Seat;
 use crate::support::store::server_timers;
-use crate::support::{PATIENCE, rendered, scenario};
 
 const LOCK_HELD: &str = "session holds a lock";
 
@@ -41,7 +42,7 @@ impl Screen {
             Seconds(1),
             output,
         );
-        let mut setup = scenario::setup(scenario::look("dark"), WriteMode::On);
+        let mut setup = samples::setup(samples::look("dark"), WriteMode::On);
         setup.poll_every = Seconds(1);
         Self {
             model: Model::new(setup),

@@ -21,8 +21,8 @@ use unstuck::shell::act::{EffectRunner, LookUpResultStorage};
 use unstuck::shell::poll;
 
 use crate::support::PATIENCE;
-use crate::support::rendered::{draw, words};
-use crate::support::scenario::look;
+use crate::support::model::rendered::{draw, words};
+use crate::support::model::samples::look;
 use crate::support::scene::Scene;
 use crate::support::store::demo;
 

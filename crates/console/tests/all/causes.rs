@@ -1,0 +1,249 @@
+//! Why payments wait: only what the evidence proves is called a cause.
+
+use monitor::cause::{self, RecordsWithSameCause, change_events_before_incident};
+use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
+use payments::answer::DatabaseQueryOutcome;
+use payments::ids::{Holder, ProviderName};
+use payments::live::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    reconciliation_rule_reports,
+};
+use payments::money::ExactOrCappedCount;
+use payments::payment::PaymentStatus;
+use payments::query::TimeWindow;
+use payments::record::{Lease, Record, RecoveryPoint};
+use payments::time::Seconds;
+
+use crate::support::console::Console;
+use crate::support::rendered::{draw, words};
+use crate::support::samples::{ago, healthy, noon, record};
+
+const LATE: Seconds = Seconds(60);
+
+/// Payments of one pod, and what is known to have changed.
+fn snapshot_with(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapshot {
+    let changes = changes.iter().map(|(seconds, kind, what)| ChangeEvent {
+        at: ago(*seconds),
+        kind: (*kind).to_owned(),
+        what: (*what).to_owned(),
+        who: None,
+    });
+    Snapshot {
+        stuck: DatabaseQueryOutcome::known(records, noon()).into(),
+        unknown: DatabaseQueryOutcome::known(Vec::new(), noon()).into(),
+        providers: DatabaseQueryOutcome::known(Vec::new(), noon()),
+        changes: DatabaseQueryOutcome::known(changes.collect(), noon()),
+        ..healthy()
+    }
+}
+
+fn held_by(pod: &str, key: &str, old: u64) -> Record {
+    let lease = Lease {
+        until: Some(ago(old - 30)),
+        holder: Some(Holder::new(pod)),
+    };
+    Record {
+        lease,
+        ..record(
+            "shop-eu",
+            key,
+            key,
+            1_000,
+            old,
+            RecoveryPoint::ProviderCalled,
+        )
+    }
+}
+
+fn groups(snapshot: &Snapshot) -> Vec<RecordsWithSameCause> {
+    cause::group_records_by_cause(
+        snapshot,
+        &cause::unresolved_records_by_index(
+            snapshot,
+            &cause::unresolved_record_list_indexes(snapshot, LATE),
+        ),
+    )
+}
+
+fn reported(groups: &[RecordsWithSameCause]) -> Vec<(usize, &str)> {
+    groups
+        .iter()
+        .map(|group| (group.records.len(), group.why.as_str()))
+        .collect()
+}
+
+#[test]
+fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
+    let records = vec![
+        held_by("pod-b", "a", 100),
+        held_by("pod-b", "b", 95),
+        held_by("pod-a", "c", 95),
+    ];
+    let changes = [
+        (80, "deploy", "pod-b was killed: out of memory"),
+        (120, "deploy", "payments 2.14.0"),
+    ];
+    let snapshot = snapshot_with(records, &changes);
+    let groups = groups(&snapshot);
+    let why = "pod-b was killed: out of memory, after calling acme-psp";
+    assert_eq!(
+        reported(&groups),
+        [
+            (2, why),
+            (
+                1,
+                "no response from acme-psp is stored; no common cause found"
+            )
+        ]
+    );
+    let before: Vec<_> = change_events_before_incident(groups[0].since, &snapshot)
+        .iter()
+        .map(|change| &change.what)
+        .collect();
+    assert_eq!(
+        before,
+        ["payments 2.14.0"],
+        "what came later is not among them"
+    );
+}
+
+#[test]
+fn without_the_events_no_cause_is_invented() {
+    let records = vec![held_by("pod-b", "a", 100), held_by("pod-b", "b", 95)];
+    let snapshot = snapshot_with(
+        records,
+        &[(300, "deploy", "pod-b was killed: out of memory")],
+    );
+    assert_eq!(
+        reported(&groups(&snapshot)),
+        [(2, "no common cause found")],
+        "it was killed before"
+    );
+}
+
+#[test]
+fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_another() {
+    let open = |key: &str, old: u64, provider: &str| Record {
+        provider: Some(ProviderName::new(provider)),
+        payment_status: Some(PaymentStatus::Pending),
+        ..record("payment", key, key, 500, old, RecoveryPoint::ProviderCalled)
+    };
+    let mut records: Vec<Record> = (0..5)
+        .map(|n| open(&n.to_string(), 600 + n, "stripe"))
+        .collect();
+    records.extend([
+        open("old", 200_000, "stripe"),
+        open("other", 700, "adyen"),
+        open("young", 35, "stripe"),
+    ]);
+    let mut snapshot = Snapshot {
+        unknown: DatabaseQueryOutcome::known(records, noon()).into(),
+        ..snapshot_with(Vec::new(), &[])
+    };
+    snapshot.signals_off.insert(
+        Signal::Pending,
+        "open payments count as unknown outcomes".to_owned(),
+    );
+    let expected = [
+        (
+            5,
+            "no response from stripe is stored; no common cause found",
+        ),
+        (1, "open for more than a day"),
+        (1, "no common cause found"),
+    ];
+    assert_eq!(reported(&groups(&snapshot)), expected);
+    snapshot.stuck =
+        DatabaseQueryOutcome::known(vec![open("a key of one of them", 600, "stripe")], noon())
+            .into();
+    assert_eq!(
+        reported(&groups(&snapshot)),
+        expected,
+        "a table of keys hides none and doubles none"
+    );
+}
+
+#[test]
+fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_its_window() {
+    let open = |nth: u64| Record {
+        payment_status: Some(PaymentStatus::Pending),
+        ..record(
+            "payment",
+            &nth.to_string(),
+            "o",
+            500,
+            600 * nth,
+            RecoveryPoint::ProviderCalled,
+        )
+    };
+    let mut pulse = healthy().signals.value().unwrap().clone();
+    pulse
+        .iter_mut()
+        .find(|one| one.signal == Signal::Unknown)
+        .unwrap()
+        .count = ExactOrCappedCount::Exactly(4);
+    let live = vec![LiveReconciliationSummary {
+        compared: Some(TimeWindow {
+            from: ago(600),
+            to: noon(),
+        }),
+        ..LiveReconciliationSummary::without_reconciliation(
+            ProviderName::new("labpay"),
+            LiveReconciliationStatus::CatchingUp,
+        )
+    }];
+    let snapshot = Snapshot {
+        signals: DatabaseQueryOutcome::known(pulse, noon()),
+        unknown: DatabaseQueryOutcome::known((1..=4).map(open).collect(), noon()).into(),
+        rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
+        live,
+        signals_off: [(Signal::Pending, String::new())].into(),
+        ..healthy()
+    };
+    let screenshots = [("ascii", 80, 24), ("dark", 130, 36)].map(|(look, width, height)| {
+        let console = Console::with(snapshot.clone(), look, console::WriteMode::Off);
+        words(&draw(&console.model, width, height, console.now))
+    });
+    insta::assert_snapshot!("payments_only", screenshots.join("\n"));
+}
+
+#[test]
+fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
+    let before = snapshot_with(vec![held_by("pod-b", "a", 100)], &[]);
+    let mut console = Console::showing(before.clone());
+    assert_eq!(
+        console.model.world.payments_grouped_by_cause()[0].why,
+        cause::NO_COMMON_CAUSE_TEXT
+    );
+    console.poll(Snapshot {
+        changes: snapshot_with(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
+        ..before
+    });
+    assert!(
+        console.model.world.payments_grouped_by_cause()[0]
+            .why
+            .starts_with("pod-b was killed")
+    );
+}
+
+#[test]
+fn a_short_terminal_drops_old_change_markers_and_keeps_the_chart() {
+    let changes = [
+        (50, "deploy", "release 1"),
+        (40, "deploy", "release 2"),
+        (30, "deploy", "release 3"),
+        (20, "deploy", "release 4"),
+        (10, "deploy", "release 5"),
+    ];
+    let console = Console::showing(snapshot_with(
+        crate::support::samples::stuck_records(),
+        &changes,
+    ));
+    let shortest_with_chart = (10..60)
+        .map(|height| words(&draw(&console.model, 130, height, console.now)))
+        .find(|screen| screen.contains("by start time"))
+        .unwrap();
+    let legend = shortest_with_chart.split_once("by start time").unwrap().1;
+    assert!(legend.contains("release 5"), "{shortest_with_chart}");
+    assert!(!legend.contains("release 1"), "{shortest_with_chart}");
+}

@@ -1,0 +1,56 @@
+//! Copying and exporting what is on screen.
+
+use crate::support::console::Console;
+use crate::support::samples::incident;
+
+#[test]
+fn copying_says_what_and_a_list_copies_scope_and_key() {
+    let mut console = Console::showing(incident());
+    console.keys("y2y");
+    assert!(
+        console.copied[0].starts_with("prod\n!! 9 PAYMENTS STUCK"),
+        "{:?}",
+        console.copied
+    );
+    assert_eq!(console.copied[1], "shop-eu/ord-88213-7Q4K91");
+}
+
+#[test]
+fn every_list_is_exported_as_it_is_shown() {
+    for (keys, name, has) in [
+        ("2", "stuck", "7Q4K91"),
+        ("3", "unknown", "128.40"),
+        ("4", "conflicts", "kiosk"),
+        ("5", "breaches", "I3"),
+        ("5G", "rules", "VIOLATED"),
+        ("6", "breaks", "orphan"),
+        ("8", "log", "dana"),
+    ] {
+        let mut console = Console::unconfigured();
+        let files = &console.keys(keys).keys("e").store.exported;
+        assert_eq!(
+            files
+                .iter()
+                .map(|file| file.name.rsplit('.').next().unwrap())
+                .collect::<Vec<_>>(),
+            ["csv", "md"]
+        );
+        assert!(
+            files
+                .iter()
+                .all(|file| file.name.starts_with(name) && file.text.contains(has)),
+            "{files:?}"
+        );
+    }
+    assert_eq!(
+        Console::unconfigured()
+            .keys("2/7Q4K<Enter>e")
+            .store
+            .exported[0]
+            .text
+            .lines()
+            .count(),
+        2,
+        "the head and the one row"
+    );
+}

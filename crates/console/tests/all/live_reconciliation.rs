@@ -1,0 +1,125 @@
+//! Live reconciliation on the console's screens.
+
+use console::WriteMode;
+use monitor::snapshot::Snapshot;
+use payments::balance::FindingKind;
+use payments::calibration::LookUpCalibrationResult;
+use payments::ids::{ProviderName, ProviderRef};
+use payments::live::{
+    LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
+};
+use payments::money::Money;
+use payments::query::TimeWindow;
+
+use crate::support::console::Console;
+use crate::support::samples::{ago, healthy, noon};
+
+fn compared() -> LiveReconciliationSummary {
+    LiveReconciliationSummary {
+        calibration: Some(LookUpCalibrationResult::Confirmed),
+        compared: Some(TimeWindow {
+            from: ago(72 * 3_600 + 120),
+            to: ago(120),
+        }),
+        expires_at: Some(noon()),
+        ..LiveReconciliationSummary::without_reconciliation(
+            ProviderName::new("acme-psp"),
+            LiveReconciliationStatus::Compared,
+        )
+    }
+}
+
+fn showing(summary: LiveReconciliationSummary, acting: WriteMode) -> Console {
+    let live = vec![summary];
+    let snapshot = Snapshot {
+        rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
+        live,
+        set_aside: Some(OpenPaymentCountsWithoutRisk {
+            abandoned: 12,
+            ..OpenPaymentCountsWithoutRisk::default()
+        }),
+        ..healthy()
+    };
+    Console::with(snapshot, "ascii", acting)
+}
+
+#[test]
+fn ok_names_the_window_its_age_and_the_abandoned_payments() {
+    showing(compared(), WriteMode::Off)
+        .shows("Nothing stuck")
+        .shows("last 72 h compared 2 min ago")
+        .shows("12 abandoned or declined");
+}
+
+#[test]
+fn a_comparison_that_has_not_ended_or_is_overdue_is_not_known() {
+    let not_started = LiveReconciliationSummary::without_reconciliation(
+        ProviderName::new("acme-psp"),
+        LiveReconciliationStatus::NotStarted,
+    );
+    let overdue = LiveReconciliationSummary {
+        expires_at: Some(ago(1)),
+        ..compared()
+    };
+    for summary in [not_started, overdue] {
+        showing(summary, WriteMode::Off)
+            .shows("Live reconciliation NOT KNOWN")
+            .shows_not("Nothing stuck");
+    }
+}
+
+#[test]
+fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
+    let finding = ReconciliationFinding {
+        kind: FindingKind::NotRecorded,
+        provider: ProviderName::new("acme-psp"),
+        charge: ProviderRef::new("ch_7"),
+        database: None,
+        record: None,
+        payment: None,
+        order: None,
+        money: Some(Money::new(500, "EUR")),
+        at: ago(600),
+        detail: "no payment of ours has this charge".to_owned(),
+        dashboard: Some("https://dashboard.acme.example/ch_7".to_owned()),
+    };
+    let summary = LiveReconciliationSummary {
+        findings: vec![finding],
+        ..compared()
+    };
+    let open = |acting| {
+        let mut console = showing(summary.clone(), acting);
+        console
+            .keys("5<Enter>:")
+            .write("acknowledge")
+            .keys("<Enter>");
+        console
+    };
+    let link = "https://dashboard.acme.example/ch_7";
+    let mut rules = showing(summary.clone(), WriteMode::Off);
+    rules.keys("5<Enter>").shows(link).keys("c");
+    assert_eq!(rules.copied.last().map(String::as_str), Some(link));
+
+    open(WriteMode::Off)
+        .shows("--act")
+        .shows_not("Acknowledge a finding");
+
+    let mut console = open(WriteMode::On);
+    console
+        .shows("ch_7 (EUR 5.00)")
+        .keys("<Enter><Enter>")
+        .shows("The reason has 0 letters");
+    console
+        .write("a donation by payment link")
+        .keys("<Enter><Enter>")
+        .shows("The ticket is not");
+    assert_eq!(console.acts, 0);
+    console
+        .write("INC-7")
+        .keys("<Enter>")
+        .shows_not("Acknowledge a finding");
+    assert_eq!(console.acts, 1);
+    let sent = "Acknowledge(acme-psp:not_recorded:ch_7:500)".to_owned();
+    assert!(console.effects.contains(&sent), "{:?}", console.effects);
+}

@@ -1,0 +1,85 @@
+//! The cursor of the rules screen.
+
+use console::place::{ConsolePage, ScreenId};
+use payments::rule::{RuleState, Severity};
+
+use crate::support::assertions::{shows, shows_not};
+use crate::support::console::Console;
+use crate::support::samples::{healthy, incident};
+
+#[test]
+fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
+    let mut console = Console::showing(healthy());
+    console.keys("5jj1");
+    let mut broken = incident();
+    // A lesser rule that comes first by its number does not take the headline.
+    let breaches = broken.rules[2].violations().to_vec();
+    let lesser = &mut broken.rules[1];
+    lesser.state = RuleState::Violated {
+        checked_at: console.now.0,
+        breaches,
+        since: console.now.0,
+    };
+    console.poll(broken);
+    console.keys("5");
+    shows(&console, "rules VIOLATED: every success has a done record");
+    console.keys("<Enter>");
+    shows_not(&console, "no violations to show");
+    console.keys("<Enter>");
+    shows(&console, "ord-88252-4QPE63");
+    assert!(
+        matches!(console.model.place, ConsolePage::Record(..)),
+        "{:?}",
+        console.model.place
+    );
+}
+
+#[test]
+fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
+    let mut console = Console::showing(healthy());
+    console.keys("5jj");
+    let under = console
+        .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
+        .list
+        .cursor()
+        .cloned();
+    console.poll(incident());
+    assert_eq!(
+        console
+            .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
+            .list
+            .cursor()
+            .cloned(),
+        under
+    );
+    // From another screen, a rule that is broken is left under the cursor, the worst or not.
+    console.keys("gG").keys("1");
+    let mut broken = incident();
+    for report in &mut broken.rules {
+        if let RuleState::Violated { .. } = report.state {
+            report.rule.severity = Severity::Caution;
+        }
+    }
+    console.poll(broken.clone());
+    let first = console
+        .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
+        .list
+        .cursor()
+        .cloned();
+    let worse = &mut broken.rules[0];
+    let breaches = incident().rules[2].violations().to_vec();
+    worse.state = RuleState::Violated {
+        checked_at: console.now.0,
+        breaches,
+        since: console.now.0,
+    };
+    console.poll(broken);
+    assert_eq!(
+        console
+            .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
+            .list
+            .cursor()
+            .cloned(),
+        first
+    );
+}
