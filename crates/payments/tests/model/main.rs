@@ -3,7 +3,7 @@
 //!
 //! Every decision of a console and of the recoverer is the product's own `next_step`, asked for each situation the
 //! model can be in. What the service, the recoverer and the functions of `queries/install` do is written down in `worker.rs`,
-//! `console.rs` and `world.rs`, one atomic step each.
+//! `console.rs` and `environment.rs`, one atomic step each.
 //!
 //! What it takes for granted, and what happens without it:
 //! - A call reaches the provider within the settle time after its lease, or never, and nobody starts one with a key near the
@@ -22,6 +22,7 @@
 mod console;
 mod corrections;
 mod decide;
+mod environment;
 mod explore;
 mod fence;
 mod labels;
@@ -30,7 +31,6 @@ mod protocol;
 mod state;
 mod without_attempt;
 mod worker;
-mod world;
 
 use std::collections::BTreeSet;
 

@@ -25,6 +25,6 @@ mod search_term;
 #[cfg(test)]
 mod sequence;
 #[cfg(test)]
-mod verdict;
+mod simulation;
 #[cfg(test)]
-mod world;
+mod verdict;

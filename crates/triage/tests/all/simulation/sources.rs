@@ -1,8 +1,8 @@
 //! What the judge gets to see of a history: some of the sources, late, doubled, in any order.
 
 use super::charge::{Charge, Time, Turn};
-use super::dice::Dice;
 use super::history::{History, Payment, Tells};
+use super::random::Dice;
 use super::truth::REPORT;
 use payments::evidence::Evidence;
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};

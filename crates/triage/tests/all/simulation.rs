@@ -1,8 +1,8 @@
-//! A world that knows the truth: what really happened to one or two orders, and a judge who sees only a part of it.
+//! A simulation that knows the truth: what really happened to one or two orders, and a judge who sees only a part of it.
 //!
 //! Each seed is a history: clients that try again, a payment service with a flaw, a provider that loses answers, refunds,
 //! disputes. The judge gets some of the sources, late, doubled, in any order. Right is what was true when the provider was
-//! asked. What the world takes for granted:
+//! asked. What the simulation takes for granted:
 //! - A call reaches the provider within the settle time, or never, and look-ups and search indexes show it by then.
 //! - Where a charge can lose its payment or its key, the provider can be asked by payment and by order.
 //! - A provider tells of refunds on their way and of disputes in its answers, or at once in events that we keep.
@@ -13,24 +13,24 @@
 
 mod charge;
 mod check;
-mod dice;
+mod description;
 mod faults;
 mod history;
 mod look_ups;
+mod random;
 mod shops;
 mod sources;
-mod story;
 mod truth;
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::thread;
 
-use dice::Dice;
 use faults::{FAULTS, Fault};
 use history::History;
 use payments::policy::OperatorContext;
 use payments::samples;
+use random::Dice;
 use sources::{KeySeen, Sources};
 use triage::case::SupportCase;
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
@@ -138,9 +138,9 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
         let judged = Judged::new(seed.parse().expect("a seed is a number"), None);
         println!(
             "{}\n{:#?}\n\n{}",
-            story::describe(&judged),
+            description::describe(&judged),
             judged.wrongs(),
-            story::case_file(&judged)
+            description::case_file(&judged)
         );
         return;
     }
@@ -156,8 +156,8 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
             if failed.len() < MOST_REPORTED {
                 println!(
                     "HISTORY {seed}\n{}\n\n{}",
-                    story::describe(&judged),
-                    story::case_file(&judged)
+                    description::describe(&judged),
+                    description::case_file(&judged)
                 );
             }
             failed.push((seed, wrongs));

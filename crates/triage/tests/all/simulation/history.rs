@@ -1,7 +1,7 @@
 //! What really happens: clients pay orders, the service calls the provider, answers get lost, people refund and dispute.
 
 use super::charge::{Charge, Time, Turn};
-use super::dice::Dice;
+use super::random::Dice;
 use payments::payment::PaymentStatus;
 use triage::case::PaymentsAllowedPerOrder;
 

@@ -10,7 +10,7 @@ mod shop;
 
 use std::collections::BTreeSet;
 
-use super::dice::Dice;
+use super::random::Dice;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::ProviderRef;
 use shop::{Access, Fate, Shop};

@@ -1,6 +1,6 @@
 //! A shop with one table of payments, the order that a customer asks about, and the orders around it.
 
-use super::super::dice::Dice;
+use super::super::random::Dice;
 use payments::evidence::{ChargeStatusClass, Refund, RefundState};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
