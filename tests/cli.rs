@@ -2,15 +2,15 @@
 
 mod args;
 mod candidates;
+mod compatibility;
 mod configuration;
 mod database;
-mod first_release;
 mod metrics;
-mod out;
+mod order_ids;
+mod output;
 mod privileges;
 mod reconcile;
 mod replay;
 mod responses;
 mod triage;
-mod typed;
 mod usage;

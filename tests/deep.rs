@@ -8,37 +8,38 @@ mod support;
 
 #[cfg(test)]
 mod deep {
-    mod agree;
+    mod approval;
     mod bulk;
     mod citus;
     mod cluster;
+    mod configuration;
+    mod database_limits;
     mod databases;
     mod drill;
     mod faults;
     mod incidents;
     mod lab;
-    mod lost;
+    mod manual;
+    mod no_deletion;
     mod outage;
+    mod outage_banner;
     mod own_service;
-    mod pages;
-    mod plans;
     mod polling;
     mod pooler;
     mod prometheus;
-    mod proof;
     mod pty;
+    mod query_plans;
     mod races;
     mod recording;
     mod refunds;
+    mod resume;
     mod schemas;
-    mod second;
     mod service_retry;
     mod shards;
     mod standby;
-    mod story;
     mod tape;
     mod terminal;
     mod ticket;
-    mod unlucky;
     mod upgrade;
+    mod verdict_consistency;
 }

@@ -19,19 +19,19 @@ mod init;
 #[cfg(test)]
 mod layers;
 #[cfg(test)]
-mod linked;
+mod live_reconciliation;
 #[cfg(test)]
-mod live;
+mod lookups;
 #[cfg(test)]
 mod mapped;
+#[cfg(test)]
+mod no_deletion;
 #[cfg(test)]
 mod own_rules;
 #[cfg(test)]
 mod postgres;
 #[cfg(test)]
 mod presets;
-#[cfg(test)]
-mod proof;
 #[cfg(test)]
 mod providers;
 #[cfg(test)]

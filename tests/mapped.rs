@@ -1,9 +1,9 @@
 //! Schemas that no team wrote for this console: each is described by a few lines, and its numbers are right.
 
 mod application;
-mod beside;
-mod decided;
+mod decisions;
 mod holds;
+mod logs_and_events;
 mod mistakes;
 mod orders;
 mod others;

@@ -4,12 +4,12 @@ mod acting;
 mod approving;
 mod certificates;
 mod connecting;
-mod disputed;
-mod forged;
-mod hostile;
+mod disputed_lookups;
+mod forged_calls;
+mod hostile_logins;
 pub mod installed;
 mod polling;
-mod reported;
+mod report_evidence;
 mod search;
 mod upgrading;
 

@@ -6,7 +6,7 @@ use crate::support::store::{Ground, Tables};
 const CONFIG: &str = "[environments.demo]\nkind = \"demo\"\n[policy.rules]\nretention = \"24h\"\n";
 
 /// A database with the planted purchases, and how to ask about it.
-async fn desk() -> (Ground, Place) {
+async fn shop() -> (Ground, Place) {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run(include_str!("../fixtures/others.sql")).await;
     let place = Place::new()
@@ -26,7 +26,7 @@ fn says(ran: &Ran, code: i32, words: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
-    let (_ground, place) = desk().await;
+    let (_ground, place) = shop().await;
     let both = place.run(&["triage", "X-newkey"]);
     says(
         &both,
@@ -64,7 +64,7 @@ async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_that_is_full_is_no_answer_about_what_was_not_read() {
-    let (mut ground, place) = desk().await;
+    let (mut ground, place) = shop().await;
     ground
         .run(
             "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, created_at, updated_at)

@@ -7,7 +7,7 @@ use store::postgres::PgStore;
 
 use crate::support::cluster::{self, fresh_database};
 use crate::support::command::Place;
-use crate::support::proof::LogGuard;
+use crate::support::database_watch::LogGuard;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn install_needs_an_administrator_and_is_whole_or_nothing() {

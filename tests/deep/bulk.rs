@@ -1,49 +1,49 @@
 //! Looks up and resumes marked payments on a real PostgreSQL and a provider over HTTP.
 
-mod desk;
+mod headless;
 
 use demo::sql;
 use guard::saved_plan::PlanStepStatus;
 
-use desk::Desk;
+use headless::HeadlessConsole;
 
-use crate::support::scene::{Scene, Stuck, by_hand};
+use crate::support::shop::{Shop, Stuck, by_hand};
 
-// The log and the triggers of every scene are looked at when it is closed (`Scene::close`).
+// The log and the triggers of every shop are looked at when it is closed (`Shop::close`).
 
 /// Stuck for so long that they are on the list.
-async fn on_the_list(scene: &Scene, count: usize) -> Vec<Stuck> {
-    let records = scene.stuck(count).await;
-    aged(scene).await;
+async fn on_the_list(shop: &Shop, count: usize) -> Vec<Stuck> {
+    let records = shop.stuck(count).await;
+    aged(shop).await;
     records
 }
 
-async fn aged(scene: &Scene) {
-    scene.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour' WHERE status = 'processing'").await;
+async fn aged(shop: &Shop) {
+    shop.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour' WHERE status = 'processing'").await;
 }
 
-async fn desk(scene: &mut Scene) -> Desk {
-    let login = scene.login("kim").await;
-    let server = scene.options(&login);
-    Desk::at(scene, "kim", server)
+async fn console(shop: &mut Shop) -> HeadlessConsole {
+    let login = shop.login("kim").await;
+    let server = shop.options(&login);
+    HeadlessConsole::at(shop, "kim", server)
 }
 
 /// One charge, one payment with it.
-async fn paid_once(scene: &Scene, stuck: &Stuck) {
-    let charges = scene.desk().list_order_charges(&stuck.order);
+async fn paid_once(shop: &Shop, stuck: &Stuck) {
+    let charges = shop.provider_control().list_order_charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{stuck:?}: {charges:?}");
     assert_eq!(
-        scene.payments(&stuck.order).await,
+        shop.payments(&stuck.order).await,
         format!("succeeded {}", charges[0].id),
         "{stuck:?}"
     );
 }
 
-async fn every_intent_ended(scene: &Scene) {
+async fn every_intent_ended(shop: &Shop) {
     let open = "SELECT count(*) FROM unstuck.action_log i WHERE i.entry = 'intent' AND 1 <> \
         (SELECT count(*) FROM unstuck.action_log o WHERE o.intent_id = i.id)";
     assert_eq!(
-        scene.number(open).await,
+        shop.number(open).await,
         0,
         "an intent without its one outcome"
     );
@@ -51,74 +51,73 @@ async fn every_intent_ended(scene: &Scene) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_are_adopted_with_the_canary_first_in_two_currencies() {
-    let mut scene = Scene::open("bulk", by_hand()).await;
-    let mut records = scene.stuck(2).await;
-    records.push(scene.stuck_in("JPY", "K900-WXYZ", "ord_yen", 1_200).await);
-    aged(&scene).await;
-    let mut kim = desk(&mut scene).await;
+    let mut shop = Shop::open("bulk", by_hand()).await;
+    let mut records = shop.stuck(2).await;
+    records.push(shop.stuck_in("JPY", "K900-WXYZ", "ord_yen", 1_200).await);
+    aged(&shop).await;
+    let mut kim = console(&mut shop).await;
     kim.mark_all(3).await;
     kim.plan().await;
     assert_eq!(kim.apply().await, [(PlanStepStatus::Done, 3)]);
     for stuck in &records {
-        paid_once(&scene, stuck).await;
-        let story = scene.story(&stuck.id).await;
+        paid_once(&shop, stuck).await;
+        let story = shop.story(&stuck.id).await;
         let whole = "event lookup found, intent adopt, outcome adopt done";
         assert_eq!(story, whole, "{stuck:?}");
     }
     let order =
         "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE action = 'adopt'";
     assert_eq!(
-        scene.text(order).await,
+        shop.text(order).await,
         "intent outcome intent intent outcome outcome",
         "the canary, then one batch"
     );
     let reasons = "SELECT count(*) FROM unstuck.action_log WHERE action = 'adopt' AND entry = 'intent' \
         AND ticket = 'INC-2291' AND reason ~ '^the workers died after the charge \\[plan [0-9a-f]{16}\\]$'";
-    assert_eq!(scene.number(reasons).await, 3);
+    assert_eq!(shop.number(reasons).await, 3);
     assert!(kim.model.world.marks.is_empty());
     kim.leave().await;
-    every_intent_ended(&scene).await;
-    let seen = scene.close().await;
+    every_intent_ended(&shop).await;
+    let seen = shop.close().await;
     assert_eq!(seen.transactions.get("outcome adopt done"), Some(&3));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_record_that_somebody_else_takes_in_between_is_skipped() {
-    let mut scene = Scene::open("bulk changed", by_hand()).await;
-    let records = on_the_list(&scene, 3).await;
-    let mut kim = desk(&mut scene).await;
+    let mut shop = Shop::open("bulk changed", by_hand()).await;
+    let records = on_the_list(&shop, 3).await;
+    let mut kim = console(&mut shop).await;
     kim.mark_all(3).await;
     kim.plan().await;
     let second = records[1].id.clone();
     // A pod takes the lease after the plan was made.
     let key = sql::quote_literal(second.key.as_str());
-    scene.run(&format!("UPDATE idempotency_keys SET attempt = attempt + 1, locked_by = 'pod-b', locked_until = now() + interval '1 hour' WHERE key = {key}")).await;
+    shop.run(&format!("UPDATE idempotency_keys SET attempt = attempt + 1, locked_by = 'pod-b', locked_until = now() + interval '1 hour' WHERE key = {key}")).await;
     assert_eq!(
         kim.apply().await,
         [(PlanStepStatus::Done, 2), (PlanStepStatus::Skipped, 1)]
     );
-    assert_eq!(scene.story(&second).await, "", "not even an intent");
+    assert_eq!(shop.story(&second).await, "", "not even an intent");
     assert_eq!(kim.model.world.marks.ids(), [second]);
     kim.leave().await;
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_canary_whose_rows_contradict_the_plan_stops_the_run() {
-    let mut scene = Scene::open("bulk contradicted", by_hand()).await;
-    on_the_list(&scene, 3).await;
-    let mut kim = desk(&mut scene).await;
+    let mut shop = Shop::open("bulk contradicted", by_hand()).await;
+    on_the_list(&shop, 3).await;
+    let mut kim = console(&mut shop).await;
     kim.mark_all(3).await;
     kim.plan().await;
-    scene
-        .run(
-            "CREATE FUNCTION other_code() RETURNS trigger LANGUAGE plpgsql AS \
+    shop.run(
+        "CREATE FUNCTION other_code() RETURNS trigger LANGUAGE plpgsql AS \
              'BEGIN NEW.response_code := 200; RETURN NEW; END'; \
              CREATE TRIGGER other_code BEFORE UPDATE ON idempotency_keys FOR EACH ROW \
              WHEN (NEW.status = 'done') EXECUTE FUNCTION other_code()",
-        )
-        .await;
+    )
+    .await;
     assert_eq!(
         kim.apply().await,
         [
@@ -127,17 +126,17 @@ async fn a_canary_whose_rows_contradict_the_plan_stops_the_run() {
         ]
     );
     let intents = "SELECT count(*) FROM unstuck.action_log WHERE entry = 'intent'";
-    assert_eq!(scene.number(intents).await, 1);
+    assert_eq!(shop.number(intents).await, 1);
     kim.leave().await;
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn twenty_five_look_ups_are_stored_and_change_no_payment() {
-    let mut scene = Scene::open("bulk look-ups", by_hand()).await;
-    let records = on_the_list(&scene, 25).await;
-    let mut kim = desk(&mut scene).await;
+    let mut shop = Shop::open("bulk look-ups", by_hand()).await;
+    let records = on_the_list(&shop, 25).await;
+    let mut kim = console(&mut shop).await;
     kim.mark_all(25).await;
     kim.look_up().await;
     assert!(
@@ -146,16 +145,15 @@ async fn twenty_five_look_ups_are_stored_and_change_no_payment() {
         kim.rendered()
     );
     assert_eq!(
-        scene
-            .number("SELECT count(DISTINCT key) FROM unstuck.evidence")
+        shop.number("SELECT count(DISTINCT key) FROM unstuck.evidence")
             .await,
         25
     );
     for stuck in &records {
-        assert_eq!(scene.payments(&stuck.order).await, "unknown -");
+        assert_eq!(shop.payments(&stuck.order).await, "unknown -");
     }
     kim.leave().await;
-    every_intent_ended(&scene).await;
-    let seen = scene.close().await;
+    every_intent_ended(&shop).await;
+    let seen = shop.close().await;
     assert_eq!(seen.transactions.get("event lookup found"), Some(&25));
 }

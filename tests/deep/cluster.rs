@@ -264,7 +264,7 @@ async fn the_consoles_database_url_is_never_touched() {
     let port = canary.local_addr().unwrap().port().to_string();
     let tests = [
         "deep::cluster::dropping_it_stops_the_server_and_removes_the_directory",
-        "deep::lab::worlds::the_consoles_login_may_read_and_not_write",
+        "deep::lab::environment::the_consoles_login_may_read_and_not_write",
     ];
     let ran = Command::new(std::env::current_exe().unwrap())
         .arg("--exact")

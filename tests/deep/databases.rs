@@ -9,20 +9,20 @@ use demo::world::DemoEnvironment;
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
-use crate::support::seat::step;
 use crate::support::tape::still;
-use crate::support::team::{Team, ask, money, world};
+use crate::support::team::{Team, ask, money, start_demo};
+use crate::support::terminal::step;
 use crate::support::wire::Wire;
 
 async fn named(name: &str, seed: u64) -> DemoEnvironment {
-    let world = world("oom-kill", seed).await;
+    let demo = start_demo("oom-kill", seed).await;
     ask(
-        &world,
+        &demo,
         &format!("SELECT unstuck.set_environment('{name}', 'demo')"),
     )
     .await;
-    world.wait_until_incident_set_up().await.unwrap();
-    world
+    demo.wait_until_incident_set_up().await.unwrap();
+    demo
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -214,7 +214,7 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
     let Some((port, _)) = shared().await.tcp_port_and_password() else {
         return;
     };
-    let (eu, ap) = tokio::join!(world("calm", 7), named("ap", 8));
+    let (eu, ap) = tokio::join!(start_demo("calm", 7), named("ap", 8));
     ask(&eu, "SELECT unstuck.set_environment('eu', 'demo')").await;
     let (wire, mute) = (
         Wire::far(port, Duration::from_millis(60)).await,
@@ -251,21 +251,21 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_that_may_pay_an_order_of_another_database_is_never_refunded() {
-    let world = world("payload-reuse", 7).await;
-    let paid = world
+    let demo = start_demo("payload-reuse", 7).await;
+    let paid = demo
         .wait_until_incident_set_up()
         .await
         .unwrap()
         .records
         .remove(0);
     let databases = [
-        ("demo", world.operator_database_url()),
+        ("demo", demo.operator_database_url()),
         (
             "us",
             with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
         ),
     ];
-    let team = Team::new(&world.provider_url(), &databases).await;
+    let team = Team::new(&demo.provider_url(), &databases).await;
     let file = team.folder.path().join("unstuck.toml");
     let shared = std::fs::read_to_string(&file)
         .unwrap()
@@ -280,8 +280,7 @@ async fn a_charge_that_may_pay_an_order_of_another_database_is_never_refunded() 
         )
     };
     assert_eq!(verdict(), ("charged_once".to_owned(), 0));
-    world
-        .provider_control()
+    demo.provider_control()
         .create_orphan_charge(&paid.order, paid.amount, paid.currency);
     assert_eq!(verdict(), ("not_known".to_owned(), 0));
     std::fs::write(

@@ -4,16 +4,16 @@ mod coached;
 
 use std::fs;
 
-use crate::support::demo::{Place, wait_for_console};
+use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line};
-use crate::support::seat::step;
 use crate::support::tape::still;
+use crate::support::terminal::step;
 
 #[test]
 fn the_oom_kill_drill_is_played_to_its_debrief() {
-    let (place, folder) = (Place::new(), tempfile::tempdir().expect("a folder"));
+    let (place, folder) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
     let file = folder.path().join("debrief.md");
     let name = file.to_str().expect("a name in UTF-8");
     let launch = Launch::unstuck(&["demo", "--drill", "oom-kill", "--debrief", name]);
@@ -65,7 +65,7 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
 
 #[test]
 fn a_drill_that_cannot_be_played_says_why_before_there_is_a_world() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let taken = tempfile::NamedTempFile::new().expect("a file");
     let taken = taken.path().to_str().expect("a name in UTF-8");
     for (words, says) in [

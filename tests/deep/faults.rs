@@ -4,8 +4,9 @@
 //! The console is a process of its own (this binary again, the product's hands and store in it) that stops at every
 //! moment of an action until it is told to go on; a run without faults shows which moments there are.
 
-mod cast;
+mod actions;
 mod corrections;
+mod fixture;
 mod group;
 mod pipe;
 mod plan;
@@ -13,25 +14,24 @@ mod play;
 mod pods;
 mod round;
 mod scan;
-mod stage;
 mod terminal;
 mod worker;
 
-use cast::Action;
+use actions::Action;
+use fixture::Fixture;
 use plan::{Depth, Part};
 use round::Rounds;
-use stage::Stage;
 
 /// How long the provider remembers a key: a day, or a time that is over.
 const DAY: u64 = 86_400;
 const OVER: u64 = 300;
 
 async fn play(purpose: &str, retention: u64, actions: &[Action], part: Part) {
-    let Some(stage) = Box::pin(Stage::open(purpose, retention)).await else {
+    let Some(fixture) = Box::pin(Fixture::open(purpose, retention)).await else {
         println!("{purpose}: skipped, this server has no loopback port of ours");
         return;
     };
-    Box::pin(Rounds::new(stage).all(actions, part)).await;
+    Box::pin(Rounds::new(fixture).all(actions, part)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -99,7 +99,7 @@ async fn at_every_await_of_asking_and_answering() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_reading_back() {
     if Depth::asked() == Depth::Deep {
-        let others: Vec<Action> = cast::ALL
+        let others: Vec<Action> = actions::ALL
             .iter()
             .copied()
             .filter(|action| *action != Action::NotCharged)

@@ -1,10 +1,11 @@
-//! The throw-away world: the correct service answers as the domain says, flawed ones do not, and stories repeat.
+//! The throw-away demo: the correct service answers as the domain says, flawed ones do not, and stories repeat.
 
 mod answers;
 mod checkouts;
 mod contract;
-mod flavours;
+mod environment;
 mod flaws;
+mod limited_providers;
 mod live_reconciliation;
 mod port;
 mod provider;
@@ -13,8 +14,7 @@ mod recovery_workers;
 mod reports;
 mod settlement;
 mod shop;
+mod shop_with_jobs;
 mod stripe;
-mod town;
 mod verify;
 mod webhooks;
-mod worlds;

@@ -19,9 +19,9 @@ use crate::support::cluster::own;
 use crate::support::keys::Key;
 use crate::support::model::{rendered, samples};
 use crate::support::pty::{Ended, Pty};
-use crate::support::scene::{Scene, by_hand};
-use crate::support::seat::Seat;
+use crate::support::shop::{Shop, by_hand};
 use crate::support::store::server_timers;
+use crate::support::terminal::Terminal;
 
 const LOCK_HELD: &str = "session holds a lock";
 
@@ -33,9 +33,9 @@ struct Screen {
 }
 
 impl Screen {
-    async fn open(scene: &mut Scene) -> Self {
-        let login = scene.login("kim").await;
-        let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
+    async fn open(shop: &mut Shop) -> Self {
+        let login = shop.login("kim").await;
+        let store = Arc::new(PgStore::new(Shop::store_options(shop.options(&login))));
         let (output, answers) = mpsc::channel(64);
         let polling = poll::start_polling(
             engine::observer::Observer::for_database_only(store),
@@ -183,13 +183,12 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
     if cluster.directory().is_none() {
         return;
     }
-    let mut scene = Scene::on_cluster(&cluster, "killed", by_hand()).await;
-    scene.stuck(2).await;
+    let mut shop = Shop::on_cluster(&cluster, "killed", by_hand()).await;
+    shop.stuck(2).await;
     // Past the policy's grace they count as stuck.
-    scene
-        .run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
+    shop.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
         .await;
-    let mut screen = Screen::open(&mut scene).await;
+    let mut screen = Screen::open(&mut shop).await;
     screen
         .until("two stuck", |model| stuck(model) == Some(2))
         .await;
@@ -228,18 +227,18 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
         ),
         (Some(2), None)
     );
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_that_are_cut_are_made_again() {
-    let mut scene = Scene::open("cut", by_hand()).await;
-    let mut screen = Screen::open(&mut scene).await;
+    let mut shop = Shop::open("cut", by_hand()).await;
+    let mut screen = Screen::open(&mut shop).await;
     screen.until_fresh().await;
     let cut = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     for _ in 0..3 {
         let before = screen.model.world.latest_poll.as_of_time_label();
-        scene.until_cut(cut).await;
+        shop.until_cut(cut).await;
         screen
             .until("a failed poll or a new one", |model| {
                 model.world.latest_poll.consecutive_failures() > 0
@@ -250,11 +249,10 @@ async fn connections_that_are_cut_are_made_again() {
         screen.until_ready_to_act().await;
     }
     // As long as every new connection is cut, too, the database counts as lost.
-    let name = scene.database.name().to_owned();
-    scene
-        .run(&format!("ALTER DATABASE {name} CONNECTION LIMIT 0"))
+    let name = shop.database.name().to_owned();
+    shop.run(&format!("ALTER DATABASE {name} CONNECTION LIMIT 0"))
         .await;
-    scene.until_cut(cut).await;
+    shop.until_cut(cut).await;
     screen
         .until("lost", |model| {
             matches!(
@@ -264,11 +262,10 @@ async fn connections_that_are_cut_are_made_again() {
         })
         .await;
     screen.until_lost().await;
-    scene
-        .run(&format!("ALTER DATABASE {name} CONNECTION LIMIT -1"))
+    shop.run(&format!("ALTER DATABASE {name} CONNECTION LIMIT -1"))
         .await;
     screen.until_fresh().await;
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -276,16 +273,15 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     if !server_timers("a locked table on the screen").await {
         return;
     }
-    let mut scene = Scene::open("locked", by_hand()).await;
-    scene.stuck(1).await;
-    scene
-        .run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
+    let mut shop = Shop::open("locked", by_hand()).await;
+    shop.stuck(1).await;
+    shop.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
         .await;
-    let mut screen = Screen::open(&mut scene).await;
+    let mut screen = Screen::open(&mut shop).await;
     screen
         .until("one stuck", |model| stuck(model) == Some(1))
         .await;
-    let mut locker = scene.admin().await;
+    let mut locker = shop.admin().await;
     let mut locked = locker.begin().await.unwrap();
     locked
         .execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE")
@@ -338,7 +334,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     screen
         .until("without a word of the lock", |model| !locked(&drawn(model)))
         .await;
-    scene.close().await;
+    shop.close().await;
 }
 
 /// What is on the screen while the database is away, and that the keyboard still is in charge.
@@ -362,23 +358,23 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
     if cluster.directory().is_none() {
         return;
     }
-    let mut scene = Scene::on_cluster(&cluster, "the binary", by_hand()).await;
-    scene.stuck(2).await;
-    let login = scene.login("kim").await;
-    let seat = Seat::at(&cluster, &scene, &login).expect("a port of our own");
+    let mut shop = Shop::on_cluster(&cluster, "the binary", by_hand()).await;
+    shop.stuck(2).await;
+    let login = shop.login("kim").await;
+    let terminal = Terminal::at(&cluster, &shop, &login).expect("a port of our own");
     let on = tokio::task::spawn_blocking(move || {
-        let mut pty = seat.sit();
+        let mut pty = terminal.sit();
         pty.wait_for("2 Stuck 2");
-        (pty, seat)
+        (pty, terminal)
     });
-    let (mut pty, seat) = on.await.unwrap();
+    let (mut pty, terminal) = on.await.unwrap();
     // Its connections are cut: it makes new ones.
     let cut = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
-    scene.until_cut(cut).await;
+    shop.until_cut(cut).await;
     tokio::task::block_in_place(|| pty.wait_for(r"data \d s old"));
     // A table is locked: its panels are not known, the rest goes on.
     if cluster.server_source().supports_server_timeouts() {
-        let mut locker = scene.admin().await;
+        let mut locker = shop.admin().await;
         let mut locked = locker.begin().await.unwrap();
         locked
             .execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE")
@@ -411,6 +407,6 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
         assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
         assert!(pty.view().modes.restored(), "{}", pty.screen());
     });
-    drop(seat);
-    scene.close().await;
+    drop(terminal);
+    shop.close().await;
 }

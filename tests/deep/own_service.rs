@@ -4,11 +4,11 @@
 //! known order. Time passes by moving the stored timestamps back.
 
 mod group;
-mod main_job;
 mod operator;
 mod payment_first;
 mod payment_last;
 mod races;
+mod resume;
 mod schema;
 mod service;
 mod shop;

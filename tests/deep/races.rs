@@ -1,11 +1,11 @@
 //! Whoever else is at work at the same moment: one outcome, one charge, one payment, and the log has it all.
 
-mod last_look;
-mod lost;
-mod others;
+mod contention;
+mod holds;
+mod lost_connection;
+mod provider_changes;
 mod requested_retry;
 mod siblings;
-mod two_hundred;
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use serde_json::json;
 use sqlx::Connection;
 
 use crate::support::PATIENCE;
-use crate::support::scene::{Console, Scene, Stuck, by_hand, call, intended};
+use crate::support::shop::{Console, Shop, Stuck, by_hand, call, intended};
 
 fn is_done(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Done { .. })
@@ -28,11 +28,11 @@ fn is_no(outcome: &Outcome) -> bool {
 }
 
 /// One charge at the provider, one payment row with it, one announcement, one edge into SUCCEEDED.
-pub async fn paid_once(scene: &Scene, stuck: &Stuck) {
-    let charges = scene.desk().list_order_charges(&stuck.order);
+pub async fn paid_once(shop: &Shop, stuck: &Stuck) {
+    let charges = shop.provider_control().list_order_charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{stuck:?}: {charges:?}");
     assert_eq!(
-        scene.payments(&stuck.order).await,
+        shop.payments(&stuck.order).await,
         format!("succeeded {}", charges[0].id),
         "{stuck:?}"
     );
@@ -44,18 +44,18 @@ pub async fn paid_once(scene: &Scene, stuck: &Stuck) {
         "SELECT count(*) FROM outbox WHERE type = 'payment.succeeded' AND payment_id IN ({of})"
     );
     assert_eq!(
-        (scene.number(&edges).await, scene.number(&announced).await),
+        (shop.number(&edges).await, shop.number(&announced).await),
         (1, 1),
         "{stuck:?}"
     );
 }
 
 /// Every intent of the console has exactly one outcome.
-async fn every_intent_ended(scene: &Scene) {
+async fn every_intent_ended(shop: &Shop) {
     let open = "SELECT count(*) FROM unstuck.action_log i WHERE i.entry = 'intent' AND 1 <> \
         (SELECT count(*) FROM unstuck.action_log o WHERE o.intent_id = i.id)";
     assert_eq!(
-        scene.number(open).await,
+        shop.number(open).await,
         0,
         "an intent without its one outcome"
     );
@@ -76,12 +76,12 @@ async fn both_resume(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_consoles_resume_the_same_record_and_one_is_done() {
     const ROUNDS: usize = 30;
-    let mut scene = Scene::open("two consoles", by_hand()).await;
-    let records = scene.stuck(ROUNDS).await;
-    let (kims, lees) = (scene.login("kim").await, scene.login("lee").await);
-    let mut kim = scene.console("kim", &kims).await;
-    let mut lee = scene.console("lee", &lees).await;
-    let mut kim_elsewhere = scene.console("kim", &kims).await;
+    let mut shop = Shop::open("two consoles", by_hand()).await;
+    let records = shop.stuck(ROUNDS).await;
+    let (kims, lees) = (shop.login("kim").await, shop.login("lee").await);
+    let mut kim = shop.console("kim", &kims).await;
+    let mut lee = shop.console("lee", &lees).await;
+    let mut kim_elsewhere = shop.console("kim", &kims).await;
     let mut first_won = 0;
     for (round, stuck) in records.iter().enumerate() {
         // Every third round the same person is at both.
@@ -101,8 +101,8 @@ async fn two_consoles_resume_the_same_record_and_one_is_done() {
             .count();
         assert_eq!((done, no), (1, 1), "round {round}: {one:?}, {two:?}");
         first_won += usize::from(is_done(&one));
-        paid_once(&scene, stuck).await;
-        let story = scene.story(&stuck.id).await;
+        paid_once(&shop, stuck).await;
+        let story = shop.story(&stuck.id).await;
         assert_eq!(story.matches("intent adopt").count(), 2, "{story}");
         assert_eq!(story.matches("outcome adopt").count(), 2, "{story}");
         assert_eq!(story.matches("outcome adopt done").count(), 1, "{story}");
@@ -111,26 +111,26 @@ async fn two_consoles_resume_the_same_record_and_one_is_done() {
     let takes = "SELECT count(*) FROM idempotency_keys k WHERE k.status <> 'done' OR 1 <> (SELECT count(*) FROM payment_attempts a \
         WHERE a.scope = k.scope AND a.key = k.key AND starts_with(a.worker, 'operator:'))";
     assert_eq!(
-        scene.number(takes).await,
+        shop.number(takes).await,
         0,
         "the lease was taken once more, by the winner"
     );
-    every_intent_ended(&scene).await;
-    let seen = scene.close().await;
+    every_intent_ended(&shop).await;
+    let seen = shop.close().await;
     assert_eq!(seen.transactions.get("outcome adopt done"), Some(&ROUNDS));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_consoles_that_wait_for_the_same_lock_are_let_go_together() {
     const ROUNDS: usize = 5;
-    let mut scene = Scene::open("two waiting", by_hand()).await;
-    let records = scene.stuck(ROUNDS).await;
-    let (kims, lees) = (scene.login("kim").await, scene.login("lee").await);
-    let mut kim = scene.console("kim", &kims).await;
-    let mut lee = scene.console("lee", &lees).await;
+    let mut shop = Shop::open("two waiting", by_hand()).await;
+    let records = shop.stuck(ROUNDS).await;
+    let (kims, lees) = (shop.login("kim").await, shop.login("lee").await);
+    let mut kim = shop.console("kim", &kims).await;
+    let mut lee = shop.console("lee", &lees).await;
     for stuck in &records {
         let (one, two) = (kim.ready(stuck).await, lee.ready(stuck).await);
-        let mut locker = scene.admin().await;
+        let mut locker = shop.admin().await;
         let mut held = locker.begin().await.unwrap();
         sqlx::query("SELECT 1 FROM idempotency_keys WHERE key = $1 FOR UPDATE")
             .bind(stuck.id.key.as_str())
@@ -140,7 +140,7 @@ async fn two_consoles_that_wait_for_the_same_lock_are_let_go_together() {
         let letting_go = async {
             let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
                 AND application_name = 'unstuck' AND query LIKE '%do_adopt%' AND wait_event_type = 'Lock'";
-            scene.until(waiting, 2).await;
+            shop.until(waiting, 2).await;
             held.rollback().await.unwrap();
         };
         let (one, two, ()) = tokio::join!(kim.act(one), lee.act(two), letting_go);
@@ -149,17 +149,17 @@ async fn two_consoles_that_wait_for_the_same_lock_are_let_go_together() {
             outcomes.iter().any(|o| is_done(o)) && outcomes.iter().any(|o| is_no(o)),
             "{outcomes:?}"
         );
-        paid_once(&scene, stuck).await;
+        paid_once(&shop, stuck).await;
     }
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 /// Asks again and again, as a client does, until the answer is final.
-pub async fn insist(scene: &Scene, stuck: &Stuck) -> u16 {
+pub async fn insist(shop: &Shop, stuck: &Stuck) -> u16 {
     let asked = async {
         loop {
-            match scene.pay(1, stuck).await {
+            match shop.pay(1, stuck).await {
                 Some(409 | 503) | None => tokio::time::sleep(Duration::from_millis(50)).await,
                 Some(code) => return code,
             }
@@ -173,10 +173,10 @@ pub async fn insist(scene: &Scene, stuck: &Stuck) -> u16 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_resume_and_the_clients_retry_at_the_same_moment() {
     const ROUNDS: usize = 25;
-    let mut scene = Scene::open("a retry", by_hand()).await;
-    let records = scene.stuck(ROUNDS).await;
-    let login = scene.login("kim").await;
-    let mut kim = scene.console("kim", &login).await;
+    let mut shop = Shop::open("a retry", by_hand()).await;
+    let records = shop.stuck(ROUNDS).await;
+    let login = shop.login("kim").await;
+    let mut kim = shop.console("kim", &login).await;
     let (mut won, mut lost) = (0, 0);
     for (round, stuck) in records.iter().enumerate() {
         let armed = kim.ready(stuck).await;
@@ -184,7 +184,7 @@ async fn a_resume_and_the_clients_retry_at_the_same_moment() {
         let late = Duration::from_millis(u64::try_from(round % 5).unwrap() * 4);
         let retry = async {
             tokio::time::sleep(late).await;
-            scene.pay(1, stuck).await
+            shop.pay(1, stuck).await
         };
         let (acted, _) = tokio::join!(kim.act(armed), retry);
         assert!(
@@ -195,15 +195,15 @@ async fn a_resume_and_the_clients_retry_at_the_same_moment() {
         won += usize::from(is_done(&acted.outcome));
         lost += usize::from(is_no(&acted.outcome));
         assert_eq!(
-            insist(&scene, stuck).await,
+            insist(&shop, stuck).await,
             201,
             "the client gets the one answer"
         );
-        paid_once(&scene, stuck).await;
+        paid_once(&shop, stuck).await;
     }
     println!("the console won {won}, the retry {lost} of {ROUNDS}");
-    every_intent_ended(&scene).await;
-    let seen = scene.close().await;
+    every_intent_ended(&shop).await;
+    let seen = shop.close().await;
     assert_eq!(
         seen.transactions
             .get("outcome adopt done")
@@ -217,7 +217,7 @@ async fn a_resume_and_the_clients_retry_at_the_same_moment() {
 async fn a_resume_and_the_recoverer_at_the_same_moment() {
     const RECORDS: usize = 16;
     // Awake every five seconds: it takes every lease that has expired, the oldest record first.
-    let mut scene = Scene::open(
+    let mut shop = Shop::open(
         "the recoverer",
         ServiceOptions {
             recoverer: RecoveryWorkerMode::On,
@@ -225,9 +225,9 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
         },
     )
     .await;
-    let login = scene.login("kim").await;
-    let mut kim = scene.console("kim", &login).await;
-    let records = scene.lost(RECORDS).await;
+    let login = shop.login("kim").await;
+    let mut kim = shop.console("kim", &login).await;
+    let records = shop.lost(RECORDS).await;
     let mut armed = Vec::new();
     for stuck in &records {
         kim.look_up(stuck).await;
@@ -236,7 +236,7 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
             loop {
                 match kim.armed(RequestedAction::Resume, stuck).await {
                     Ok(armed) => break Some(armed),
-                    Err(_) if scene.payments(&stuck.order).await.starts_with("succeeded") => {
+                    Err(_) if shop.payments(&stuck.order).await.starts_with("succeeded") => {
                         break None;
                     }
                     Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -251,7 +251,7 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
     }
     // When it begins, the console begins from the other end: they meet.
     let begun = "SELECT least(1, count(*)) FROM idempotency_keys WHERE locked_by = 'recoverer'";
-    scene.until(begun, 1).await;
+    shop.until(begun, 1).await;
     let mut done = 0;
     for (stuck, armed) in records.iter().zip(armed).rev() {
         if let Some(armed) = armed {
@@ -259,27 +259,27 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
             assert!(is_done(&outcome) || is_no(&outcome), "{outcome:?}");
             done += usize::from(is_done(&outcome));
         }
-        assert_eq!(insist(&scene, stuck).await, 201);
+        assert_eq!(insist(&shop, stuck).await, 201);
     }
     for stuck in &records {
-        paid_once(&scene, stuck).await;
+        paid_once(&shop, stuck).await;
     }
     println!(
         "the console finished {done}, the recoverer {} of {RECORDS}",
         RECORDS - done
     );
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closing_an_intent_and_its_change_at_the_same_moment() {
     const ROUNDS: usize = 25;
-    let mut scene = Scene::open("closing", by_hand()).await;
-    let records = scene.stuck(ROUNDS).await;
-    let login = scene.login("kim").await;
-    let mut kim = scene.console("kim", &login).await;
-    let (mut changing, mut closing) = (scene.raw(&login).await, scene.raw(&login).await);
+    let mut shop = Shop::open("closing", by_hand()).await;
+    let records = shop.stuck(ROUNDS).await;
+    let login = shop.login("kim").await;
+    let mut kim = shop.console("kim", &login).await;
+    let (mut changing, mut closing) = (shop.raw(&login).await, shop.raw(&login).await);
     let (mut done, mut closed) = (0, 0);
     for (round, stuck) in records.iter().enumerate() {
         let armed = kim.ready(stuck).await;
@@ -302,12 +302,12 @@ async fn closing_an_intent_and_its_change_at_the_same_moment() {
         match (changed.outcome.as_str(), ended.outcome.as_str()) {
             ("done", "conflict") => {
                 assert_eq!(ended.read_back["result"], "done", "{ended:?}");
-                paid_once(&scene, stuck).await;
+                paid_once(&shop, stuck).await;
                 done += 1;
             }
             ("conflict", "done") => {
                 assert_eq!(
-                    scene.payments(&stuck.order).await,
+                    shop.payments(&stuck.order).await,
                     "unknown -",
                     "a closed intent changes nothing"
                 );
@@ -319,15 +319,15 @@ async fn closing_an_intent_and_its_change_at_the_same_moment() {
             "SELECT count(*) FROM unstuck.action_log WHERE intent_id = {}",
             order["intent"]
         );
-        assert_eq!(scene.number(&outcomes).await, 1);
+        assert_eq!(shop.number(&outcomes).await, 1);
         // Whatever came of it, the order sent once more does nothing.
-        let before = scene.payments(&stuck.order).await;
+        let before = shop.payments(&stuck.order).await;
         assert_eq!(
             call(&mut changing, "do_adopt", &order).await.outcome,
             "conflict"
         );
-        assert_eq!(scene.payments(&stuck.order).await, before);
+        assert_eq!(shop.payments(&stuck.order).await, before);
     }
     println!("the change came first in {done}, the closing in {closed} of {ROUNDS}");
-    scene.close().await;
+    shop.close().await;
 }

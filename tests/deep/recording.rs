@@ -7,7 +7,7 @@ use std::path::Path;
 use nix::sys::signal::Signal;
 
 use crate::support::closed_port::with_closed_port;
-use crate::support::demo::{Place, wait_for_console};
+use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
@@ -32,7 +32,7 @@ fn assert_terminal_restored(pty: &Pty) {
 
 #[test]
 fn a_demo_is_recorded_and_played_without_it() {
-    let (place, folder) = (Place::new(), tempfile::tempdir().expect("a folder"));
+    let (place, folder) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
     let file = folder.path().join("night.rec");
     let mut pty = place
         .demo_with(

@@ -12,13 +12,13 @@ use regex::Regex;
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
-use crate::support::demo::{Place, Provider, wait_for_console};
+use crate::support::demo::{DemoFolder, Provider, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Pty};
-use crate::support::retry_approval::{Two, brisk_service, never_arrived};
-use crate::support::scene::Scene;
-use crate::support::seat::{Seat, step};
+use crate::support::retry_approval::{TwoConsoles, brisk_service, never_arrived};
+use crate::support::shop::Shop;
+use crate::support::terminal::{Terminal, step};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_answers_and_a_colleague_withdraws_it() {
@@ -29,21 +29,20 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
         recoverer: down,
         ..brisk_service()
     };
-    let mut scene = Scene::open("nobody answers", options).await;
-    let mut two = Box::pin(Two::at(&mut scene)).await;
-    scene
-        .run("SELECT unstuck.set_limit('resume_answer_s', 1)")
+    let mut shop = Shop::open("nobody answers", options).await;
+    let mut two = Box::pin(TwoConsoles::at(&mut shop)).await;
+    shop.run("SELECT unstuck.set_limit('resume_answer_s', 1)")
         .await;
     let cast = vec![("K001-ABCD".to_owned(), "ord_1".to_owned(), never_arrived())];
-    let stuck = scene.stuck_as(cast.into_iter()).await.remove(0);
+    let stuck = shop.stuck_as(cast.into_iter()).await.remove(0);
     two.retry_request(&stuck).await;
-    let pats = scene.login_in("pat", "unstuck_operator").await;
-    let Some(seat) = Seat::for_login(shared().await, &scene, &pats, "pat", "demo") else {
-        scene.close().await;
+    let pats = shop.login_in("pat", "unstuck_operator").await;
+    let Some(terminal) = Terminal::for_login(shared().await, &shop, &pats, "pat", "demo") else {
+        shop.close().await;
         return;
     };
     tokio::task::spawn_blocking(move || {
-        let mut pty = seat.sit();
+        let mut pty = terminal.sit();
         pty.wait_for(r"! released for retry 1 NOT CLAIMED · oldest \d+");
         pty.press(Key::Char('2'));
         step(&mut pty, "(?i)rows stay in place");
@@ -70,14 +69,18 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 0);
     assert_eq!(
-        scene
-            .number("SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn'")
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .len(),
+        0
+    );
+    assert_eq!(
+        shop.number("SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn'")
             .await,
         1
     );
-    let seen = scene.close().await.transactions;
+    let seen = shop.close().await.transactions;
     assert_eq!(seen.get("outcome withdraw done"), Some(&1), "{seen:?}");
 }
 
@@ -149,7 +152,7 @@ fn open_the_absent_one(pty: &mut Pty) -> String {
 /// From "stuck" to the recoverer's end, with one person in each of two terminals.
 #[test]
 fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut first = place
         .demo("oom-kill")
         .size(120, 32)

@@ -27,9 +27,9 @@ use crate::support::cluster;
 use crate::support::command::{Place, Ran};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
-use crate::support::seat::step;
 use crate::support::store::{Ground, Tables};
 use crate::support::team::Team;
+use crate::support::terminal::step;
 
 /// The data warning of a standby that is behind its primary.
 const LAGGING: &str = "this standby shows the primary's data";
@@ -373,20 +373,20 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_no_wrong_hour() {
-    let world = Box::pin(DemoEnvironment::start_on_cluster(
+    let demo = Box::pin(DemoEnvironment::start_on_cluster(
         cluster::shared().await,
         DemoEnvironmentOptions::without_traffic(None),
     ))
     .await
     .unwrap();
     // With a charge of the last minutes, the charges are compared every minute.
-    world.provider_control().refund(
-        &world
+    demo.provider_control().refund(
+        &demo
             .provider_control()
             .create_orphan_charge("ord_1", 100, "EUR")
             .id,
     );
-    let team = Team::for_world(&world).await;
+    let team = Team::for_demo(&demo).await;
     let offset = team.folder.path().join("offset");
     std::fs::write(&offset, "+0").unwrap();
     let launch = team.console(&[]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use unstuck::shell::recording::ConsoleRecording;
 
-use crate::support::demo::Place;
+use crate::support::demo::DemoFolder;
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::tape::cast::written;
@@ -343,7 +343,7 @@ fn a_warning_about_the_provider_makes_no_other_screen() {
 }
 
 fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let played = play("demo.tape", tape, place.shell().size(COLUMNS, ROWS), pace)
         .unwrap_or_else(|why| panic!("{why}"));
     assert!(

@@ -8,13 +8,13 @@ use demo::world::DemoEnvironment;
 use nix::sys::signal::Signal;
 use portable_pty::{MasterPty, PtySize, native_pty_system};
 
-use crate::support::demo::{Place, wait_for_console};
+use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
-use crate::support::seat::step;
 use crate::support::tape::still;
 use crate::support::team::{Team, ask};
+use crate::support::terminal::step;
 use crate::support::{PATIENCE, now};
 
 const SIZE: PtySize = PtySize {
@@ -26,12 +26,12 @@ const SIZE: PtySize = PtySize {
 
 /// A demo with its console open and everything switched on.
 #[track_caller]
-fn open(place: &Place) -> Pty {
+fn open(place: &DemoFolder) -> Pty {
     open_with(place, "UNSTUCK_NOTHING", "")
 }
 
 #[track_caller]
-fn open_with(place: &Place, name: &str, value: &str) -> Pty {
+fn open_with(place: &DemoFolder, name: &str, value: &str) -> Pty {
     let mut pty = place.demo("oom-kill").env(name, value).start();
     wait_for_console(&mut pty);
     assert_taken_over(&pty);
@@ -59,7 +59,7 @@ fn assert_taken_over(pty: &Pty) {
 
 /// The program has ended: terminal, processes and folder are as they were.
 #[track_caller]
-fn assert_all_restored(pty: &Pty, place: &Place) {
+fn assert_all_restored(pty: &Pty, place: &DemoFolder) {
     let view = pty.view();
     assert!(view.modes.restored(), "{:?}\n{}", view.modes, view.text());
     assert_eq!(pty.line(), Line::COOKED);
@@ -68,7 +68,7 @@ fn assert_all_restored(pty: &Pty, place: &Place) {
 
 #[test]
 fn ctrl_c_twice_leaves() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = open(&place);
     let written = pty.bytes_written();
     thread::sleep(Duration::from_secs(3));
@@ -93,7 +93,7 @@ fn a_signal_from_outside_ends_it_in_order() {
         Signal::SIGINT,
         Signal::SIGQUIT,
     ] {
-        let place = Place::new();
+        let place = DemoFolder::new();
         let mut pty = open(&place);
         pty.signal(signal);
         assert_eq!(
@@ -111,7 +111,7 @@ fn a_panic_of_the_drawing_thread_is_readable_afterwards() {
     if !cfg!(debug_assertions) {
         return;
     }
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = open_with(&place, "UNSTUCK_PANIC", "ui");
     pty.press(Key::Ctrl('l'));
     assert_eq!(pty.wait_exit(), Ended::Code(101));
@@ -131,7 +131,7 @@ fn a_panic_in_a_background_task_is_a_notice_and_the_console_goes_on() {
     if !cfg!(debug_assertions) {
         return;
     }
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = open_with(&place, "UNSTUCK_PANIC", "task");
     pty.press(Key::Ctrl('l'));
     pty.wait_for("A background task crashed");
@@ -150,7 +150,7 @@ fn a_panic_in_a_background_task_is_a_notice_and_the_console_goes_on() {
 
 #[test]
 fn a_demo_that_is_killed_leaves_no_server_and_no_folder() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = open(&place);
     pty.signal(Signal::SIGKILL);
     assert!(matches!(pty.wait_exit(), Ended::Signal(_)));
@@ -159,7 +159,7 @@ fn a_demo_that_is_killed_leaves_no_server_and_no_folder() {
 
 #[test]
 fn ctrl_z_stops_it_and_fg_brings_it_back() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = shell(&place);
     enter(&pty, "unstuck demo oom-kill");
     wait_for_console(&mut pty);
@@ -197,7 +197,7 @@ fn ctrl_z_stops_it_and_fg_brings_it_back() {
 
 #[test]
 fn ctrl_z_without_a_shell_to_return_to_changes_nothing() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = open(&place);
     pty.press(Key::Ctrl('z'));
     pty.wait_quiet(Duration::from_millis(300));
@@ -211,7 +211,7 @@ fn ctrl_z_without_a_shell_to_return_to_changes_nothing() {
 
 #[test]
 fn a_screen_that_cannot_be_written_any_more_is_an_error_in_words() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = shell(&place);
     // Keys come from this terminal, the picture goes to another, which is then gone.
     let other = native_pty_system()
@@ -237,7 +237,7 @@ fn a_screen_that_cannot_be_written_any_more_is_an_error_in_words() {
 
 #[test]
 fn a_terminal_that_is_gone_ends_it() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let terminal = native_pty_system().openpty(SIZE).expect("a terminal");
     let mut demo = terminal
         .slave
@@ -278,7 +278,7 @@ fn read_until_drawn(master: &dyn MasterPty) {
 
 /// A shell whose own line editor changes no mode of the terminal that is looked at here.
 #[track_caller]
-fn shell(place: &Place) -> Pty {
+fn shell(place: &DemoFolder) -> Pty {
     let mut pty = place.shell().start();
     pty.wait_for("^> ?$");
     enter(&pty, "bind 'set enable-bracketed-paste off'; clear");
@@ -302,8 +302,8 @@ fn assert_cooked(pty: &mut Pty, when: &str) {
 
 // The tests of `incidents.rs` run the following checks on the incidents that they stage.
 
-pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(world: &DemoEnvironment) {
-    let team = Team::for_world(world).await;
+pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(demo: &DemoEnvironment) {
+    let team = Team::for_demo(demo).await;
     let mut dumb = team.console(&[]).env("TERM", "dumb").start();
     dumb.wait_for("CRITICAL: 6 payments stuck");
     assert!(!dumb.transcript().contains(&0x1b));
@@ -323,15 +323,15 @@ pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(world: &DemoEnv
     );
 }
 
-pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &DemoEnvironment) {
-    let order = world
+pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(demo: &DemoEnvironment) {
+    let order = demo
         .wait_until_incident_set_up()
         .await
         .unwrap()
         .records
         .remove(0)
         .order;
-    let team = Team::for_world(world).await;
+    let team = Team::for_demo(demo).await;
     let mut pty = team.at_home(Launch::shell()).size(130, 36).start();
     enter(&pty, "unstuck ticket");
     step(&mut pty, r"data \d s old");
@@ -348,13 +348,13 @@ pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &DemoEnv
     assert!(!pty.screen().contains("2 Stuck"), "{}", pty.screen());
 }
 
-pub async fn no_escape_of_a_database_reaches_the_clipboard(world: &DemoEnvironment) {
+pub async fn no_escape_of_a_database_reaches_the_clipboard(demo: &DemoEnvironment) {
     ask(
-        world,
+        demo,
         r"UPDATE service_events SET what = what || E'\033[201~\rtouch it'",
     )
     .await;
-    let team = Team::for_world(world).await;
+    let team = Team::for_demo(demo).await;
     let mut pty = team.console(&[]).start();
     step(&mut pty, "6 PAYMENTS STUCK");
     pty.press(Key::Char('y'));

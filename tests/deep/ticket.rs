@@ -11,8 +11,8 @@ use regex::Regex;
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::{Ended, Pty};
-use crate::support::scene::{Scene, Stuck, by_hand};
-use crate::support::seat::{Seat, step};
+use crate::support::shop::{Shop, Stuck, by_hand};
+use crate::support::terminal::{Terminal, step};
 
 const COPIED: &str = "Copied, if your terminal";
 
@@ -25,42 +25,38 @@ fn order(key: &str, order: &str) -> Stuck {
 }
 
 /// One charge; the client's retry was given the stored answer.
-async fn once(scene: &Scene) {
+async fn once(shop: &Shop) {
     let paid = order("ONCE-0001", "ord_once");
-    assert_eq!(scene.pay(0, &paid).await, Some(201));
+    assert_eq!(shop.pay(0, &paid).await, Some(201));
     assert_eq!(
-        scene
-            .reported(1, &paid)
-            .await
-            .map(|reported| reported.fresh),
+        shop.reported(1, &paid).await.map(|reported| reported.fresh),
         Some(false),
         "a replay"
     );
 }
 
 /// The provider charged, and its answer was lost.
-async fn lost(scene: &Scene, key: &str, order: &str) {
+async fn lost(shop: &Shop, key: &str, order: &str) {
     let fate = MockChargeBehaviour {
         answer: ChargeResponseDelivery::Lost,
         ..MockChargeBehaviour::default()
     };
-    scene
-        .stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate)))
+    shop.stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate)))
         .await;
 }
 
 /// The answer to the first attempt was lost, and the second attempt came with another key.
-async fn twice(scene: &Scene) {
-    lost(scene, "TWIC-0001", "ord_twice").await;
-    scene
-        .desk()
+async fn twice(shop: &Shop) {
+    lost(shop, "TWIC-0001", "ord_twice").await;
+    shop.provider_control()
         .set_mock_charge_behaviour("ord_twice", MockChargeBehaviour::default());
     assert_eq!(
-        scene.pay(0, &order("TWIC-0002", "ord_twice")).await,
+        shop.pay(0, &order("TWIC-0002", "ord_twice")).await,
         Some(201)
     );
     assert_eq!(
-        scene.desk().count_succeeded_or_open_charges("ord_twice"),
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord_twice"),
         2,
         "the provider took it twice"
     );
@@ -104,19 +100,18 @@ fn reply(pty: &mut Pty) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
-    let mut scene = Scene::open("three customers", by_hand()).await;
-    once(&scene).await;
-    twice(&scene).await;
-    lost(&scene, "DARK-0001", "ord_dark").await;
+    let mut shop = Shop::open("three customers", by_hand()).await;
+    once(&shop).await;
+    twice(&shop).await;
+    lost(&shop, "DARK-0001", "ord_dark").await;
     // As one customer's orders of the same amount and minute, each would be brought up in the answers about the others.
-    scene
-        .run("UPDATE payments SET customer_id = 'cus_' || order_id")
+    shop.run("UPDATE payments SET customer_id = 'cus_' || order_id")
         .await;
-    let login = scene.login("kim").await;
-    let Some(seat) = Seat::at(shared().await, &scene, &login) else {
-        return scene.close().await.broken.clear();
+    let login = shop.login("kim").await;
+    let Some(terminal) = Terminal::at(shared().await, &shop, &login) else {
+        return shop.close().await.broken.clear();
     };
-    let mut pty = seat.sit();
+    let mut pty = terminal.sit();
 
     let first = answer(&mut pty, "ord_once");
     assert!(
@@ -145,8 +140,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     step(&mut pty, "ANSWER +");
 
     // The provider no longer answers: nobody can know.
-    scene
-        .desk()
+    shop.provider_control()
         .set_default_behaviour(DefaultProviderBehaviour {
             reading: EndpointAvailability::Unavailable,
             ..DefaultProviderBehaviour::default()
@@ -163,15 +157,17 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
     pty.wait_for(r"1 record escalated and not yet claimed");
-    let check = seat.check(&["--json"]);
+    let check = terminal.check(&["--json"]);
     assert!(check.contains("handed"), "{check}");
 
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    let charges = ["ord_once", "ord_twice", "ord_dark"]
-        .map(|order| scene.desk().count_succeeded_or_open_charges(order));
+    let charges = ["ord_once", "ord_twice", "ord_dark"].map(|order| {
+        shop.provider_control()
+            .count_succeeded_or_open_charges(order)
+    });
     assert_eq!(charges, [1, 2, 1], "answering charged nobody");
-    scene.close().await;
+    shop.close().await;
 }
 
 /// `a h`, to whoever takes it, with what was seen.

@@ -55,7 +55,7 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
         .with("UNSTUCK_DATABASE_URL", &ground.url());
     let upgraded = place.run(&APPLY);
     assert_eq!(upgraded.code, 0, "{upgraded:?}");
-    crate::support::proof::witness::install(&mut ground.admin).await;
+    crate::support::database_watch::witness::install(&mut ground.admin).await;
     let (store, id) = (ground.store(), RecordId::new("acme", "k-102"));
     assert_eq!(
         store.installed_schema_differences().await.unwrap(),

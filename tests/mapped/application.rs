@@ -10,7 +10,7 @@ use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
-use crate::support::seat::step;
+use crate::support::terminal::step;
 
 const ORDERS: &str = r#"
     [schemas.till.tables.orders]

@@ -8,7 +8,7 @@ use super::service::{MAPPING, Service};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::Pty;
-use crate::support::seat::step;
+use crate::support::terminal::step;
 
 const WAITING: &str = "waiting for your service";
 

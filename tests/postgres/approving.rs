@@ -27,8 +27,8 @@ const PAYMENT: &str =
     "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
 const RECORD: &str = "SELECT status || ' ' || attempt || ' ' || coalesce(response_code::text, '-') FROM idempotency_keys WHERE key = 'k-102'";
 
-/// A world with an asker, an approver, and a gap of one second between two look-ups.
-pub(super) async fn world() -> (Ground, Person, Person) {
+/// A database with an asker, an approver, and a gap of one second between two look-ups.
+pub(super) async fn with_two_people() -> (Ground, Person, Person) {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.limit("settle_s", 0).await;
     let asker = Person::new(&mut ground, "kim", BOTH).await;
@@ -91,7 +91,7 @@ pub(super) async fn again(
 
 #[tokio::test]
 async fn without_a_second_person_nothing_is_released_for_retry() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     let none = with(&order, "approval", Value::Null);
     asker
@@ -166,7 +166,7 @@ async fn without_a_second_person_nothing_is_released_for_retry() {
 
 #[tokio::test]
 async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     let own = asker.look_up("not_found", json!([])).await;
     let yes = |evidence: i64| decision(&order, request, "approved", Some(evidence));
@@ -270,7 +270,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
 
 #[tokio::test]
 async fn an_approver_whose_look_up_says_something_else_cannot_approve() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     let other = approver.look_up("found", charge("succeeded")).await;
     approver
@@ -312,7 +312,7 @@ async fn an_approver_whose_look_up_says_something_else_cannot_approve() {
 
 #[tokio::test]
 async fn a_plan_that_is_over_forged_or_stale_is_not_approved() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     ground.limit("approval_wait_s", 2).await;
     let proof = ground.nothing_found(400).await;
     let evidence = asker.look_up("not_found", json!([])).await;
@@ -391,7 +391,7 @@ async fn a_plan_that_is_over_forged_or_stale_is_not_approved() {
 async fn an_approval_lasts_half_an_hour_unless_it_rests_on_the_absence_of_a_charge() {
     const LASTS: &str = "SELECT extract(epoch FROM unstuck.approval_valid_until(r, d) - d.at)::bigint
         FROM unstuck.approval_request r JOIN unstuck.approval_decision d ON d.request = r.id ORDER BY r.id DESC LIMIT 1";
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     approve(&mut approver, &order, request, "not_found", json!([])).await;
     assert_eq!(ground.number(LASTS).await, 120);
@@ -409,7 +409,7 @@ async fn an_approval_lasts_half_an_hour_unless_it_rests_on_the_absence_of_a_char
 
 #[tokio::test]
 async fn an_approval_is_for_two_minutes_and_once() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     ground.limit("act_window_s", 1).await;
     approve(&mut approver, &order, request, "not_found", json!([])).await;
@@ -468,7 +468,7 @@ const STATE: &str = "SELECT string_agg(result || ' ' || operator, ', ' ORDER BY 
 
 #[tokio::test]
 async fn a_record_is_released_for_retry_taken_once_and_closed_by_who_took_it() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     let mut other = Person::new(&mut ground, "recoverer-2", &["unstuck_recoverer"]).await;
     let mut listener = sqlx::postgres::PgListener::connect_with(
@@ -541,7 +541,7 @@ async fn a_record_is_released_for_retry_taken_once_and_closed_by_who_took_it() {
 
 #[tokio::test]
 async fn a_retry_request_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     let (order, first) = requested_retry(&mut ground, &mut asker, &mut approver).await;
     // Anybody may withdraw: it can only prevent a charge.
@@ -580,7 +580,7 @@ async fn a_retry_request_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
 
 #[tokio::test]
 async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     approve(&mut approver, &order, request, "not_found", json!([])).await;
     let order = again(&mut asker, &order, "not_found", json!([])).await;
@@ -634,7 +634,7 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
 
 #[tokio::test]
 async fn a_charge_that_was_refunded_ends_as_failed_with_its_ref() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let evidence = asker.look_up("found", charge("reversed")).await;
     let order = ground.plan("kim", "reverse", evidence).await;
     let request = asker.go("ask", "do_ask", &order).await.done()["request_id"]
@@ -667,7 +667,7 @@ async fn a_charge_that_was_refunded_ends_as_failed_with_its_ref() {
 
 #[tokio::test]
 async fn not_charged_waits_for_the_end_of_the_key_and_keeps_its_proof() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let proof = ground.nothing_found(400).await;
     let evidence = asker.look_up("not_found", json!([])).await;
     let order = with(
@@ -704,7 +704,7 @@ async fn not_charged_waits_for_the_end_of_the_key_and_keeps_its_proof() {
 
 #[tokio::test]
 async fn in_production_large_amounts_need_approval_and_breaking_the_glass_is_logged() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     ground
         .run("SELECT unstuck.set_environment('demo', 'production')")
         .await;
@@ -754,7 +754,7 @@ async fn in_production_large_amounts_need_approval_and_breaking_the_glass_is_log
 
 #[tokio::test]
 async fn below_the_limit_one_person_is_enough_and_a_refusal_binds() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     ground
         .run("SELECT unstuck.set_environment('demo', 'production')")
         .await;
@@ -786,7 +786,7 @@ async fn below_the_limit_one_person_is_enough_and_a_refusal_binds() {
 
 #[tokio::test]
 async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     requested_retry(&mut ground, &mut asker, &mut approver).await;
     for table in [
         "approval_request",
@@ -843,12 +843,12 @@ async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
 }
 
 /// A console of its own: its login, and who sits at it.
-struct Desk {
+struct Console {
     store: PgStore,
     context: OperatorContext,
 }
 
-impl Desk {
+impl Console {
     async fn new(ground: &mut Ground, name: &str, groups: &[&str]) -> Self {
         let login = ground.database.create_login(name, groups).await.unwrap();
         let mut options = StoreOptions::new(ground.database.login_options(&login));
@@ -934,8 +934,8 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     let mut ground = Ground::new(Tables::Installed).await;
     ground.limit("settle_s", 0).await;
     ground.nothing_found(400).await;
-    let kim = Desk::new(&mut ground, "kim", OPERATOR).await;
-    let lee = Desk::new(&mut ground, "lee", APPROVER).await;
+    let kim = Console::new(&mut ground, "kim", OPERATOR).await;
+    let lee = Console::new(&mut ground, "lee", APPROVER).await;
     let facts = kim.look_up().await;
     let plan = kim.plan(RequestedAction::Resume, &facts);
     assert!(
@@ -943,7 +943,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
         "{:?}",
         plan.planned_change()
     );
-    let words = Desk::words(&plan);
+    let words = Console::words(&plan);
     let asked = plan
         .request_approval(&facts, &words, &kim.context, Now(facts.at))
         .unwrap_or_else(|refused| panic!("{refused}"));

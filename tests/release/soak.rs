@@ -18,11 +18,11 @@ use tokio::time::{Instant, sleep};
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::Pty;
-use crate::support::scene::{Console, Scene, adapter_at};
+use crate::support::shop::{Console, Shop, adapter_at};
 use crate::support::team::{Team, ask, setting};
 
 /// The hour before the console starts, at 4 orders a second.
-async fn sold_for_an_hour(world: &DemoEnvironment) {
+async fn sold_for_an_hour(demo: &DemoEnvironment) {
     const SOLD: &str = "WITH sold AS (
           SELECT 'past_' || n AS id, now() - interval '1 hour' + n * interval '250 ms' AS at FROM generate_series(1, 14400) n
         ), paid AS (
@@ -35,9 +35,9 @@ async fn sold_for_an_hour(world: &DemoEnvironment) {
           INSERT INTO outbox (payment_id, type, payload, created_at, published_at)
           SELECT id, 'payment.succeeded', '{}', at, at FROM sold
         ) SELECT id || ' ' || extract(epoch FROM at)::bigint FROM sold ORDER BY at";
-    let sold = ask(world, SOLD).await;
-    ask(world, "ANALYZE").await;
-    world.provider_control().add_historical_charges(
+    let sold = ask(demo, SOLD).await;
+    ask(demo, "ANALYZE").await;
+    demo.provider_control().add_historical_charges(
         sold.iter()
             .map(|row| row.split_once(' ').unwrap())
             .map(|(id, created)| Charge {
@@ -87,7 +87,7 @@ async fn network(server: u16) -> (u16, watch::Sender<bool>) {
 }
 
 /// The provider fails, and a pod dies with its calls while the recoverer is away.
-async fn service_faults(world: &DemoEnvironment, mut dice: fastrand::Rng, until: Instant) {
+async fn service_faults(demo: &DemoEnvironment, mut dice: fastrand::Rng, until: Instant) {
     let usual = DefaultProviderBehaviour::default();
     let mut modes = [
         DefaultProviderBehaviour {
@@ -115,22 +115,22 @@ async fn service_faults(world: &DemoEnvironment, mut dice: fastrand::Rng, until:
         .cycle()
         .take_while(|_| Instant::now() < until)
     {
-        world.provider_control().set_default_behaviour(mode);
-        world.service().lock().await.kill_recovery_worker();
+        demo.provider_control().set_default_behaviour(mode);
+        demo.service().lock().await.kill_recovery_worker();
         sleep(Duration::from_secs(dice.u64(2..6))).await;
         let pod = dice.usize(..2);
-        world.service().lock().await.kill_pod(pod);
-        world.provider_control().set_default_behaviour(usual);
+        demo.service().lock().await.kill_pod(pod);
+        demo.provider_control().set_default_behaviour(usual);
         sleep(Duration::from_secs(dice.u64(2..25))).await;
-        world.service().lock().await.restart_pod(pod).await.unwrap();
-        world.service().lock().await.restart_recovery_worker();
+        demo.service().lock().await.restart_pod(pod).await.unwrap();
+        demo.service().lock().await.restart_recovery_worker();
         sleep(Duration::from_secs(dice.u64(15..40))).await;
     }
 }
 
 /// The console loses its network or its connections, or waits behind a lock.
 async fn database_faults(
-    world: &DemoEnvironment,
+    demo: &DemoEnvironment,
     mute: &watch::Sender<bool>,
     mut dice: fastrand::Rng,
     until: Instant,
@@ -140,8 +140,8 @@ async fn database_faults(
     for turn in (dice.u32(..3)..).take_while(|_| Instant::now() < until) {
         sleep(Duration::from_secs(dice.u64(10..30))).await;
         match turn % 3 {
-            0 => drop(ask(world, CUT).await),
-            1 => drop(ask(world, "BEGIN; LOCK payments; SELECT pg_sleep(3); COMMIT").await),
+            0 => drop(ask(demo, CUT).await),
+            1 => drop(ask(demo, "BEGIN; LOCK payments; SELECT pg_sleep(3); COMMIT").await),
             _ => {
                 mute.send_replace(true);
                 sleep(Duration::from_secs(dice.u64(2..15))).await;
@@ -152,11 +152,11 @@ async fn database_faults(
 }
 
 /// Somebody else finishes whatever the guard lets them, in a race with clients and recoverer.
-async fn second_operator(world: &DemoEnvironment, console: &mut Console, until: Instant) {
+async fn second_operator(demo: &DemoEnvironment, console: &mut Console, until: Instant) {
     const EXPIRED: &str = "SELECT scope || ' ' || key FROM idempotency_keys
         WHERE status = 'processing' AND locked_until < now() LIMIT 3";
     while Instant::now() < until {
-        for found in ask(world, EXPIRED).await {
+        for found in ask(demo, EXPIRED).await {
             let (scope, key) = found.split_once(' ').unwrap();
             for request in [RequestedAction::LookUp, RequestedAction::Resume] {
                 if let Some(armed) = console
@@ -188,9 +188,8 @@ fn size(console: &Pty) -> (usize, usize) {
     )
 }
 
-fn charged(world: &DemoEnvironment, order: &str) -> usize {
-    world
-        .provider_control()
+fn charged(demo: &DemoEnvironment, order: &str) -> usize {
+    demo.provider_control()
         .list_order_charges(order)
         .iter()
         .filter(|charge| charge.captured > 0)
@@ -200,14 +199,14 @@ fn charged(world: &DemoEnvironment, order: &str) -> usize {
 /// Holds every good word of the screen against the tables and the provider's ledger, and now and then
 /// asks about all that waits.
 async fn first_operator(
-    world: &DemoEnvironment,
+    demo: &DemoEnvironment,
     console: &Pty,
     until: Instant,
 ) -> Vec<(usize, usize)> {
     let good = Regex::new(r"(?s)data (\d+) s old.*ok +Nothing stuck").unwrap();
     let (mut sizes, mut calm, mut red) = (Vec::new(), 0, 0);
     while Instant::now() < until {
-        let seen_at = ask(world, "SELECT now()").await.remove(0);
+        let seen_at = ask(demo, "SELECT now()").await.remove(0);
         let screen = console.screen();
         if let Some(found) = good.captures(&screen) {
             // The age is rounded, and drawn once a second.
@@ -219,15 +218,15 @@ async fn first_operator(
                 "SELECT key FROM payments WHERE status = 'unknown' AND updated_at < {then} UNION ALL
                  SELECT key FROM idempotency_keys WHERE status = 'processing' AND locked_until + interval '5 s' < {then}"
             );
-            assert_eq!(ask(world, &wrong).await, [""; 0], "a false OK:\n{screen}");
+            assert_eq!(ask(demo, &wrong).await, [""; 0], "a false OK:\n{screen}");
             // A comparison is a minute old at most, and leaves out the charges of the last 30 s.
             let unpaid = format!(
                 "SELECT order_id FROM payments WHERE id NOT LIKE 'past%' GROUP BY 1
                  HAVING bool_and(status <> 'succeeded') AND max(created_at) < {then} - interval '2 min'"
             );
-            for order in ask(world, &unpaid).await {
+            for order in ask(demo, &unpaid).await {
                 assert_eq!(
-                    charged(world, &order),
+                    charged(demo, &order),
                     0,
                     "a false OK, {order} is charged:\n{screen}"
                 );
@@ -265,39 +264,39 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         traffic: TrafficRate::PerSecond(4),
         ..DemoEnvironmentOptions::without_traffic(None)
     };
-    let world = Box::pin(DemoEnvironment::start_on_cluster(cluster, options))
+    let demo = Box::pin(DemoEnvironment::start_on_cluster(cluster, options))
         .await
         .unwrap();
-    sold_for_an_hour(&world).await;
+    sold_for_an_hour(&demo).await;
     let (port, mute) = network(server).await;
-    let address = world
+    let address = demo
         .operator_database_url()
         .replace(&format!(":{server}/"), &format!(":{port}/"));
-    let team = Team::new(&world.provider_url(), &[("demo", address)]).await;
+    let team = Team::new(&demo.provider_url(), &[("demo", address)]).await;
     let mut console = team.console(&["--act"]).start();
     console.wait_for("Nothing stuck");
-    let store = Scene::patient(Scene::store_options(world.operator_connect_options()));
-    let mut second = Console::open("lee", store, adapter_at(&world.provider_url())).await;
+    let store = Shop::patient(Shop::store_options(demo.operator_connect_options()));
+    let mut second = Console::open("lee", store, adapter_at(&demo.provider_url())).await;
 
     let mut dice = fastrand::Rng::with_seed(seed);
     let until = Instant::now() + Duration::from_secs(setting("UNSTUCK_SOAK_SECONDS", 180));
     let (sizes, ..) = tokio::join!(
-        first_operator(&world, &console, until),
-        second_operator(&world, &mut second, until),
-        service_faults(&world, dice.fork(), until),
-        database_faults(&world, &mute, dice.fork(), until),
+        first_operator(&demo, &console, until),
+        second_operator(&demo, &mut second, until),
+        service_faults(&demo, dice.fork(), until),
+        database_faults(&demo, &mute, dice.fork(), until),
     );
 
     let early = format!(
         "id NOT LIKE 'past%' AND created_at < '{}'",
-        ask(&world, "SELECT now()").await[0]
+        ask(&demo, "SELECT now()").await[0]
     );
     let open = format!(
         "SELECT key FROM payments WHERE {early} AND status NOT IN ('succeeded', 'failed') UNION ALL
          SELECT 'intent ' || i.action FROM unstuck.action_log i
          WHERE i.entry = 'intent' AND NOT EXISTS (SELECT FROM unstuck.action_log o WHERE o.intent_id = i.id)"
     );
-    while let [left, ..] = ask(&world, &open).await.as_slice() {
+    while let [left, ..] = ask(&demo, &open).await.as_slice() {
         assert!(
             until.elapsed() < Duration::from_mins(4),
             "{left} stays open:\n{}",
@@ -309,9 +308,9 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     console.wait_for("the charges match our payments");
     let paid =
         "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
-    let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
+    let orders = ask(&demo, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
     for (order, is_recorded) in orders.iter().map(|row| row.split_once(' ').unwrap()) {
-        let charged = charged(&world, order);
+        let charged = charged(&demo, order);
         assert!(
             charged <= 1 && charged.to_string() == is_recorded,
             "{order}: {charged} charged, {is_recorded} booked"
@@ -320,14 +319,14 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let ends =
         "SELECT payment_id FROM payment_transitions WHERE to_status IN ('succeeded', 'failed')";
     assert_eq!(
-        ask(&world, &format!("{ends} GROUP BY 1 HAVING count(*) > 1")).await,
+        ask(&demo, &format!("{ends} GROUP BY 1 HAVING count(*) > 1")).await,
         [""; 0],
         "ended twice"
     );
     // A single look-up is logged as an outcome, and each look-up of a batch as an event.
     let done = "SELECT concat_ws(' ', operator, action, result, count(*)) FROM unstuck.action_log
         WHERE entry <> 'intent' GROUP BY operator, action, result ORDER BY 1";
-    let done = ask(&world, done).await;
+    let done = ask(&demo, done).await;
     assert!(
         ["kim", "lee"]
             .iter()

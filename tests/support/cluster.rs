@@ -14,7 +14,7 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 use tokio::sync::OnceCell;
 
-use super::proof::LogGuard;
+use super::database_watch::LogGuard;
 
 static SHARED: OnceCell<Cluster> = OnceCell::const_new();
 

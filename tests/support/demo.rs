@@ -16,9 +16,9 @@ use super::pty::Pty;
 use super::{PATIENCE, now};
 
 /// A temporary folder for one demo, and nothing else.
-pub struct Place(TempDir);
+pub struct DemoFolder(TempDir);
 
-impl Place {
+impl DemoFolder {
     pub fn new() -> Self {
         // Started as root the server steps down to another account, which must be able to walk in.
         let open = fs::Permissions::from_mode(0o711);
@@ -27,7 +27,7 @@ impl Place {
             .permissions(open)
             .tempdir()
             .expect("a temporary folder");
-        Place(folder)
+        DemoFolder(folder)
     }
 
     /// The demo of this incident, to be started here.
@@ -73,7 +73,7 @@ impl Place {
         left
     }
 
-    /// The world is up and lives here, so that an empty folder afterwards means something.
+    /// The demo is up and lives here, so that an empty folder afterwards means something.
     #[track_caller]
     pub fn assert_in_use(&self) {
         if std::env::var_os("UNSTUCK_LAB_SERVER_URL").is_none() {
@@ -96,7 +96,7 @@ impl Place {
     }
 }
 
-/// Waits until the console shows a first picture of the world.
+/// Waits until the console shows its first snapshot.
 #[track_caller]
 pub fn wait_for_console(pty: &mut Pty) {
     pty.wait_for("1 Overview");

@@ -15,7 +15,7 @@ use nix::unistd::Pid;
 use portable_pty::{Child, MasterPty, SlavePty, native_pty_system};
 use regex::RegexBuilder;
 
-use super::face::{Keyboard, Shared, Size, TerminalOutput, framed, locked, pty_size, show};
+use super::emulator::{Keyboard, Shared, Size, TerminalOutput, framed, locked, pty_size, show};
 use super::keys::Key;
 use super::launch::Launch;
 use super::view::View;
@@ -133,7 +133,9 @@ impl Pty {
 
     /// Changes the size of the window.
     pub fn resize(&self, cols: u16, rows: u16) {
-        locked(&self.shared.face).term.resize(Size { cols, rows });
+        locked(&self.shared.emulator)
+            .term
+            .resize(Size { cols, rows });
         self.master
             .resize(pty_size(cols, rows))
             .expect("the terminal can be resized");
@@ -154,7 +156,7 @@ impl Pty {
 
     /// One consistent picture of the terminal.
     pub fn view(&self) -> View {
-        View::from_term(&locked(&self.shared.face).term)
+        View::from_term(&locked(&self.shared.emulator).term)
     }
 
     /// The text on the screen, rows right-trimmed.
@@ -164,24 +166,24 @@ impl Pty {
 
     /// How many bytes the program has written to the terminal so far.
     pub fn bytes_written(&self) -> usize {
-        locked(&self.shared.face).raw.len()
+        locked(&self.shared.emulator).raw.len()
     }
 
     /// Every byte the program has written so far.
     pub fn transcript(&self) -> Vec<u8> {
-        locked(&self.shared.face).raw.clone()
+        locked(&self.shared.emulator).raw.clone()
     }
 
     /// The same in pieces, each with the moment it came.
     pub fn recording(&self) -> Vec<(Instant, Vec<u8>)> {
-        let face = locked(&self.shared.face);
+        let emulator = locked(&self.shared.emulator);
         let mut from = 0;
         let piece = |&(at, to): &(Instant, usize)| {
-            let bytes = face.raw[from..to].to_vec();
+            let bytes = emulator.raw[from..to].to_vec();
             from = to;
             (at, bytes)
         };
-        face.pieces.iter().map(piece).collect()
+        emulator.pieces.iter().map(piece).collect()
     }
 
     pub fn output(&self) -> TerminalOutput {
@@ -273,7 +275,8 @@ impl Pty {
     pub fn wait_quiet(&self, quiet: Duration) {
         let deadline = now() + quiet * 20 + Duration::from_secs(2);
         while now() < deadline {
-            let silent_for = now().saturating_duration_since(locked(&self.shared.face).last_output);
+            let silent_for =
+                now().saturating_duration_since(locked(&self.shared.emulator).last_output);
             if silent_for >= quiet {
                 return;
             }
@@ -282,8 +285,8 @@ impl Pty {
     }
 
     fn wait_for_output(&self, at_most: Duration) {
-        let face = locked(&self.shared.face);
-        drop(self.shared.changed.wait_timeout(face, at_most));
+        let emulator = locked(&self.shared.emulator);
+        drop(self.shared.changed.wait_timeout(emulator, at_most));
     }
 
     /// How the program ended, if it has.

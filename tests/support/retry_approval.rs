@@ -16,7 +16,7 @@ use payments::policy::{Policy, ProviderGuarantees};
 use payments::time::Seconds;
 use unstuck::demo::demo_policy;
 
-use super::scene::{Console, Scene, Stuck, by_hand, pause};
+use super::shop::{Console, Shop, Stuck, by_hand, pause};
 
 /// The shortest times there are: a second between two look-ups, and nothing is under way after the lease.
 pub fn brisk() -> (Policy, ProviderGuarantees) {
@@ -55,31 +55,30 @@ pub fn never_arrived() -> MockChargeBehaviour {
 }
 
 /// An asker and an approver at their consoles.
-pub struct Two {
+pub struct TwoConsoles {
     pub kim: Console,
     pub lee: Console,
 }
 
-impl Two {
+impl TwoConsoles {
     /// Two logins, two consoles, and a database whose limits are as short as theirs.
-    pub async fn at(scene: &mut Scene) -> Self {
-        Self::asking(scene, Scene::adapter).await
+    pub async fn at(shop: &mut Shop) -> Self {
+        Self::asking(shop, Shop::adapter).await
     }
 
     /// The same, with another provider to be asked.
-    pub async fn asking(scene: &mut Scene, adapter: impl Fn(&Scene) -> HttpProvider) -> Self {
-        scene
-            .run("SELECT unstuck.set_limit('absence_gap_s', 1), unstuck.set_limit('settle_s', 0)")
+    pub async fn asking(shop: &mut Shop, adapter: impl Fn(&Shop) -> HttpProvider) -> Self {
+        shop.run("SELECT unstuck.set_limit('absence_gap_s', 1), unstuck.set_limit('settle_s', 0)")
             .await;
         let (asker, approver) = (
-            scene.login_in("kim", "unstuck_operator").await,
-            scene.login_in("lee", "unstuck_approver").await,
+            shop.login_in("kim", "unstuck_operator").await,
+            shop.login_in("lee", "unstuck_approver").await,
         );
         let console = |name, login| {
             Console::open(
                 name,
-                Scene::store_options(scene.options(login)),
-                adapter(scene),
+                Shop::store_options(shop.options(login)),
+                adapter(shop),
             )
         };
         let mut two = Self {
@@ -96,8 +95,8 @@ impl Two {
         two
     }
 
-    /// The two logins of a world, and the demo's own times.
-    pub async fn in_world(world: &DemoEnvironment) -> Self {
+    /// The two logins of a demo, and the demo's own times.
+    pub async fn in_demo(demo: &DemoEnvironment) -> Self {
         let adapter = || {
             let adapter = ::provider::built_in_adapter("lab")
                 .expect("the lab's adapter")
@@ -107,7 +106,7 @@ impl Two {
                 ..ProviderRequestLimits::default()
             };
             HttpProvider::open(
-                adapter.with_base_address(world.provider_url()),
+                adapter.with_base_address(demo.provider_url()),
                 &|_| None,
                 limits,
             )
@@ -116,13 +115,13 @@ impl Two {
         Self {
             kim: Console::open(
                 "kim",
-                Scene::store_options(world.operator_connect_options()),
+                Shop::store_options(demo.operator_connect_options()),
                 adapter(),
             )
             .await,
             lee: Console::open(
                 "lee",
-                Scene::store_options(world.approver_connect_options()),
+                Shop::store_options(demo.approver_connect_options()),
                 adapter(),
             )
             .await,

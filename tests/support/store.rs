@@ -13,7 +13,7 @@ use store::postgres::PgStore;
 use tokio::sync::OnceCell;
 
 use super::cluster::{prepared, shared};
-use super::proof::{LogGuard, witness};
+use super::database_watch::{LogGuard, witness};
 
 /// What a database is given before the test.
 #[derive(Clone, Copy, PartialEq, Eq)]

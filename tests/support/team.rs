@@ -9,8 +9,8 @@ use sqlx::{AssertSqlSafe, ConnectOptions as _, Row as _};
 use tempfile::TempDir;
 
 use crate::support::cluster::shared;
+use crate::support::database_watch::LogGuard;
 use crate::support::launch::{Launch, binary};
-use crate::support::proof::LogGuard;
 
 /// Seconds where production has minutes.
 const POLICY: &str = r#"
@@ -63,10 +63,10 @@ impl Team {
         }
     }
 
-    pub async fn for_world(world: &DemoEnvironment) -> Self {
+    pub async fn for_demo(demo: &DemoEnvironment) -> Self {
         Self::new(
-            &world.provider_url(),
-            &[("demo", world.operator_database_url())],
+            &demo.provider_url(),
+            &[("demo", demo.operator_database_url())],
         )
         .await
     }
@@ -98,8 +98,8 @@ impl Team {
     }
 }
 
-/// A world in which an incident begins, with no traffic beside it.
-pub async fn world(incident: &str, seed: u64) -> DemoEnvironment {
+/// A demo in which an incident begins, with no traffic beside it.
+pub async fn start_demo(incident: &str, seed: u64) -> DemoEnvironment {
     let options = DemoEnvironmentOptions {
         seed,
         ..DemoEnvironmentOptions::without_traffic(Some(
@@ -112,8 +112,8 @@ pub async fn world(incident: &str, seed: u64) -> DemoEnvironment {
 }
 
 /// The first column of what a statement answers the owner, as text.
-pub async fn ask(world: &DemoEnvironment, sql: &str) -> Vec<String> {
-    let mut owner = world.admin_connect_options().connect().await.unwrap();
+pub async fn ask(demo: &DemoEnvironment, sql: &str) -> Vec<String> {
+    let mut owner = demo.admin_connect_options().connect().await.unwrap();
     let rows = sqlx::raw_sql(AssertSqlSafe(sql))
         .fetch_all(&mut owner)
         .await

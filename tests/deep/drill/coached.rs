@@ -6,11 +6,11 @@ use std::{fs, thread};
 use console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 use regex::Regex;
 
-use crate::support::demo::{Place, wait_for_console};
+use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Pty};
-use crate::support::seat::step;
+use crate::support::terminal::step;
 
 const LONGEST_DRILL: Duration = Duration::from_mins(6);
 
@@ -71,7 +71,7 @@ fn go_through_dialog(pty: &mut Pty, screen: &str) {
 }
 
 fn play(name: &str) -> Played {
-    let (place, folder) = (Place::new(), tempfile::tempdir().unwrap());
+    let (place, folder) = (DemoFolder::new(), tempfile::tempdir().unwrap());
     let file = folder.path().join("debrief.md");
     let words = ["demo", "--drill", name, "--debrief", file.to_str().unwrap()];
     let mut pty = place.at_home(Launch::unstuck(&words)).size(160, 40).start();

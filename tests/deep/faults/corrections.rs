@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use guard::saved_plan::PlanStepStatus;
 
 use super::DAY;
-use super::cast::Action;
+use super::actions::Action;
+use super::fixture::{Fixture, OwnSchema};
 use super::group::{GET_STRIDE, statuses};
 use super::plan::Depth;
 use super::play::Point;
 use super::round::{Disturbed, Fault, Rounds, TRIES};
-use super::stage::{OwnSchema, Stage};
 use super::worker::Order;
-use crate::support::scene::Stuck;
+use crate::support::shop::Stuck;
 
 const OPERATOR: &str = "kim";
 
@@ -56,23 +56,27 @@ fn mapping() -> String {
 }
 
 /// Makes the payments, and the order that applies their approved plan.
-async fn approved_plan(stage: &mut Stage) -> (Vec<Stuck>, Order) {
+async fn approved_plan(fixture: &mut Fixture) -> (Vec<Stuck>, Order) {
     let mut payments = Vec::new();
     for (finish, _) in PAYMENTS {
-        let stuck = stage.record(Action::LookUp).await;
+        let stuck = fixture.record(Action::LookUp).await;
         let key = stuck.id.key.as_str();
-        let charge = stage.desk().list_order_charges(&stuck.order).remove(0).id;
-        stage.run(WAITS, key).await;
+        let charge = fixture
+            .provider_control()
+            .list_order_charges(&stuck.order)
+            .remove(0)
+            .id;
+        fixture.run(WAITS, key).await;
         if let Some(finish) = finish {
             let finishing = sqlx::query(finish).bind(key).bind(&charge);
-            finishing.execute(&mut stage.admin).await.unwrap();
+            finishing.execute(&mut fixture.admin).await.unwrap();
         } else {
-            stage.desk().refund(&charge);
+            fixture.provider_control().refund(&charge);
         }
         payments.push(stuck);
     }
-    let order = stage.plan(&payments).await;
-    Box::pin(stage.approve(&order)).await;
+    let order = fixture.plan(&payments).await;
+    Box::pin(fixture.approve(&order)).await;
     (payments, order)
 }
 
@@ -81,13 +85,16 @@ async fn judge(rounds: &mut Rounds, payments: &[Stuck], round: &str) {
     let paid_order = "SELECT count(*) FROM orders WHERE id = 'ord_' || $1 AND status = 'paid'";
     for (stuck, (_, action)) in payments.iter().zip(PAYMENTS) {
         rounds.judge(action, stuck, round).await;
-        let paid = rounds.stage.number(paid_order, stuck.id.key.as_str()).await;
+        let paid = rounds
+            .fixture
+            .number(paid_order, stuck.id.key.as_str())
+            .await;
         assert_eq!(paid, i64::from(action == Action::Adopt), "{round}");
     }
 }
 
 async fn discover(rounds: &mut Rounds) -> Vec<Point> {
-    let (payments, order) = approved_plan(&mut rounds.stage).await;
+    let (payments, order) = approved_plan(&mut rounds.fixture).await;
     let mut player = rounds.player(OPERATOR).await;
     let (ended, points) = player.watched(&order).await;
     rounds.keep(OPERATOR, player);
@@ -98,7 +105,7 @@ async fn discover(rounds: &mut Rounds) -> Vec<Point> {
 
 /// Plays one round, and returns whether its point was reached.
 async fn play(rounds: &mut Rounds, point: &Point) -> bool {
-    let (payments, order) = approved_plan(&mut rounds.stage).await;
+    let (payments, order) = approved_plan(&mut rounds.fixture).await;
     let round = format!("killed at {point}");
     let disturbed = rounds
         .disturb(&order, Action::Adopt, &payments[0], point, Fault::Kill)
@@ -129,11 +136,11 @@ async fn at_every_await_of_a_run_of_corrections() {
         tables: ORDERS,
         mapping: mapping(),
     };
-    let Some(stage) = Box::pin(Stage::open_with("faults: corrections", DAY, Some(own))).await
+    let Some(fixture) = Box::pin(Fixture::open_with("faults: corrections", DAY, Some(own))).await
     else {
         return;
     };
-    let mut rounds = Rounds::new(stage);
+    let mut rounds = Rounds::new(fixture);
     // Some awaits occur only in a console's first run, or after a pause.
     let first: BTreeSet<Point> = Box::pin(discover(&mut rounds)).await.into_iter().collect();
     let mut points = Box::pin(discover(&mut rounds)).await;

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use guard::saved_plan::{PlanStepResult, PlanStepStatus};
 
 use super::DAY;
-use super::cast::Action;
+use super::actions::Action;
+use super::fixture::Fixture;
 use super::pipe::Way;
 use super::plan::Depth;
 use super::play::{Next, Player, Point};
 use super::round::{Disturbed, Fault, Rounds, TRIES};
-use super::stage::Stage;
 use super::worker::{Ended, Order};
-use crate::support::scene::Stuck;
+use crate::support::shop::Stuck;
 
 const OPERATOR: &str = "kim";
 
@@ -30,7 +30,7 @@ const BATCHED_CALLS: [(&str, usize); 3] = [
 ];
 
 async fn open(purpose: &str) -> Option<Rounds> {
-    Box::pin(Stage::open(purpose, DAY)).await.map(Rounds::new)
+    Box::pin(Fixture::open(purpose, DAY)).await.map(Rounds::new)
 }
 
 pub fn statuses(ended: &Ended) -> Vec<PlanStepStatus> {
@@ -42,7 +42,7 @@ pub fn statuses(ended: &Ended) -> Vec<PlanStepStatus> {
 
 /// Returns the points of a run without faults.
 async fn discover(rounds: &mut Rounds) -> Vec<Point> {
-    let (_, order) = rounds.stage.group(PAYMENTS).await;
+    let (_, order) = rounds.fixture.group(PAYMENTS).await;
     let mut player = rounds.player(OPERATOR).await;
     let (ended, points) = player.watched(&order).await;
     rounds.keep(OPERATOR, player);
@@ -106,13 +106,13 @@ fn schedule(points: &[Point], depth: Depth) -> Vec<(Point, Fault)> {
 
 /// Checks that each result of an interrupted run is true, unless it says that it is not known.
 async fn assert_truthful(
-    stage: &mut Stage,
+    fixture: &mut Fixture,
     payments: &[Stuck],
     results: &[PlanStepResult],
     round: &str,
 ) {
     for (place, stuck) in payments.iter().enumerate() {
-        let changes = stage.facts(Action::Adopt, stuck).await.effect;
+        let changes = fixture.facts(Action::Adopt, stuck).await.effect;
         let status = results
             .get(place)
             .map_or(PlanStepStatus::NotAttempted, |result| result.status);
@@ -138,13 +138,13 @@ async fn assert_truthful(
 
 /// Plays one round, and returns whether its point was reached.
 async fn play(rounds: &mut Rounds, point: &Point, fault: Fault) -> bool {
-    let (payments, order) = rounds.stage.group(PAYMENTS).await;
+    let (payments, order) = rounds.fixture.group(PAYMENTS).await;
     let round = format!("{fault:?} at {point}");
     let disturbed = rounds
         .disturb(&order, Action::Adopt, &payments[1], point, fault)
         .await;
     if let Disturbed::Ended(Ended::Applied(results)) = &disturbed {
-        assert_truthful(&mut rounds.stage, &payments, results, &round).await;
+        assert_truthful(&mut rounds.fixture, &payments, results, &round).await;
     }
     let mut player = rounds.player(OPERATOR).await;
     let ended = player.complete(&order).await;
@@ -216,7 +216,7 @@ async fn a_canary_whose_rules_could_not_be_checked_does_not_release_the_batch() 
     let Some(mut rounds) = open("faults: canary").await else {
         return;
     };
-    let (_, order) = rounds.stage.group(PAYMENTS).await;
+    let (_, order) = rounds.fixture.group(PAYMENTS).await;
     let mut player = pause_after_canary(&mut rounds, &order).await;
     player.go().await;
     // The canary is read back. The database is then away for one attempt to reconnect.
@@ -231,7 +231,7 @@ async fn a_canary_whose_rules_could_not_be_checked_does_not_release_the_batch() 
     let entries =
         "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE action = 'adopt'";
     assert_eq!(
-        rounds.stage.scene.text(entries).await,
+        rounds.fixture.shop.text(entries).await,
         ["intent outcome"; PAYMENTS].join(" ")
     );
     Box::pin(rounds.finish()).await;
@@ -242,9 +242,9 @@ async fn the_final_check_of_a_small_plan_sees_a_refund_after_the_stored_look_up(
     let Some(mut rounds) = open("faults: late refund").await else {
         return;
     };
-    let (payments, order) = rounds.stage.group(PAYMENTS).await;
+    let (payments, order) = rounds.fixture.group(PAYMENTS).await;
     let player = pause_after_canary(&mut rounds, &order).await;
-    let provider = rounds.stage.desk();
+    let provider = rounds.fixture.provider_control();
     provider.refund(&provider.list_order_charges(&payments[1].order)[0].id);
     assert_eq!(
         run_to_end(player).await,
@@ -255,7 +255,11 @@ async fn the_final_check_of_a_small_plan_sees_a_refund_after_the_stored_look_up(
         ]
     );
     assert_eq!(
-        rounds.stage.facts(Action::Adopt, &payments[1]).await.effect,
+        rounds
+            .fixture
+            .facts(Action::Adopt, &payments[1])
+            .await
+            .effect,
         0
     );
     Box::pin(rounds.finish()).await;

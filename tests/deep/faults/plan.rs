@@ -1,7 +1,7 @@
 //! Which fault is played at which moment: in the suite each moment has one, and each kind of moment has them all over
 //! the actions; with `UNSTUCK_FAULTS_DEEP=1` every moment of every action has every fault.
 
-use super::cast::Action;
+use super::actions::Action;
 use super::play::Point;
 use super::round::Fault;
 

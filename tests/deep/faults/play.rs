@@ -7,11 +7,11 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 
+use super::fixture::Fixture;
 use super::pipe::Pipe;
-use super::stage::Stage;
-use super::worker::{Deed, Ended, NAME, Order, SEAT};
+use super::worker::{Deed, Ended, NAME, Order, SETTINGS};
 use crate::support::PATIENCE;
-use crate::support::scene::Stuck;
+use crate::support::shop::Stuck;
 
 /// A moment of an action: before, under way or after; which await; and the how manieth of that name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -37,7 +37,7 @@ pub enum Next {
 /// A console in a process of its own, its connections led past us.
 pub struct Player {
     child: Child,
-    desk: BufReader<TcpStream>,
+    control: BufReader<TcpStream>,
     listener: TcpListener,
     line: Option<BufReader<TcpStream>>,
     seen: BTreeMap<String, usize>,
@@ -46,20 +46,23 @@ pub struct Player {
 }
 
 /// Starts a console and waits until it is connected.
-pub async fn start(who: &str, stage: &Stage) -> impl Future<Output = Player> + Send + 'static {
-    let provider: u16 = stage
-        .scene
+pub async fn start(who: &str, fixture: &Fixture) -> impl Future<Output = Player> + Send + 'static {
+    let provider: u16 = fixture
+        .shop
         .provider
         .url()
         .rsplit(':')
         .next()
         .and_then(|port| port.parse().ok())
         .expect("a port");
-    let (database, provider) = (Pipe::to(stage.server).await, Pipe::to(provider).await);
+    let (database, provider) = (Pipe::to(fixture.server).await, Pipe::to(provider).await);
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
-    let desks = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
-    let desk = desks.local_addr().expect("an address").to_string();
-    let seat = stage.seat(who, database.port, provider.port, desk);
+    let control_listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
+    let control = control_listener
+        .local_addr()
+        .expect("an address")
+        .to_string();
+    let settings = fixture.settings(who, database.port, provider.port, control);
     let line = listener.local_addr().expect("an address").to_string();
     async move {
         let child = Command::new(std::env::current_exe().expect("this binary"))
@@ -71,23 +74,28 @@ pub async fn start(who: &str, stage: &Stage) -> impl Future<Output = Player> + S
                 "--test-threads",
                 "1",
             ])
-            .env(SEAT, serde_json::to_string(&seat).expect("a seat"))
+            .env(
+                SETTINGS,
+                serde_json::to_string(&settings).expect("settings"),
+            )
             .env("UNSTUCK_FAULT_LINE", line)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .kill_on_drop(true)
             .spawn()
             .expect("a process");
-        let (desk, _) = within(desks.accept()).await.expect("the console calls");
-        let mut desk = BufReader::new(desk);
+        let (control, _) = within(control_listener.accept())
+            .await
+            .expect("the console calls");
+        let mut control = BufReader::new(control);
         let mut line = String::new();
-        within(desk.read_line(&mut line))
+        within(control.read_line(&mut line))
             .await
             .expect("it is connected");
         assert!(!line.is_empty(), "the console died before it was connected");
         Player {
             child,
-            desk,
+            control,
             listener,
             line: None,
             seen: BTreeMap::new(),
@@ -106,7 +114,7 @@ impl Player {
     pub async fn record(&mut self, order: &Order) {
         self.seen.clear();
         let output = serde_json::to_string(order).expect("an order");
-        self.desk
+        self.control
             .write_all(format!("{output}\n").as_bytes())
             .await
             .expect("it hears");
@@ -123,7 +131,7 @@ impl Player {
             let Some(line) = &mut self.line else {
                 tokio::select! {
                     called = self.listener.accept() => self.line = Some(BufReader::new(called.expect("a line").0)),
-                    read = self.desk.read_line(&mut ended) => return end(read, &ended),
+                    read = self.control.read_line(&mut ended) => return end(read, &ended),
                 }
                 continue;
             };
@@ -136,7 +144,7 @@ impl Player {
                     *nth += 1;
                     return Next::At(Point { moment: moment.to_owned(), name: name.to_owned(), nth: *nth });
                 }
-                read = self.desk.read_line(&mut ended) => return end(read, &ended),
+                read = self.control.read_line(&mut ended) => return end(read, &ended),
             }
         }
     }

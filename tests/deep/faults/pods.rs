@@ -7,7 +7,7 @@ use demo::service::{InjectedHangPoint, ServiceOptions};
 use serde_json::json;
 
 use crate::support::PATIENCE;
-use crate::support::scene::{Scene, Stuck, by_hand};
+use crate::support::shop::{Shop, Stuck, by_hand};
 
 /// Where the first pod is ended, and where the one that recovers.
 const ENDS: &[(InjectedHangPoint, InjectedHangPoint)] = &[
@@ -46,13 +46,13 @@ const ENDS: &[(InjectedHangPoint, InjectedHangPoint)] = &[
 ];
 
 /// Every record is paid for at this pod, and hangs at its point; then the pod is ended.
-async fn ended(scene: &mut Scene, pod: usize, records: &[(Stuck, InjectedHangPoint)]) {
-    let stalls = scene.service.hang_injection_handle();
+async fn ended(shop: &mut Shop, pod: usize, records: &[(Stuck, InjectedHangPoint)]) {
+    let stalls = shop.service.hang_injection_handle();
     let client = reqwest::Client::builder()
         .no_proxy()
         .build()
         .expect("a client");
-    let url = format!("{}/payments", scene.service.pod(pod).expect("a pod").url());
+    let url = format!("{}/payments", shop.service.pod(pod).expect("a pod").url());
     for (record, point) in records {
         stalls.hang_next_request_for_order(&record.order, *point);
         let body = json!({"order_id": record.order, "amount": record.amount, "currency": "EUR", "customer_id": "cus_1"});
@@ -73,16 +73,16 @@ async fn ended(scene: &mut Scene, pod: usize, records: &[(Stuck, InjectedHangPoi
             record.order
         );
     }
-    scene.service.kill_pod(pod);
+    shop.service.kill_pod(pod);
     for (record, _) in records {
         stalls.remove_hang_point(&record.order);
-        scene.until_expired(&record.id).await;
+        shop.until_expired(&record.id).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
-    let mut scene = Scene::open(
+    let mut shop = Shop::open(
         "pods ended",
         ServiceOptions {
             lease: Duration::from_secs(4),
@@ -101,26 +101,25 @@ async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
             .map(|(nth, ends)| (record(nth), which(ends)))
             .collect()
     };
-    ended(&mut scene, 0, &records(|ends| ends.0)).await;
-    ended(&mut scene, 1, &records(|ends| ends.1)).await;
-    scene
-        .service
+    ended(&mut shop, 0, &records(|ends| ends.0)).await;
+    ended(&mut shop, 1, &records(|ends| ends.1)).await;
+    shop.service
         .restart_pod(1)
         .await
         .expect("the pod comes back");
     for ((record, _), ends) in records(|ends| ends.0).iter().zip(ENDS) {
         let insisting = async {
-            while scene.pay(1, record).await != Some(201) {
+            while shop.pay(1, record).await != Some(201) {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         };
         tokio::time::timeout(PATIENCE, insisting)
             .await
             .unwrap_or_else(|_| panic!("{ends:?}: no final answer"));
-        let charges = scene.desk().list_order_charges(&record.order);
+        let charges = shop.provider_control().list_order_charges(&record.order);
         assert_eq!(charges.len(), 1, "{ends:?}: {charges:?}");
         assert_eq!(
-            scene.payments(&record.order).await,
+            shop.payments(&record.order).await,
             format!("succeeded {}", charges[0].id),
             "{ends:?}"
         );
@@ -129,7 +128,7 @@ async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
             record.id.key
         );
         assert_eq!(
-            scene.number(&taken).await,
+            shop.number(&taken).await,
             3,
             "{ends:?}: taken by each of the two, and by the one that finished"
         );
@@ -138,5 +137,5 @@ async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
         "{} records, two pods ended on each: one charge each",
         ENDS.len()
     );
-    scene.close().await;
+    shop.close().await;
 }

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use sqlx::Executor;
 use tokio::task::JoinHandle;
 
-use super::cast::{Action, Truth};
+use super::actions::{Action, Truth};
+use super::fixture::Fixture;
 use super::pipe::Way;
 use super::plan::{self, Depth, Part};
 use super::play::{self, Next, Player, Point};
-use super::stage::Stage;
 use super::worker::{Deed, Ended, Order};
-use crate::support::scene::Stuck;
+use crate::support::shop::Stuck;
 
 /// What is done to the console at a moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +35,7 @@ pub const TRIES: usize = 3;
 
 /// Everything rounds are played with.
 pub struct Rounds {
-    pub stage: Stage,
+    pub fixture: Fixture,
     player: Option<(&'static str, Player)>,
     spare: Option<(&'static str, JoinHandle<Player>)>,
     /// Rounds that met their moment, and moments that did not come again.
@@ -45,9 +45,9 @@ pub struct Rounds {
 }
 
 impl Rounds {
-    pub fn new(stage: Stage) -> Self {
+    pub fn new(fixture: Fixture) -> Self {
         Self {
-            stage,
+            fixture,
             player: None,
             spare: None,
             played: 0,
@@ -65,7 +65,7 @@ impl Rounds {
         }
         match self.spare.take() {
             Some((sits, starting)) if sits == who => starting.await.expect("a console"),
-            _ => play::start(who, &self.stage).await.await,
+            _ => play::start(who, &self.fixture).await.await,
         }
     }
 
@@ -77,13 +77,13 @@ impl Rounds {
     /// The next console starts while this one is looked at.
     async fn start_spare(&mut self, who: &'static str) {
         if self.spare.is_none() {
-            self.spare = Some((who, tokio::spawn(play::start(who, &self.stage).await)));
+            self.spare = Some((who, tokio::spawn(play::start(who, &self.fixture).await)));
         }
     }
 
     /// The moments of an action, as a run without faults shows them.
     pub async fn discover(&mut self, action: Action) -> Vec<Point> {
-        let stuck = self.stage.record(action).await;
+        let stuck = self.fixture.record(action).await;
         let mut player = self.player(action.who()).await;
         // The first time statements are prepared; from the second on it is as it always is.
         let (ended, points) = player
@@ -137,7 +137,7 @@ impl Rounds {
                 self.insist(*action, point, *fault).await;
             }
             if *action == Action::LetRetry {
-                self.stage.take_up().await;
+                self.fixture.take_up().await;
             }
         }
         Box::pin(self.finish()).await;
@@ -157,7 +157,7 @@ impl Rounds {
         );
         self.verify().await;
         drop((self.player.take(), self.spare.take()));
-        self.stage.close().await;
+        self.fixture.close().await;
     }
 
     /// A moment is not seen when the answer is there at once: then the round is played again, on another record.
@@ -176,16 +176,18 @@ impl Rounds {
 
     /// The log's chain is whole and nothing in it is open, as `unstuck audit verify` says.
     async fn verify(&self) {
-        let seat = self.stage.seat("kim", self.stage.server, 0, String::new());
+        let settings = self
+            .fixture
+            .settings("kim", self.fixture.server, 0, String::new());
         let folder = tempfile::tempdir().expect("a folder");
-        if let Some(mapping) = &self.stage.mapping {
+        if let Some(mapping) = &self.fixture.mapping {
             let config = format!("[environments.demo]\nkind = 'demo'\nschema = 'shop'\n{mapping}");
             std::fs::write(folder.path().join("unstuck.toml"), config).expect("a configuration");
         }
         let ran = tokio::process::Command::new(crate::support::launch::binary())
             .args(["audit", "verify"])
             .current_dir(folder.path())
-            .env("UNSTUCK_DATABASE_URL", seat.database)
+            .env("UNSTUCK_DATABASE_URL", settings.database)
             .output()
             .await
             .expect("the binary");
@@ -207,7 +209,7 @@ impl Rounds {
 
     /// Plays one round.
     pub async fn play(&mut self, action: Action, point: &Point, fault: Fault) {
-        let stuck = self.stage.record(action).await;
+        let stuck = self.fixture.record(action).await;
         let reported = format!("{action:?}, {fault:?} at {point}, {}", stuck.id.key);
         let order = Order::One(action.deed(), stuck.id.clone());
         let met = match self.disturb(&order, action, &stuck, point, fault).await {
@@ -267,7 +269,7 @@ impl Rounds {
             {
                 match fault {
                     Fault::AnswerLost => {
-                        rows = self.stage.number(ROWS, stuck.id.key.as_str()).await;
+                        rows = self.fixture.number(ROWS, stuck.id.key.as_str()).await;
                         player.database.set(Way::AnswersKept);
                     }
                     Fault::Late => locker = Some(self.lock(stuck).await),
@@ -295,7 +297,7 @@ impl Rounds {
                         .await
                         .expect("the lock is let go");
                     way.until_drained().await;
-                    let facts = self.stage.facts(action, stuck).await;
+                    let facts = self.fixture.facts(action, stuck).await;
                     assert_eq!(
                         (facts.effect, facts.logged_done),
                         (0, 0),
@@ -334,7 +336,7 @@ impl Rounds {
 
     /// What the console said is so, or it said that it does not know.
     async fn honest(&mut self, action: Action, stuck: &Stuck, ended: &Ended, reported: &str) {
-        let facts = self.stage.facts(action, stuck).await;
+        let facts = self.fixture.facts(action, stuck).await;
         let so = match ended {
             // A look-up that got no answer is done, and says so.
             Ended::Done => facts.effect == 1 || action == Action::LookUp,
@@ -348,7 +350,7 @@ impl Rounds {
     /// The restart: what has no outcome is read back; what was not done is done.
     async fn again(&mut self, action: Action, stuck: &Stuck, reported: &str) {
         let mut player = self.player(action.who()).await;
-        let facts = self.stage.facts(action, stuck).await;
+        let facts = self.fixture.facts(action, stuck).await;
         for intent in &facts.open {
             let ended = player.undisturbed(Deed::ReadBack(*intent), stuck).await;
             assert!(
@@ -356,7 +358,7 @@ impl Rounds {
                 "{reported}: intent {intent} reads back as {ended:?}"
             );
         }
-        let facts = self.stage.facts(action, stuck).await;
+        let facts = self.fixture.facts(action, stuck).await;
         assert_eq!(
             facts.open,
             Vec::<i64>::new(),
@@ -378,7 +380,7 @@ impl Rounds {
 
     async fn read_back(&mut self, action: Action, stuck: &Stuck, word: &str) {
         let mut player = self.player(action.who()).await;
-        let facts = self.stage.facts(action, stuck).await;
+        let facts = self.fixture.facts(action, stuck).await;
         assert_eq!(facts.open.len(), 1, "{facts:?}");
         let ended = player
             .undisturbed(Deed::ReadBack(facts.open[0]), stuck)
@@ -389,7 +391,7 @@ impl Rounds {
 
     /// Done once, said once, nothing lost, nothing charged.
     pub async fn judge(&mut self, action: Action, stuck: &Stuck, reported: &str) {
-        let facts = self.stage.facts(action, stuck).await;
+        let facts = self.fixture.facts(action, stuck).await;
         assert!(facts.open.is_empty(), "{reported}: {facts:?}");
         if action == Action::LookUp {
             assert!(
@@ -403,7 +405,10 @@ impl Rounds {
                 "{reported}: {facts:?}"
             );
         }
-        let charges = self.stage.desk().list_order_charges(&stuck.order);
+        let charges = self
+            .fixture
+            .provider_control()
+            .list_order_charges(&stuck.order);
         let charge = charges
             .first()
             .map_or_else(|| "-".to_owned(), |charge| charge.id.clone());
@@ -436,7 +441,7 @@ impl Rounds {
     }
 
     async fn lock(&self, stuck: &Stuck) -> sqlx::PgConnection {
-        let mut locker = self.stage.scene.admin().await;
+        let mut locker = self.fixture.shop.admin().await;
         locker.execute("BEGIN").await.expect("a transaction");
         let lock = sqlx::query("SELECT 1 FROM idempotency_keys WHERE key = $1 FOR UPDATE")
             .bind(stuck.id.key.as_str());
@@ -446,7 +451,7 @@ impl Rounds {
 
     async fn until(&mut self, query: &'static str, stuck: &Stuck, wanted: impl Fn(i64) -> bool) {
         let look = async {
-            while !wanted(self.stage.number(query, stuck.id.key.as_str()).await) {
+            while !wanted(self.fixture.number(query, stuck.id.key.as_str()).await) {
                 tokio::time::sleep(std::time::Duration::from_millis(1)).await;
             }
         };

@@ -13,8 +13,10 @@ use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::launch::binary;
 use crate::support::pty::Ended;
-use crate::support::scene::{Scene, by_hand};
-use crate::support::seat::{Seat, ask_about_the_oldest, finish_the_oldest, send_the_resume};
+use crate::support::shop::{Shop, by_hand};
+use crate::support::terminal::{
+    Terminal, ask_about_the_oldest, finish_the_oldest, send_the_resume,
+};
 
 /// Where the console is ended, and whether its look-up or its resume is under way then.
 const MOMENTS: &[(&str, Job)] = &[
@@ -52,14 +54,14 @@ fn line(until: &'static str) -> (String, mpsc::Receiver<()>) {
     (address, reported)
 }
 
-/// The real binary on the command line, on the scene's database.
-fn audit(seat: &Seat, words: &[&str]) -> String {
+/// The real binary on the command line, on the shop's database.
+fn audit(terminal: &Terminal, words: &[&str]) -> String {
     let mut command = std::process::Command::new(binary());
     let ran = command
         .arg("audit")
         .args(words)
-        .current_dir(seat.folder())
-        .env("UNSTUCK_DATABASE_URL", seat.address());
+        .current_dir(terminal.folder())
+        .env("UNSTUCK_DATABASE_URL", terminal.address());
     let ran = ran.output().expect("the binary");
     let output = String::from_utf8_lossy(&ran.stdout).into_owned();
     assert!(
@@ -71,17 +73,16 @@ fn audit(seat: &Seat, words: &[&str]) -> String {
 }
 
 async fn ended_at(moment: &'static str, job: Job) {
-    let mut scene = Scene::open("ended in a terminal", by_hand()).await;
-    let stuck = scene.stuck(1).await.remove(0);
-    scene
-        .run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
+    let mut shop = Shop::open("ended in a terminal", by_hand()).await;
+    let stuck = shop.stuck(1).await.remove(0);
+    shop.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
         .await;
-    let login = scene.login("kim").await;
-    let Some(seat) = Seat::at(shared().await, &scene, &login) else {
-        return scene.close().await.broken.clear();
+    let login = shop.login("kim").await;
+    let Some(terminal) = Terminal::at(shared().await, &shop, &login) else {
+        return shop.close().await.broken.clear();
     };
     let (address, waits) = line(moment);
-    let mut pty = seat.sit_with(&[("UNSTUCK_FAULT_LINE", &address)]);
+    let mut pty = terminal.sit_with(&[("UNSTUCK_FAULT_LINE", &address)]);
     ask_about_the_oldest(&mut pty, &stuck.order);
     if job == Job::Resume {
         pty.wait_for(console::texts::LOOK_UP_DONE_NOTICE_PREFIX);
@@ -94,41 +95,41 @@ async fn ended_at(moment: &'static str, job: Job) {
     assert_ne!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     drop(pty);
 
-    let mut pty = seat.sit();
+    let mut pty = terminal.sit();
     if moment == "under-way call do_adopt" {
         // The server did what it had been sent; the console that was started again shows it.
         let succeeded = format!(
             "SELECT count(*) FROM payments WHERE order_id = '{}' AND status = 'succeeded'",
             stuck.order
         );
-        scene.until(&succeeded, 1).await;
+        shop.until(&succeeded, 1).await;
         pty.wait_for("2 Stuck 0");
     } else {
         finish_the_oldest(&mut pty, &stuck.order);
-        let open = scene.text("SELECT 'au_' || max(i.id) FROM unstuck.action_log i WHERE i.entry = 'intent' AND NOT EXISTS (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)").await;
+        let open = shop.text("SELECT 'au_' || max(i.id) FROM unstuck.action_log i WHERE i.entry = 'intent' AND NOT EXISTS (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)").await;
         assert!(
-            audit(&seat, &["verify"]).contains(&format!("open: {open} ")),
+            audit(&terminal, &["verify"]).contains(&format!("open: {open} ")),
             "{open}"
         );
-        let output = audit(&seat, &["read-back", &open]);
+        let output = audit(&terminal, &["read-back", &open]);
         assert!(
             output.contains(&open) && output.contains(": not done (checked afterwards"),
             "{output}"
         );
     }
-    assert!(!audit(&seat, &["verify"]).contains("open: "));
+    assert!(!audit(&terminal, &["verify"]).contains("open: "));
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    let charges = scene.desk().list_order_charges(&stuck.order);
+    let charges = shop.provider_control().list_order_charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{charges:?}");
     assert_eq!(
-        scene.payments(&stuck.order).await,
+        shop.payments(&stuck.order).await,
         format!("succeeded {}", charges[0].id)
     );
     println!("ended {moment}: one charge, one payment, nothing open");
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

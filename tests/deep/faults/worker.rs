@@ -23,21 +23,21 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
 use crate::support::acting::described;
-use crate::support::scene::{Console, Scene, Stuck};
+use crate::support::shop::{Console, Shop, Stuck};
 
-/// The test that is the console; without [`SEAT`] it is over at once.
+/// The test that is the console; without [`SETTINGS`] it is over at once.
 pub const NAME: &str = "deep::faults::worker::a_console_at_the_harness_word";
 
-/// The variable with a [`Seat`] as JSON.
-pub const SEAT: &str = "UNSTUCK_FAULT_SEAT";
+/// The variable with a [`Terminal`] as JSON.
+pub const SETTINGS: &str = "UNSTUCK_FAULT_SEAT";
 
 /// Where a console sits, and who.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Seat {
+pub struct WorkerSettings {
     pub database: String,
     pub provider: String,
     /// Where orders come from.
-    pub desk: String,
+    pub control: String,
     pub operator: String,
     /// How long the provider remembers a key, in seconds.
     pub retention: u64,
@@ -88,14 +88,14 @@ pub enum Ended {
 }
 
 /// A console over these addresses, as a worker has it and as the harness has it.
-pub async fn open(seat: &Seat) -> Console {
-    let server: PgConnectOptions = seat.database.parse().expect("an address");
-    let mut options = Scene::patient(StoreOptions::new(server));
-    options.mapping = seat.mapping.as_deref().map(described).map(Arc::new);
+pub async fn open(settings: &WorkerSettings) -> Console {
+    let server: PgConnectOptions = settings.database.parse().expect("an address");
+    let mut options = Shop::patient(StoreOptions::new(server));
+    options.mapping = settings.mapping.as_deref().map(described).map(Arc::new);
     let adapter = ::provider::built_in_adapter("lab").expect("the lab's adapter");
     let adapter = adapter
         .with_provider_name(ProviderName::new(DEMO_PROVIDER_NAME))
-        .with_base_address(seat.provider.clone());
+        .with_base_address(settings.provider.clone());
     let limits = ProviderRequestLimits {
         per_second: 500,
         ..ProviderRequestLimits::default()
@@ -116,11 +116,11 @@ pub async fn open(seat: &Seat) -> Console {
             locations: [].into(),
         });
     }
-    let mut console = Console::open(&seat.operator, options, adapter).await;
+    let mut console = Console::open(&settings.operator, options, adapter).await;
     // A slow machine makes no evidence old.
     console.context.policy.evidence_freshness = Seconds(900);
     for terms in console.context.terms.values_mut() {
-        terms.key_retention = Some(Seconds(seat.retention));
+        terms.key_retention = Some(Seconds(settings.retention));
     }
     console
 }
@@ -128,29 +128,39 @@ pub async fn open(seat: &Seat) -> Console {
 #[test]
 #[ignore = "a process that other tests start"]
 fn a_console_at_the_harness_word() {
-    let seat = env::var(SEAT).expect("a seat in the environment");
-    let seat: Seat = serde_json::from_str(&seat).expect("a seat");
+    let settings = env::var(SETTINGS).expect("settings in the environment");
+    let settings: WorkerSettings = serde_json::from_str(&settings).expect("settings");
     tokio::runtime::Runtime::new()
         .expect("a runtime")
-        .block_on(serve(seat));
+        .block_on(serve(settings));
 }
 
-async fn serve(seat: Seat) {
-    let desk = TcpStream::connect(&seat.desk).await.expect("the desk");
-    let mut console = open(&seat).await;
-    let mut desk = BufReader::new(desk);
-    desk.write_all(b"\"Done\"\n").await.expect("the desk hears");
+async fn serve(settings: WorkerSettings) {
+    let control = TcpStream::connect(&settings.control)
+        .await
+        .expect("the harness");
+    let mut console = open(&settings).await;
+    let mut control = BufReader::new(control);
+    control
+        .write_all(b"\"Done\"\n")
+        .await
+        .expect("the harness hears");
     let mut line = String::new();
-    while desk.read_line(&mut line).await.is_ok_and(|count| count > 0) {
+    while control
+        .read_line(&mut line)
+        .await
+        .is_ok_and(|count| count > 0)
+    {
         let order: Order = serde_json::from_str(&line).expect("an order");
         let ended = match order {
             Order::One(deed, id) => carry_out(&mut console, deed, id).await,
             Order::Apply(plan) => apply(&mut console, *plan).await,
         };
         let output = serde_json::to_string(&ended).expect("words");
-        desk.write_all(format!("{output}\n").as_bytes())
+        control
+            .write_all(format!("{output}\n").as_bytes())
             .await
-            .expect("the desk hears");
+            .expect("the harness hears");
         line.clear();
     }
 }

@@ -1,4 +1,4 @@
-//! Every incident is named by the console: its sentence, its signals or its invariants, on a real world and with
+//! Every incident is named by the console: its sentence, its signals or its invariants, on a real demo and with
 //! the console's own login. On an ordinary day it says nothing.
 
 use std::collections::BTreeSet;
@@ -19,28 +19,24 @@ use unstuck::demo::demo_policy;
 /// Longer than any rule waits for its turn on a busy machine.
 const LIMIT: Duration = Duration::from_mins(3);
 
-/// A world and a console's store on it.
-struct Seat<'w> {
-    world: &'w DemoEnvironment,
+/// A demo and a console's store on it.
+struct Console<'w> {
+    demo: &'w DemoEnvironment,
     story: SimulatedIncidentRecords,
     store: PgStore,
 }
 
-impl<'w> Seat<'w> {
-    async fn at(world: &'w DemoEnvironment) -> Self {
-        let story = world.wait_until_incident_set_up().await.unwrap();
-        let mut options = StoreOptions::new(world.operator_connect_options());
+impl<'w> Console<'w> {
+    async fn at(demo: &'w DemoEnvironment) -> Self {
+        let story = demo.wait_until_incident_set_up().await.unwrap();
+        let mut options = StoreOptions::new(demo.operator_connect_options());
         options.policy = demo_policy();
         options.poll_within = Duration::from_secs(20);
         options.read_within = Duration::from_secs(20);
         let store = PgStore::new(options);
         let facts = store.connect().await.unwrap();
         assert_eq!(facts.off, Vec::new());
-        Self {
-            world,
-            story,
-            store,
-        }
+        Self { demo, story, store }
     }
 
     /// One picture, and a piece of the work beside it: the full audits.
@@ -70,7 +66,7 @@ impl<'w> Seat<'w> {
                     .iter()
                     .all(|word| alarms.iter().any(|alarm| alarm.contains(word)))
                 {
-                    println!("{}: {line}", self.world.options().incident.unwrap().name);
+                    println!("{}: {line}", self.demo.options().incident.unwrap().name);
                     return snapshot;
                 }
                 tokio::time::sleep(Duration::from_millis(500)).await;
@@ -97,13 +93,13 @@ impl<'w> Seat<'w> {
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
         for record in &self.story.records {
             for charge in self
-                .world
+                .demo
                 .provider_control()
                 .list_order_charges(&record.order)
                 .iter()
                 .skip(1)
             {
-                let url = format!("{}/v1/refunds", self.world.provider_url());
+                let url = format!("{}/v1/refunds", self.demo.provider_url());
                 let body = serde_json::json!({"charge": charge.id});
                 assert!(
                     client
@@ -121,7 +117,7 @@ impl<'w> Seat<'w> {
 
     /// What is not true yet of what should be in the end.
     async fn not_yet(&self) -> Vec<String> {
-        let endings = self.world.check_resolution_conditions().await.unwrap();
+        let endings = self.demo.check_resolution_conditions().await.unwrap();
         let open = endings
             .into_iter()
             .filter(|(_, ended)| *ended == ResolutionCheckResult::NotYet);
@@ -130,7 +126,7 @@ impl<'w> Seat<'w> {
 
     /// The record under which an order was paid.
     async fn record_of(&self, order: &str) -> RecordId {
-        let mut connection = self.world.admin_connect_options().connect().await.unwrap();
+        let mut connection = self.demo.admin_connect_options().connect().await.unwrap();
         let (scope, key): (String, String) = sqlx::query_as(
             "SELECT scope, key FROM payments WHERE order_id = $1 AND status = 'succeeded'",
         )
@@ -162,7 +158,7 @@ impl<'w> Seat<'w> {
     }
 
     async fn number(&self, sql: &'static str) -> i64 {
-        let mut connection = self.world.admin_connect_options().connect().await.unwrap();
+        let mut connection = self.demo.admin_connect_options().connect().await.unwrap();
         let number = sqlx::query_scalar(sql)
             .fetch_one(&mut connection)
             .await
@@ -195,29 +191,30 @@ fn count(snapshot: &Snapshot, signal: Signal) -> u64 {
     snapshot.signal_count(signal).unwrap().count.lower_bound()
 }
 
-pub async fn an_ordinary_day_raises_nothing(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
+pub async fn an_ordinary_day_raises_nothing(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
     let mut looks = 0;
     let refused = "SELECT count(*) FROM api_requests WHERE status = 422";
-    while looks < 12 || seat.number(refused).await == 0 {
-        let (snapshot, assessment) = seat.look().await;
+    while looks < 12 || console.number(refused).await == 0 {
+        let (snapshot, assessment) = console.look().await;
         assert_eq!(assessment.level, Level::Ok, "{:#?}", assessment.alarms);
         assert!(snapshot.rates.value().is_some() && snapshot.signals.value().is_some());
         looks += 1;
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
     assert!(
-        seat.number("SELECT count(*) FROM payments WHERE status = 'succeeded'")
+        console
+            .number("SELECT count(*) FROM payments WHERE status = 'succeeded'")
             .await
             > 20,
         "with traffic"
     );
-    assert_eq!(seat.not_yet().await, Vec::<String>::new());
+    assert_eq!(console.not_yet().await, Vec::<String>::new());
 }
 
-pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, alarms) = seat.named(&["24 requests refused"]).await;
+pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, alarms) = console.named(&["24 requests refused"]).await;
     let means = alarm::compute_alarms_for_snapshot(&snapshot, &AlarmThresholds::new())
         .alarms
         .remove(0)
@@ -229,20 +226,20 @@ pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(world: &DemoEnvironme
         0
     );
     assert_eq!(
-        seat.not_yet().await,
+        console.not_yet().await,
         Vec::<String>::new(),
         "there is nothing to repair"
     );
 }
 
-pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, _) = seat
+pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, _) = console
         .named(&["4 payments have lost their records", "pending too long"])
         .await;
     assert_eq!(
         breached(&snapshot, "I5"),
-        seat.orders(&[
+        console.orders(&[
             ActualChargeOutcome::ChargedTwice,
             ActualChargeOutcome::Charged
         ])
@@ -261,7 +258,7 @@ pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &Demo
         .count();
     assert_eq!(
         again,
-        seat.orders(&[ActualChargeOutcome::ChargedTwice]).len(),
+        console.orders(&[ActualChargeOutcome::ChargedTwice]).len(),
         "{breaches:#?}"
     );
     let cron = snapshot
@@ -272,19 +269,19 @@ pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &Demo
         .filter(|change| change.what.contains("removed"))
         .count();
     assert!(cron > 0, "what changed names the cron");
-    assert_eq!(seat.not_yet().await, ["OneChargeEach", "RecordsKept"]);
+    assert_eq!(console.not_yet().await, ["OneChargeEach", "RecordsKept"]);
 }
 
-pub async fn refunds_do_not_restore_deleted_records(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    seat.refund_the_doubles().await;
+pub async fn refunds_do_not_restore_deleted_records(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    console.refund_the_doubles().await;
     // What was removed does not come back: that is the point.
-    assert_eq!(seat.not_yet().await, ["RecordsKept"]);
+    assert_eq!(console.not_yet().await, ["RecordsKept"]);
 }
 
-pub async fn key_per_attempt_is_an_order_with_several_keys(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, _) = seat
+pub async fn key_per_attempt_is_an_order_with_several_keys(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, _) = console
         .named(&[
             "4 orders were sent with several keys",
             "4 payments with unknown outcome",
@@ -292,14 +289,19 @@ pub async fn key_per_attempt_is_an_order_with_several_keys(world: &DemoEnvironme
         .await;
     assert_eq!(
         breached(&snapshot, "I9"),
-        seat.orders(&[ActualChargeOutcome::ChargedTwice])
+        console.orders(&[ActualChargeOutcome::ChargedTwice])
     );
-    assert!(seat.not_yet().await.contains(&"OneChargeEach".to_owned()));
+    assert!(
+        console
+            .not_yet()
+            .await
+            .contains(&"OneChargeEach".to_owned())
+    );
 }
 
-pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, alarms) = seat
+pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, alarms) = console
         .named(&[
             "4 payments were marked failed",
             "3 orders were sent with several keys",
@@ -307,7 +309,7 @@ pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &DemoEnv
         .await;
     assert_eq!(
         breached(&snapshot, "I14"),
-        seat.orders(&[
+        console.orders(&[
             ActualChargeOutcome::ChargedTwice,
             ActualChargeOutcome::Charged
         ])
@@ -316,112 +318,120 @@ pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &DemoEnv
         alarms[0].contains("were marked failed"),
         "the worst comes first: {alarms:?}"
     );
-    assert_eq!(seat.not_yet().await, ["OneChargeEach", "DatabaseAgrees"]);
+    assert_eq!(console.not_yet().await, ["OneChargeEach", "DatabaseAgrees"]);
 }
 
-pub async fn refunds_do_not_correct_a_failed_payment(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    seat.refund_the_doubles().await;
+pub async fn refunds_do_not_correct_a_failed_payment(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    console.refund_the_doubles().await;
     assert_eq!(
-        seat.not_yet().await,
+        console.not_yet().await,
         ["DatabaseAgrees"],
         "the one that was charged and told that it failed"
     );
 }
 
-pub async fn a_global_key_is_an_answer_from_another_scope(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, alarms) = seat
+pub async fn a_global_key_is_an_answer_from_another_scope(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, alarms) = console
         .named(&["3 requests got another client's response"])
         .await;
     assert_eq!(
         breached(&snapshot, "I8"),
-        seat.orders(&[ActualChargeOutcome::Charged])
+        console.orders(&[ActualChargeOutcome::Charged])
     );
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
 }
 
-pub async fn a_tight_fingerprint_is_honest_retries_refused(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
+pub async fn a_tight_fingerprint_is_honest_retries_refused(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
     let words = [
         "3 keys were refused although",
         "2 orders were paid more than once",
         "2 orders were sent with several keys",
     ];
-    let (snapshot, _) = seat.named(&words).await;
+    let (snapshot, _) = console.named(&words).await;
     assert_eq!(
         breached(&snapshot, "I15"),
-        seat.orders(&[
+        console.orders(&[
             ActualChargeOutcome::ChargedTwice,
             ActualChargeOutcome::Charged
         ])
     );
     assert_eq!(
         breached(&snapshot, "I1"),
-        seat.orders(&[ActualChargeOutcome::ChargedTwice])
+        console.orders(&[ActualChargeOutcome::ChargedTwice])
     );
 }
 
-pub async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, _) = seat
+pub async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, _) = console
         .named(&["3 leases were shorter", "3 records stuck"])
         .await;
     assert_eq!(
         breached(&snapshot, "I7"),
-        seat.orders(&[ActualChargeOutcome::Charged])
+        console.orders(&[ActualChargeOutcome::Charged])
     );
-    for order in seat.orders(&[ActualChargeOutcome::Charged]) {
+    for order in console.orders(&[ActualChargeOutcome::Charged]) {
         assert_eq!(
-            seat.world
+            console
+                .demo
                 .provider_control()
                 .count_succeeded_or_open_charges(&order),
             1,
             "the provider key kept it to one"
         );
     }
-    assert!(seat.not_yet().await.contains(&"NothingStuck".to_owned()));
+    assert!(console.not_yet().await.contains(&"NothingStuck".to_owned()));
 }
 
-pub async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, _) = seat
+pub async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, _) = console
         .named(&["lost their records", "2 orders were paid more than once"])
         .await;
     assert_eq!(
         breached(&snapshot, "I1"),
-        seat.orders(&[ActualChargeOutcome::ChargedTwice])
+        console.orders(&[ActualChargeOutcome::ChargedTwice])
     );
-    assert!(breached(&snapshot, "I5").is_superset(&seat.orders(&[
+    assert!(breached(&snapshot, "I5").is_superset(&console.orders(&[
         ActualChargeOutcome::ChargedTwice,
         ActualChargeOutcome::Charged
     ])));
-    assert_eq!(seat.not_yet().await, ["OneChargeEach"]);
+    assert_eq!(console.not_yet().await, ["OneChargeEach"]);
 }
 
-pub async fn refunds_end_the_incident(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    seat.refund_the_doubles().await;
-    assert_eq!(seat.not_yet().await, Vec::<String>::new());
+pub async fn refunds_end_the_incident(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    console.refund_the_doubles().await;
+    assert_eq!(console.not_yet().await, Vec::<String>::new());
 }
 
-pub async fn a_lost_webhook_is_unknown_payments_and_no_event(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, _) = seat
+pub async fn a_lost_webhook_is_unknown_payments_and_no_event(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, _) = console
         .named(&["4 records stuck", "4 payments with unknown outcome"])
         .await;
     assert_eq!(count(&snapshot, Signal::Webhooks), 0, "none waits");
     assert_eq!(
-        seat.number("SELECT count(*) FROM webhook_events").await,
+        console.number("SELECT count(*) FROM webhook_events").await,
         0,
         "none came"
     );
-    assert!(seat.not_yet().await.contains(&"DatabaseAgrees".to_owned()));
+    assert!(
+        console
+            .not_yet()
+            .await
+            .contains(&"DatabaseAgrees".to_owned())
+    );
 }
 
-pub async fn orphan_charges_are_named_by_ref_and_amount(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, alarms) = seat.named(&["3 charges in the settlement reports"]).await;
+pub async fn orphan_charges_are_named_by_ref_and_amount(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, alarms) = console
+        .named(&["3 charges in the settlement reports"])
+        .await;
     let report = snapshot
         .rules
         .iter()
@@ -434,10 +444,10 @@ pub async fn orphan_charges_are_named_by_ref_and_amount(world: &DemoEnvironment)
         .iter()
         .filter_map(|b| b.reference.clone())
         .collect();
-    let orders = seat.orders(&[ActualChargeOutcome::Charged]);
+    let orders = console.orders(&[ActualChargeOutcome::Charged]);
     let charges = orders
         .iter()
-        .flat_map(|order| seat.world.provider_control().list_order_charges(order))
+        .flat_map(|order| console.demo.provider_control().list_order_charges(order))
         .map(|charge| charge.id);
     assert_eq!(named, charges.collect());
     assert!(
@@ -446,28 +456,28 @@ pub async fn orphan_charges_are_named_by_ref_and_amount(world: &DemoEnvironment)
             .all(|breach| breach.detail.starts_with("orphan") && breach.money.is_some())
     );
     assert_eq!(alarms.len(), 1, "{alarms:?}");
-    assert_eq!(seat.not_yet().await, ["NoOrphan"]);
+    assert_eq!(console.not_yet().await, ["NoOrphan"]);
 }
 
-pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &DemoEnvironment) {
-    let seat = Box::pin(Seat::at(world)).await;
-    let (snapshot, alarms) = seat.named(&["4 paid orders have stalled"]).await;
+pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(demo: &DemoEnvironment) {
+    let console = Box::pin(Console::at(demo)).await;
+    let (snapshot, alarms) = console.named(&["4 paid orders have stalled"]).await;
     assert_eq!(
         breached(&snapshot, "I13"),
-        seat.orders(&[ActualChargeOutcome::Charged])
+        console.orders(&[ActualChargeOutcome::Charged])
     );
     assert_eq!(alarms.len(), 1, "the payments are fine: {alarms:?}");
-    assert_eq!(seat.not_yet().await, ["Shipped"]);
+    assert_eq!(console.not_yet().await, ["Shipped"]);
     let report = snapshot
         .rules
         .iter()
         .find(|report| report.rule.id == "I13")
         .unwrap();
     let breach = report.violations().first().unwrap();
-    let id = seat
+    let id = console
         .record_of(breach.order.as_ref().unwrap().as_str())
         .await;
-    let reported = seat.timeline(&id).await;
+    let reported = console.timeline(&id).await;
     let steps = [
         "checkout step 1 reserve done",
         "checkout step 2 capture done",
@@ -495,12 +505,13 @@ pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &DemoEnviron
             .any(|line| line.starts_with("sent PUT /checkouts without a key")),
         "{reported:#?}"
     );
-    seat.world
+    console
+        .demo
         .carrier_control()
         .unwrap()
         .set_availability(demo::provider::EndpointAvailability::Up);
     let shipped = async {
-        while !seat.not_yet().await.is_empty() {
+        while !console.not_yet().await.is_empty() {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     };

@@ -1,4 +1,4 @@
-//! The commands against a world with a live incident.
+//! The commands against a demo with a live incident.
 
 use demo::world::DemoEnvironment;
 
@@ -22,11 +22,11 @@ webhooks = 1000
 pending = 1000
 "#;
 
-pub async fn check_show_and_doctor_tell_of_an_incident(world: &DemoEnvironment) {
-    let record = world.wait_until_incident_set_up().await.unwrap().records[0].clone();
+pub async fn check_show_and_doctor_tell_of_an_incident(demo: &DemoEnvironment) {
+    let record = demo.wait_until_incident_set_up().await.unwrap().records[0].clone();
     let place = Place::new()
         .file("unstuck.toml", CONFIG)
-        .with("UNSTUCK_DATABASE_URL", &world.operator_database_url());
+        .with("UNSTUCK_DATABASE_URL", &demo.operator_database_url());
     // The leases have to run out before anything counts as stuck.
     tokio::time::sleep(std::time::Duration::from_secs(2)).await;
 

@@ -10,7 +10,7 @@ use tokio::task::block_in_place;
 
 use super::staged::StagedIncident;
 use crate::support::pty::Pty;
-use crate::support::team::{Team, ask, money, setting, world};
+use crate::support::team::{Team, ask, money, setting, start_demo};
 
 /// Longer than any rule waits for its turn on a busy machine.
 const LIMIT: Duration = Duration::from_mins(2);
@@ -85,8 +85,8 @@ fn shown(console: &mut Pty, words: &[String]) -> String {
 }
 
 /// Two deploys that did nothing, in the minutes before.
-pub async fn deploy_innocently(world: &DemoEnvironment) {
-    let mut dice = fastrand::Rng::with_seed(world.options().seed);
+pub async fn deploy_innocently(demo: &DemoEnvironment) {
+    let mut dice = fastrand::Rng::with_seed(demo.options().seed);
     for _ in 0..2 {
         let what = format!(
             "{} {}.0",
@@ -95,7 +95,7 @@ pub async fn deploy_innocently(world: &DemoEnvironment) {
         );
         let sql = "INSERT INTO service_events (at, kind, what, who) VALUES";
         ask(
-            world,
+            demo,
             &format!(
                 "{sql} (now() - interval '{} s', 'deploy', '{what}', 'innocent')",
                 dice.u16(..500)
@@ -105,37 +105,34 @@ pub async fn deploy_innocently(world: &DemoEnvironment) {
     }
 }
 
-pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
-    let (began, ended) = (world.began, world.ended);
-    let (name, seed) = (world.options().incident.unwrap().name, world.options().seed);
+pub async fn shows_number_money_since_cause_and_key(demo: &StagedIncident) {
+    let (began, ended) = (demo.began, demo.ended);
+    let (name, seed) = (demo.options().incident.unwrap().name, demo.options().seed);
     let reported = EXPECTATIONS
         .iter()
         .find(|reported| reported.incident == name)
         .expect("every incident but the calm day has its row");
-    let story = world.wait_until_incident_set_up().await.unwrap();
+    let story = demo.wait_until_incident_set_up().await.unwrap();
     let counted: Vec<_> = story
         .records
         .iter()
         .filter(|record| (reported.counts)(record))
         .collect();
     let count = match counted.len() {
-        0 => ask(
-            world,
-            "SELECT count(*) FROM api_requests WHERE status = 422",
-        )
-        .await
-        .remove(0),
+        0 => ask(demo, "SELECT count(*) FROM api_requests WHERE status = 422")
+            .await
+            .remove(0),
         count => count.to_string(),
     };
     let guilty = "SELECT what FROM service_events WHERE kind IN ('deploy', 'config') AND who <> 'innocent' ORDER BY id";
-    let mut words = ask(world, &format!("{guilty} LIMIT 1")).await;
+    let mut words = ask(demo, &format!("{guilty} LIMIT 1")).await;
     words.extend([
         format!("{count} {}", reported.what),
         money(counted),
         reported.why.to_owned(),
     ]);
     words.extend(reported.advice.iter().copied().map(str::to_owned));
-    let team = Team::for_world(world).await;
+    let team = Team::for_demo(demo).await;
     let screen = shown(&mut team.console(&[]).start(), &words);
     println!("{}, seed {seed}:\n{screen}", reported.incident);
 
@@ -158,14 +155,14 @@ pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
     assert!(!blamed.is_match(&screen), "{screen}");
 }
 
-pub async fn without_the_events_no_cause_is_invented(world: &DemoEnvironment) {
-    let story = world.wait_until_incident_set_up().await.unwrap();
+pub async fn without_the_events_no_cause_is_invented(demo: &DemoEnvironment) {
+    let story = demo.wait_until_incident_set_up().await.unwrap();
     ask(
-        world,
+        demo,
         "UPDATE service_events SET at = at - interval '1 day' WHERE who <> 'innocent'",
     )
     .await;
-    let team = Team::for_world(world).await;
+    let team = Team::for_demo(demo).await;
     let screen = shown(
         &mut team.console(&[]).start(),
         &[money(&story.records), "no common cause found".into()],
@@ -173,8 +170,8 @@ pub async fn without_the_events_no_cause_is_invented(world: &DemoEnvironment) {
     assert!(!screen.contains("killed"), "{screen}");
 }
 
-pub async fn a_calm_day_shows_no_alarm(world: &DemoEnvironment) {
-    let team = Team::for_world(world).await;
+pub async fn a_calm_day_shows_no_alarm(demo: &DemoEnvironment) {
+    let team = Team::for_demo(demo).await;
     let mut console = team.console(&[]).start();
     console.wait_for("Nothing stuck, nothing unknown");
     // Whatever is red or amber has this sign too.
@@ -193,9 +190,9 @@ async fn two_incidents_at_once_are_both_named() {
         (&EXPECTATIONS[0], &EXPECTATIONS[1]),
         (&EXPECTATIONS[10], &EXPECTATIONS[4]),
     ] {
-        let world = world(first.incident, seed).await;
-        let mut records = world.wait_until_incident_set_up().await.unwrap().records;
-        let more = world
+        let demo = start_demo(first.incident, seed).await;
+        let mut records = demo.wait_until_incident_set_up().await.unwrap().records;
+        let more = demo
             .simulate_another_incident(
                 incident::find_incident_by_name(second.incident).unwrap(),
                 seed + 1,
@@ -209,7 +206,7 @@ async fn two_incidents_at_once_are_both_named() {
             first.why.into(),
             second.why.into(),
         ];
-        let team = Team::for_world(&world).await;
+        let team = Team::for_demo(&demo).await;
         println!("{}", shown(&mut team.console(&[]).start(), &words));
     }
 }

@@ -9,11 +9,11 @@ use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
-fn provider(world: &DemoEnvironment) -> HttpProvider {
+fn provider(demo: &DemoEnvironment) -> HttpProvider {
     let adapter = built_in_adapter("lab")
         .unwrap()
         .with_provider_name(ProviderName::new("labpay"))
-        .with_base_address(world.provider_url());
+        .with_base_address(demo.provider_url());
     HttpProvider::open(
         adapter,
         &|_| None,
@@ -25,10 +25,10 @@ fn provider(world: &DemoEnvironment) -> HttpProvider {
     .unwrap()
 }
 
-pub async fn a_look_up_finds_out_the_truth_and_only_gets(world: &DemoEnvironment) {
-    let story = world.wait_until_incident_set_up().await.unwrap();
-    let store = PgStore::new(StoreOptions::new(world.operator_connect_options()));
-    let provider = provider(world);
+pub async fn a_look_up_finds_out_the_truth_and_only_gets(demo: &DemoEnvironment) {
+    let story = demo.wait_until_incident_set_up().await.unwrap();
+    let store = PgStore::new(StoreOptions::new(demo.operator_connect_options()));
+    let provider = provider(demo);
     for stuck in &story.records {
         let id = RecordId::new(&*stuck.scope, &*stuck.key);
         let detail = store
@@ -73,7 +73,7 @@ pub async fn a_look_up_finds_out_the_truth_and_only_gets(world: &DemoEnvironment
         };
         assert!(expected.contains(&class), "{:?}: {class:?}", stuck.truth);
     }
-    let ours: Vec<_> = world
+    let ours: Vec<_> = demo
         .provider_control()
         .access_log()
         .into_iter()

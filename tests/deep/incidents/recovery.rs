@@ -1,4 +1,4 @@
-//! A drill can be practised to its end with what a world has: two logins, the demo's times, a recoverer whose sweep is off.
+//! A drill can be practised to its end with what a demo has: two logins, the demo's times, a recoverer whose sweep is off.
 
 use demo::incident::{ActualChargeOutcome, ResolutionCheckResult};
 use demo::world::DemoEnvironment;
@@ -6,12 +6,12 @@ use guard::log::Outcome;
 use payments::ids::RecordId;
 
 use crate::support::PATIENCE;
-use crate::support::retry_approval::Two;
-use crate::support::scene::Stuck;
+use crate::support::retry_approval::TwoConsoles;
+use crate::support::shop::Stuck;
 
-pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &DemoEnvironment) {
-    let story = world.wait_until_incident_set_up().await.unwrap();
-    let mut two = Two::in_world(world).await;
+pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(demo: &DemoEnvironment) {
+    let story = demo.wait_until_incident_set_up().await.unwrap();
+    let mut two = TwoConsoles::in_demo(demo).await;
     for record in &story.records {
         let id = RecordId::new(&record.scope, &record.key);
         let stuck = Stuck {
@@ -48,14 +48,13 @@ pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &Demo
             .await
             .expect("the record is done");
         assert_eq!(
-            world
-                .provider_control()
+            demo.provider_control()
                 .count_succeeded_or_open_charges(&record.order),
             charges,
             "{record:?}"
         );
     }
-    for (ending, ended) in world.check_resolution_conditions().await.unwrap() {
+    for (ending, ended) in demo.check_resolution_conditions().await.unwrap() {
         assert_eq!(
             ended,
             ResolutionCheckResult::Well,

@@ -13,11 +13,11 @@ use futures_util::future::LocalBoxFuture;
 
 use super::{first_screen, rows};
 use crate::support::cluster::shared;
-use crate::support::proof::LogGuard;
+use crate::support::database_watch::LogGuard;
 use crate::support::team::{ask, setting};
 
 pub struct StagedIncident {
-    world: DemoEnvironment,
+    demo: DemoEnvironment,
     /// The database's second of the day when the staging began.
     pub began: i64,
     /// The database's second of the day when the staging ended.
@@ -30,7 +30,7 @@ impl Deref for StagedIncident {
     type Target = DemoEnvironment;
 
     fn deref(&self) -> &DemoEnvironment {
-        &self.world
+        &self.demo
     }
 }
 
@@ -38,12 +38,12 @@ impl StagedIncident {
     /// Stages the incident. Unless it has other traffic, this also checks that its seed reproduces it.
     pub async fn start(name: &str) -> Self {
         let cluster = shared().await;
-        let world = Box::pin(DemoEnvironment::start_on_cluster(cluster, options(name)))
+        let demo = Box::pin(DemoEnvironment::start_on_cluster(cluster, options(name)))
             .await
             .unwrap();
-        let began = second_of_day(&world).await;
+        let began = second_of_day(&demo).await;
         let mut staged = Self {
-            world,
+            demo,
             began,
             ended: began,
             failed_checks: RefCell::default(),
@@ -82,7 +82,7 @@ impl StagedIncident {
             failed.is_empty(),
             "these checks of {name} failed with seed {seed}: {failed:#?}"
         );
-        self.world.shutdown().await.unwrap();
+        self.demo.shutdown().await.unwrap();
     }
 }
 
@@ -111,7 +111,7 @@ fn options(name: &str) -> DemoEnvironmentOptions {
     }
 }
 
-async fn second_of_day(world: &DemoEnvironment) -> i64 {
+async fn second_of_day(demo: &DemoEnvironment) -> i64 {
     let query = "SELECT extract(epoch FROM clock_timestamp())::bigint % 86400";
-    ask(world, query).await[0].parse().unwrap()
+    ask(demo, query).await[0].parse().unwrap()
 }

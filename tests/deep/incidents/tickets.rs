@@ -17,27 +17,27 @@ use unstuck::demo::demo_policy;
 
 use crate::support::launch::binary;
 
-/// A world whose story is told, and a desk of support on it.
-struct Desk<'w> {
-    world: &'w DemoEnvironment,
+/// A support agent's terminal on a demo with a staged incident.
+struct Terminal<'w> {
+    demo: &'w DemoEnvironment,
     records: Vec<IncidentAffectedPayment>,
     folder: TempDir,
 }
 
-impl<'w> Desk<'w> {
-    async fn at(world: &'w DemoEnvironment) -> Self {
-        let records = world.wait_until_incident_set_up().await.unwrap().records;
+impl<'w> Terminal<'w> {
+    async fn at(demo: &'w DemoEnvironment) -> Self {
+        let records = demo.wait_until_incident_set_up().await.unwrap().records;
         let folder = tempfile::tempdir().unwrap();
         let config = format!(
             "[environments.demo]\nkind = \"demo\"\n[providers.labpay]\nfile = \"lab.toml\"\nbase_url = \"{}\"\n\
              [policy.rules]\nretention = \"24h\"\n",
-            world.provider_url()
+            demo.provider_url()
         );
         fs::write(folder.path().join("unstuck.toml"), config).unwrap();
         let adapter = include_str!("../../../crates/provider/src/adapters/lab.toml");
         fs::write(folder.path().join("lab.toml"), adapter).unwrap();
         Self {
-            world,
+            demo,
             records,
             folder,
         }
@@ -52,7 +52,7 @@ impl<'w> Desk<'w> {
             .current_dir(self.folder.path())
             .env_clear();
         command
-            .env("UNSTUCK_DATABASE_URL", self.world.operator_database_url())
+            .env("UNSTUCK_DATABASE_URL", self.demo.operator_database_url())
             .env("USER", "dana");
         let ran = command.output().await.unwrap();
         let output = String::from_utf8_lossy(&ran.stdout).into_owned();
@@ -68,7 +68,7 @@ impl<'w> Desk<'w> {
     /// The charges of an order that the provider itself counts.
     fn counted(&self, order: &str) -> Vec<String> {
         let charges = self
-            .world
+            .demo
             .provider_control()
             .list_order_charges(order)
             .into_iter();
@@ -178,10 +178,10 @@ fn twice(
     }
 }
 
-pub async fn keys_that_a_cron_removed(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
+pub async fn keys_that_a_cron_removed(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
     Box::pin(
-        desk.answers(|record, charges| match (record.truth, charges) {
+        terminal.answers(|record, charges| match (record.truth, charges) {
             (ActualChargeOutcome::ChargedTwice, 2) => ("charged_twice", Some("record_deleted")),
             // Its client did not try again: one charge, and books that lost the record of it.
             (ActualChargeOutcome::Charged, 1) => ("paid_not_recorded", None),
@@ -191,42 +191,42 @@ pub async fn keys_that_a_cron_removed(world: &DemoEnvironment) {
     .await;
     // The one whose client did not come back yet, too: its next retry would be the second charge.
     assert_eq!(
-        desk.others("record_deleted").await.len(),
-        desk.records.len()
+        terminal.others("record_deleted").await.len(),
+        terminal.records.len()
     );
 }
 
-pub async fn a_new_key_for_every_attempt(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    Box::pin(desk.answers(twice("new_key_per_attempt", "charged_once"))).await;
-    desk.others("new_key_per_attempt").await;
+pub async fn a_new_key_for_every_attempt(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    Box::pin(terminal.answers(twice("new_key_per_attempt", "charged_once"))).await;
+    terminal.others("new_key_per_attempt").await;
 }
 
-pub async fn a_time_out_that_was_taken_for_a_failure(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    Box::pin(desk.answers(twice("timeout_marked_failed", "paid_not_recorded"))).await;
+pub async fn a_time_out_that_was_taken_for_a_failure(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    Box::pin(terminal.answers(twice("timeout_marked_failed", "paid_not_recorded"))).await;
     assert_eq!(
-        desk.others("timeout_marked_failed").await.len(),
-        desk.records.len()
+        terminal.others("timeout_marked_failed").await.len(),
+        terminal.records.len()
     );
 }
 
-pub async fn keys_that_expired_too_early(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    Box::pin(desk.answers(twice("key_expired", "charged_once"))).await;
-    desk.others("key_expired").await;
+pub async fn keys_that_expired_too_early(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    Box::pin(terminal.answers(twice("key_expired", "charged_once"))).await;
+    terminal.others("key_expired").await;
 }
 
-pub async fn honest_retries_that_were_refused(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    Box::pin(desk.answers(twice("new_key_per_attempt", "charged_once"))).await;
+pub async fn honest_retries_that_were_refused(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    Box::pin(terminal.answers(twice("new_key_per_attempt", "charged_once"))).await;
 }
 
-pub async fn an_answer_that_reached_another_tenant(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    assert!(!desk.records.is_empty());
-    for record in &desk.records {
-        let (code, output) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
+pub async fn an_answer_that_reached_another_tenant(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    assert!(!terminal.records.is_empty());
+    for record in &terminal.records {
+        let (code, output) = terminal.asked(&[&record.order, "--lookup", "--json"]).await;
         assert_eq!(
             (code, output["cause"].as_str()),
             (1, Some("global_key")),
@@ -239,11 +239,11 @@ pub async fn an_answer_that_reached_another_tenant(world: &DemoEnvironment) {
     }
 }
 
-pub async fn a_slow_provider_charges_nobody_twice(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    assert!(!desk.records.is_empty());
-    for record in &desk.records {
-        let (code, output) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
+pub async fn a_slow_provider_charges_nobody_twice(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    assert!(!terminal.records.is_empty());
+    for record in &terminal.records {
+        let (code, output) = terminal.asked(&[&record.order, "--lookup", "--json"]).await;
         assert_ne!(output["verdict"], "charged_twice", "{output:#}");
         let reported: Vec<&str> = output["charges"]
             .as_array()
@@ -251,14 +251,23 @@ pub async fn a_slow_provider_charges_nobody_twice(world: &DemoEnvironment) {
             .iter()
             .filter_map(Value::as_str)
             .collect();
-        assert_eq!(reported, desk.counted(&record.order), "{code} {output:#}");
+        assert_eq!(
+            reported,
+            terminal.counted(&record.order),
+            "{code} {output:#}"
+        );
     }
 }
 
 /// On a day with retries, refusals and declined cards nobody was charged twice, and no cause finds anybody.
-pub async fn an_ordinary_day_charges_nobody_twice(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    let mut admin = desk.world.admin_connect_options().connect().await.unwrap();
+pub async fn an_ordinary_day_charges_nobody_twice(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    let mut admin = terminal
+        .demo
+        .admin_connect_options()
+        .connect()
+        .await
+        .unwrap();
     // Some of each kind: paid at once, paid after a retry, declined.
     let some = "SELECT order_id, scope FROM (
         SELECT DISTINCT ON (p.status, r.status, r.replayed) p.order_id, p.scope
@@ -271,17 +280,17 @@ pub async fn an_ordinary_day_charges_nobody_twice(world: &DemoEnvironment) {
         orders = sqlx::query_as(some).fetch_all(&mut admin).await.unwrap();
     }
     for (order, scope) in &orders {
-        let (_, output) = desk
+        let (_, output) = terminal
             .asked(&[order, "--scope", scope, "--lookup", "--json"])
             .await;
-        let wanted = match desk.counted(order).len() {
+        let wanted = match terminal.counted(order).len() {
             0 => "not_charged",
             1 => "charged_once",
             more => panic!("{order}: the provider counts {more}"),
         };
         assert_eq!(output["verdict"], wanted, "{order}: {output:#}");
     }
-    let mut options = StoreOptions::new(desk.world.operator_connect_options());
+    let mut options = StoreOptions::new(terminal.demo.operator_connect_options());
     options.policy = demo_policy();
     let store = PgStore::new(options);
     let since = store.poll().await.unwrap().db_now - Duration::from_hours(1);
@@ -300,20 +309,20 @@ pub async fn an_ordinary_day_charges_nobody_twice(world: &DemoEnvironment) {
 }
 
 /// Before anybody asked the provider nothing is promised, and what cannot be found says so.
-pub async fn without_a_look_up_nobody_is_told_that_all_is_well(world: &DemoEnvironment) {
-    let desk = Box::pin(Desk::at(world)).await;
-    let record = desk
+pub async fn without_a_look_up_nobody_is_told_that_all_is_well(demo: &DemoEnvironment) {
+    let terminal = Box::pin(Terminal::at(demo)).await;
+    let record = terminal
         .records
         .iter()
         .find(|record| record.truth == ActualChargeOutcome::Charged)
         .unwrap();
-    let (code, before) = desk.asked(&[&record.order, "--json"]).await;
+    let (code, before) = terminal.asked(&[&record.order, "--json"]).await;
     assert_eq!(
         (code, before["verdict"].as_str(), before["next"].as_str()),
         (3, Some("in_doubt"), Some("lookup")),
         "{before:#}"
     );
-    let (code, after) = desk
+    let (code, after) = terminal
         .asked(&[&record.order, "--lookup", "--json", "--export", "case.json"])
         .await;
     assert_eq!(
@@ -321,9 +330,9 @@ pub async fn without_a_look_up_nobody_is_told_that_all_is_well(world: &DemoEnvir
         (1, Some("paid_not_recorded"), Some("resume")),
         "{after:#}"
     );
-    let (_, again) = desk.asked(&["--from", "case.json", "--json"]).await;
+    let (_, again) = terminal.asked(&["--from", "case.json", "--json"]).await;
     assert_eq!(after, again, "the bundle says the same on any machine");
-    let (code, none) = desk.asked(&["no-such-order"]).await;
+    let (code, none) = terminal.asked(&["no-such-order"]).await;
     assert!(
         code == 1 && none.as_str().unwrap().contains("Nothing was found"),
         "{none}"

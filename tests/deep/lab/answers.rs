@@ -32,7 +32,11 @@ async fn twenty_at_once_make_one_charge() {
         codes.iter().all(|code| [201, 409].contains(code)),
         "{codes:?}"
     );
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord_20"), 1);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord_20"),
+        1
+    );
     assert_eq!(
         shop.record("K-20").await,
         state("done", "done", 1, "succeeded")
@@ -50,7 +54,11 @@ async fn a_done_record_is_replayed_and_a_changed_request_is_refused() {
     assert_eq!((again.code, again.replayed), (201, true));
     assert_eq!(again.body, first.body);
     assert_eq!(other.code, 422);
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord_1"), 1);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord_1"),
+        1
+    );
     assert_eq!(
         shop.count(
             "SELECT count(*) FROM api_requests WHERE replayed AND answered_payment IS NOT NULL"
@@ -63,20 +71,24 @@ async fn a_done_record_is_replayed_and_a_changed_request_is_refused() {
 #[tokio::test]
 async fn a_definite_no_is_stored_and_replayed() {
     let shop = Shop::open("declined", by_hand()).await;
-    shop.desk()
+    shop.provider_control()
         .set_mock_charge_behaviour("ord_2", MockChargeBehaviour::declined("card_declined"));
     let first = shop.pay(0, "K-2", "ord_2", 100).await.unwrap();
     let again = shop.pay(0, "K-2", "ord_2", 100).await.unwrap();
     assert_eq!((first.code, again.code, again.replayed), (402, 402, true));
     assert_eq!(again.body, first.body);
     assert_eq!(shop.record("K-2").await, state("done", "done", 1, "failed"));
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord_2"), 0);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord_2"),
+        0
+    );
 }
 
 #[tokio::test]
 async fn a_slow_provider_is_unknown_first_and_recovered_later() {
     let shop = Shop::open("slow", by_hand()).await;
-    shop.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_3",
         MockChargeBehaviour {
             latency: Some(Duration::from_millis(900)),
@@ -91,7 +103,7 @@ async fn a_slow_provider_is_unknown_first_and_recovered_later() {
         state("processing", "provider_called", 1, "unknown")
     );
     assert!(
-        shop.desk()
+        shop.provider_control()
             .wait_for_charge("ord_3", Duration::from_mins(1))
             .await
     );
@@ -101,31 +113,32 @@ async fn a_slow_provider_is_unknown_first_and_recovered_later() {
         shop.record("K-3").await,
         state("done", "done", 2, "succeeded")
     );
-    assert_eq!(shop.desk().list_order_charges("ord_3").len(), 1);
+    assert_eq!(shop.provider_control().list_order_charges("ord_3").len(), 1);
     assert_eq!(
         later.body["charge_id"],
-        json!(shop.desk().list_order_charges("ord_3")[0].id)
+        json!(shop.provider_control().list_order_charges("ord_3")[0].id)
     );
 }
 
 #[tokio::test]
 async fn while_nothing_is_certain_nothing_is_concluded() {
     let shop = Shop::open("uncertain", by_hand()).await;
-    shop.desk().set_default_behaviour(DefaultProviderBehaviour {
-        charging: EndpointAvailability::Unavailable,
-        reading: EndpointAvailability::Unavailable,
-        ..DefaultProviderBehaviour::default()
-    });
+    shop.provider_control()
+        .set_default_behaviour(DefaultProviderBehaviour {
+            charging: EndpointAvailability::Unavailable,
+            reading: EndpointAvailability::Unavailable,
+            ..DefaultProviderBehaviour::default()
+        });
     assert_eq!(shop.pay(0, "K-4", "ord_4", 100).await.unwrap().code, 503);
     assert_eq!(shop.pay_when_free(1, "K-4", "ord_4", 100).await.code, 503);
     assert_eq!(
         shop.record("K-4").await,
         state("processing", "provider_called", 2, "unknown")
     );
-    shop.desk()
+    shop.provider_control()
         .set_default_behaviour(DefaultProviderBehaviour::default());
     assert_eq!(shop.pay_when_free(1, "K-4", "ord_4", 100).await.code, 201);
-    assert_eq!(shop.desk().list_order_charges("ord_4").len(), 1);
+    assert_eq!(shop.provider_control().list_order_charges("ord_4").len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -137,7 +150,7 @@ async fn two_pods_five_milliseconds_apart_make_one_charge() {
         ..by_hand()
     };
     let shop = Shop::open("two pods", patient).await;
-    shop.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_5",
         MockChargeBehaviour {
             latency: Some(Duration::from_secs(1)),
@@ -152,13 +165,17 @@ async fn two_pods_five_milliseconds_apart_make_one_charge() {
     let mut codes = [first.unwrap().code, second.code];
     codes.sort_unstable();
     assert_eq!(codes, [201, 409]);
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord_5"), 1);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord_5"),
+        1
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pod_killed_after_the_charge_is_recovered_by_the_other() {
     let mut shop = Shop::open("killed", by_hand()).await;
-    shop.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_6",
         MockChargeBehaviour {
             answer: ChargeResponseDelivery::Lost,
@@ -176,7 +193,7 @@ async fn a_pod_killed_after_the_charge_is_recovered_by_the_other() {
     );
     let asking = tokio::spawn(doomed.send());
     assert!(
-        shop.desk()
+        shop.provider_control()
             .wait_for_charge("ord_6", Duration::from_mins(1))
             .await
     );
@@ -188,7 +205,7 @@ async fn a_pod_killed_after_the_charge_is_recovered_by_the_other() {
     assert_eq!(shop.pay(0, "K-6", "ord_6", 100).await.unwrap().code, 409);
     let reported = shop.pay_when_free(0, "K-6", "ord_6", 100).await;
     assert_eq!(reported.code, 201);
-    let charges = shop.desk().list_order_charges("ord_6");
+    let charges = shop.provider_control().list_order_charges("ord_6");
     assert_eq!(charges.len(), 1);
     assert_eq!(reported.body["charge_id"], json!(charges[0].id));
     shop.service.restart_pod(1).await.unwrap();
@@ -206,7 +223,7 @@ async fn the_recoverer_finishes_what_clients_gave_up_on() {
         },
     )
     .await;
-    shop.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_7",
         MockChargeBehaviour {
             latency: Some(Duration::from_millis(900)),
@@ -222,21 +239,21 @@ async fn the_recoverer_finishes_what_clients_gave_up_on() {
     tokio::time::timeout(Duration::from_mins(1), done)
         .await
         .unwrap();
-    assert_eq!(shop.desk().list_order_charges("ord_7").len(), 1);
+    assert_eq!(shop.provider_control().list_order_charges("ord_7").len(), 1);
     assert_eq!(shop.pay(0, "K-7", "ord_7", 100).await.unwrap().code, 201);
 }
 
 #[tokio::test]
 async fn what_is_written_satisfies_the_invariants() {
     let shop = Shop::open("rows", by_hand()).await;
-    shop.desk()
+    shop.provider_control()
         .set_mock_charge_behaviour("ord_b", MockChargeBehaviour::declined("insufficient_funds"));
     for (key, order) in [("K-a", "ord_a"), ("K-b", "ord_b"), ("K-c", "ord_a")] {
         shop.pay(0, key, order, 100).await.unwrap();
     }
     // The third asks to pay a paid order under a new key: refused before anything is charged.
     assert_eq!(shop.record("K-c").await, state("done", "done", 1, "failed"));
-    assert_eq!(shop.desk().list_order_charges("ord_a").len(), 1);
+    assert_eq!(shop.provider_control().list_order_charges("ord_a").len(), 1);
     let edges = "SELECT count(*) FROM payment_transitions WHERE (coalesce(from_status, '-'), to_status) NOT IN
                  (('-', 'created'), ('created', 'pending'), ('pending', 'succeeded'), ('pending', 'failed'), ('pending', 'unknown'))";
     assert_eq!(shop.count(edges).await, 0);

@@ -10,8 +10,8 @@ use sqlx::postgres::PgPoolOptions;
 
 use super::port::{Seen, Yours, serve};
 use crate::support::decisions::STEPS;
-use crate::support::retry_approval::{Two, brisk_service, never_arrived};
-use crate::support::scene::{Scene, Stuck};
+use crate::support::retry_approval::{TwoConsoles, brisk_service, never_arrived};
+use crate::support::shop::{Shop, Stuck};
 
 /// A team's own code around the contract: its provider, its tables.
 struct Ours {
@@ -130,15 +130,15 @@ pub async fn finish(db: &PgPool, scope: &str, key: &str, attempt: i64, how: &See
 }
 
 /// A service whose own recoverer does not run, and another in its place.
-async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
+async fn opened(names: &[&str]) -> (Shop, TwoConsoles, Ours, Vec<Stuck>) {
     let down = ServiceOptions {
         recoverer: RecoveryWorkerMode::Down {
             why: "another one is in its place",
         },
         ..brisk_service()
     };
-    let mut scene = Scene::open("the contract", down).await;
-    let login = DemoPaymentService::create_recovery_worker_login(&mut scene.database)
+    let mut shop = Shop::open("the contract", down).await;
+    let login = DemoPaymentService::create_recovery_worker_login(&mut shop.database)
         .await
         .unwrap()
         .application_name("port");
@@ -154,11 +154,11 @@ async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
         .unwrap();
     let ours = Ours {
         db,
-        provider: scene.provider.url(),
+        provider: shop.provider.url(),
         client,
         sleepy: None,
     };
-    let two = Box::pin(Two::at(&mut scene)).await;
+    let two = Box::pin(TwoConsoles::at(&mut shop)).await;
     let cast = names.iter().map(|name| {
         (
             format!("{name}-ABCD"),
@@ -166,73 +166,68 @@ async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
             never_arrived(),
         )
     });
-    let records = scene.stuck_as(cast).await;
+    let records = shop.stuck_as(cast).await;
     for record in &records {
-        scene
-            .desk()
+        shop.provider_control()
             .set_mock_charge_behaviour(&record.order, MockChargeBehaviour::default());
     }
-    (scene, two, ours, records)
+    (shop, two, ours, records)
 }
 
-async fn events(scene: &Scene, id: i64) -> String {
+async fn events(shop: &Shop, id: i64) -> String {
     let listed =
         "coalesce(string_agg(event || ': ' || coalesce(detail, ''), ', ' ORDER BY id), '')";
-    scene
-        .text(&format!(
-            "SELECT {listed} FROM {STEPS} s WHERE decision = {id}"
-        ))
-        .await
+    shop.text(&format!(
+        "SELECT {listed} FROM {STEPS} s WHERE decision = {id}"
+    ))
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none() {
-    let (scene, mut two, mut ours, records) =
+    let (shop, mut two, mut ours, records) =
         opened(&["absent", "shows", "no", "sleepy", "client"]).await;
     let mut ids = Vec::new();
     for record in &records[..3] {
         ids.push(two.retry_request(record).await);
     }
-    scene.charge_directly(&records[1]).await;
-    scene.desk().set_mock_charge_behaviour(
+    shop.charge_directly(&records[1]).await;
+    shop.provider_control().set_mock_charge_behaviour(
         &records[2].order,
         MockChargeBehaviour::declined("card_declined"),
     );
     serve(&ours.db, "port-1", 3.0, &ours).await.unwrap();
     for (record, status) in records.iter().zip(["succeeded", "succeeded", "failed"]) {
-        let charges = scene.desk().list_order_charges(&record.order);
+        let charges = shop.provider_control().list_order_charges(&record.order);
         assert_eq!(charges.len(), 1, "{record:?}: {charges:?}");
         assert!(
-            scene.payments(&record.order).await.starts_with(status),
+            shop.payments(&record.order).await.starts_with(status),
             "{record:?}"
         );
     }
     for id in &ids {
         assert_eq!(
-            events(&scene, *id).await,
+            events(&shop, *id).await,
             "taken: , finished: see the payment"
         );
     }
     // Taken in time, and then it slept.
-    scene
-        .run("SELECT unstuck.set_limit('resume_life_s', 1)")
+    shop.run("SELECT unstuck.set_limit('resume_life_s', 1)")
         .await;
     let late = two.retry_request(&records[3]).await;
     ours.sleepy = Some(late);
     serve(&ours.db, "port-1", 3.0, &ours).await.unwrap();
     assert_eq!(
-        events(&scene, late).await,
+        events(&shop, late).await,
         "taken: , refused: too late: nothing was sent"
     );
     assert!(
-        scene
-            .desk()
+        shop.provider_control()
             .list_order_charges(&records[3].order)
             .is_empty()
     );
     // Taken by one that died; a client was next, and the restarted worker says how it ended.
-    scene
-        .run("SELECT unstuck.set_limit('resume_life_s', 900)")
+    shop.run("SELECT unstuck.set_limit('resume_life_s', 900)")
         .await;
     let left = two.retry_request(&records[4]).await;
     sqlx::query("SELECT unstuck.recoverer_take($1, 'port-0')")
@@ -240,14 +235,14 @@ async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none()
         .execute(&ours.db)
         .await
         .unwrap();
-    assert_eq!(crate::deep::races::insist(&scene, &records[4]).await, 201);
+    assert_eq!(crate::deep::races::insist(&shop, &records[4]).await, 201);
     ours.sleepy = None;
     serve(&ours.db, "port-1", 3.0, &ours).await.unwrap();
     assert_eq!(
-        events(&scene, left).await,
+        events(&shop, left).await,
         "taken: , finished: found it done"
     );
-    scene.close().await;
+    shop.close().await;
 }
 
 #[test]

@@ -45,9 +45,13 @@ async fn a_fingerprint_over_the_time_refuses_an_honest_retry() {
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 422);
     // So the client makes a new key, and nothing remembers the first.
-    shop.desk().expire_idempotency_keys();
+    shop.provider_control().expire_idempotency_keys();
     assert_eq!(shop.pay(0, "K2", "ord", 100).await.unwrap().code, 201);
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord"),
+        2
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,28 +63,36 @@ async fn without_a_lease_nobody_ever_goes_on() {
         assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 409);
     }
     assert_eq!(shop.record("K").await.0, "processing");
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 1);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord"),
+        1
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_short_lease_puts_two_workers_on_one_charge() {
     let shop = shop(&[ServiceFlaw::ShortLease]).await;
-    shop.desk().block_charge_requests("ord");
+    shop.provider_control().block_charge_requests("ord");
     let both = async {
         assert!(
-            shop.desk()
+            shop.provider_control()
                 .wait_for_blocked_requests("ord", 1, Duration::from_mins(1))
                 .await
         );
         shop.an_hour_passes().await;
         let second = shop.pay(1, "K", "ord", 100).await.unwrap();
-        shop.desk().unblock_charge_requests("ord");
+        shop.provider_control().unblock_charge_requests("ord");
         second.code
     };
     let (first, second) = tokio::join!(shop.pay(0, "K", "ord", 100), both);
     // The provider key keeps it to one charge, and the attempt keeps the former owner from writing.
     assert_eq!((first.unwrap().code, second), (409, 503));
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 1);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord"),
+        1
+    );
     let short = "SELECT count(*) FROM payment_attempts WHERE lease_until - started_at < interval '1 minute'";
     assert_eq!(shop.count(short).await, 2);
 }
@@ -91,7 +103,11 @@ async fn without_a_provider_key_a_dead_pod_is_a_second_charge() {
     shop.dies_after_the_charge("K", "ord", 100).await;
     shop.an_hour_passes().await;
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord"),
+        2
+    );
     assert_eq!(
         shop.count("SELECT count(*) FROM provider_calls WHERE provider_key IS NOT NULL")
             .await,
@@ -110,26 +126,26 @@ async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
         },
     )
     .await;
-    shop.desk().block_charge_requests("ord");
+    shop.provider_control().block_charge_requests("ord");
     let first = shop.pay(0, "K", "ord", 100).await.unwrap();
     assert_eq!(
         (first.code, &first.body["error"]["code"]),
         (402, &json!("provider_timeout"))
     );
     assert!(
-        shop.desk()
+        shop.provider_control()
             .wait_for_blocked_requests("ord", 1, Duration::from_mins(1))
             .await
     );
-    shop.desk().unblock_charge_requests("ord");
+    shop.provider_control().unblock_charge_requests("ord");
     assert_eq!(shop.pay_when_free(0, "K2", "ord", 100).await.code, 201);
     assert!(
-        shop.desk()
+        shop.provider_control()
             .wait_for_charge("ord", Duration::from_mins(1))
             .await
     );
     assert_eq!(
-        shop.desk().list_order_charges("ord").len(),
+        shop.provider_control().list_order_charges("ord").len(),
         2,
         "the first was only slow"
     );
@@ -167,10 +183,14 @@ async fn a_record_that_expires_too_early_is_a_second_charge() {
         .await
         .unwrap();
     // The provider's memory is no longer than ours.
-    shop.desk().expire_idempotency_keys();
+    shop.provider_control().expire_idempotency_keys();
     let late = shop.pay(0, "K", "ord", 100).await.unwrap();
     assert_eq!((late.code, late.replayed), (201, false));
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord"),
+        2
+    );
     assert_eq!(
         shop.count(SUCCEEDED).await,
         2,
@@ -210,7 +230,8 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
             "{flaws:?}"
         );
         assert_eq!(
-            shop.desk().count_succeeded_or_open_charges("ord"),
+            shop.provider_control()
+                .count_succeeded_or_open_charges("ord"),
             charges,
             "{flaws:?}"
         );
@@ -228,23 +249,23 @@ async fn a_key_per_attempt_is_a_second_charge_at_the_best_service() {
         },
     )
     .await;
-    shop.desk().block_charge_requests("ord");
+    shop.provider_control().block_charge_requests("ord");
     let first = conduct.client_key_for_attempt("7Q4K-91DM-X2PZ", 0);
     let retry = conduct.client_key_for_attempt("7Q4K-91DM-X2PZ", 1);
     assert_eq!(shop.pay(0, &first, "ord", 100).await.unwrap().code, 503);
     assert!(
-        shop.desk()
+        shop.provider_control()
             .wait_for_blocked_requests("ord", 1, Duration::from_mins(1))
             .await
     );
-    shop.desk().unblock_charge_requests("ord");
+    shop.provider_control().unblock_charge_requests("ord");
     assert_eq!(shop.pay_when_free(1, &retry, "ord", 100).await.code, 201);
     assert!(
-        shop.desk()
+        shop.provider_control()
             .wait_for_charge("ord", Duration::from_mins(1))
             .await
     );
-    assert_eq!(shop.desk().list_order_charges("ord").len(), 2);
+    assert_eq!(shop.provider_control().list_order_charges("ord").len(), 2);
     // The service is the correct one: it holds the books to one payment, and the first stays for a person.
     assert_eq!(shop.count(SUCCEEDED).await, 1);
 }
@@ -259,7 +280,11 @@ async fn a_record_stored_after_the_charge_lets_everybody_charge() {
     let shop = open("stored after", options).await;
     let (one, two) = tokio::join!(shop.pay(0, "K", "ord", 100), shop.pay(1, "K", "ord", 100));
     assert_eq!((one.unwrap().code, two.unwrap().code), (201, 201));
-    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
+    assert_eq!(
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord"),
+        2
+    );
     assert_eq!(shop.count(SUCCEEDED).await, 2);
     assert_eq!(
         shop.count("SELECT count(*) FROM idempotency_keys").await,

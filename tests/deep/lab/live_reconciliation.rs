@@ -23,8 +23,8 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 
 use crate::support::cluster::shared;
-use crate::support::proof::LogGuard;
-use crate::support::scene::{Scene, adapter_at};
+use crate::support::database_watch::LogGuard;
+use crate::support::shop::{Shop, adapter_at};
 use crate::support::team::setting;
 
 fn seeds() -> Range<u64> {
@@ -52,17 +52,17 @@ async fn compared(
             incident::find_incident_by_name(name).unwrap(),
         ))
     };
-    let world = DemoEnvironment::start_on_cluster(shared().await, options)
+    let demo = DemoEnvironment::start_on_cluster(shared().await, options)
         .await
         .unwrap();
-    world.wait_until_incident_set_up().await.unwrap();
-    let store = PgStore::new(Scene::patient(StoreOptions::new(
-        world.operator_connect_options(),
+    demo.wait_until_incident_set_up().await.unwrap();
+    let store = PgStore::new(Shop::patient(StoreOptions::new(
+        demo.operator_connect_options(),
     )));
     let adapter = provider::built_in_adapter("lab")
         .unwrap()
         .with_provider_name(ProviderName::new("labpay"))
-        .with_base_address(world.provider_url());
+        .with_base_address(demo.provider_url());
     let provider = HttpProvider::open(
         adapter,
         &|_| None,
@@ -102,7 +102,7 @@ async fn compared(
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     };
-    world.shutdown().await.unwrap();
+    demo.shutdown().await.unwrap();
     found
 }
 

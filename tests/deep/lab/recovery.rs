@@ -6,81 +6,89 @@ use payments::policy::ProviderGuarantees;
 
 use crate::support::PATIENCE;
 use crate::support::retry_approval::{brisk, brisk_service, never_arrived};
-use crate::support::scene::{Scene, Stuck};
+use crate::support::shop::{Shop, Stuck};
 
-async fn one(scene: &Scene, fate: MockChargeBehaviour) -> Stuck {
-    scene
-        .stuck_as([("ONE-ABCD".to_owned(), "ord_one".to_owned(), fate)].into_iter())
+async fn one(shop: &Shop, fate: MockChargeBehaviour) -> Stuck {
+    shop.stuck_as([("ONE-ABCD".to_owned(), "ord_one".to_owned(), fate)].into_iter())
         .await
         .remove(0)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pod_that_slept_past_its_lease_sends_nothing() {
-    let scene = Scene::open("asleep", brisk_service()).await;
-    let stuck = one(&scene, never_arrived()).await;
-    scene
-        .desk()
+    let shop = Shop::open("asleep", brisk_service()).await;
+    let stuck = one(&shop, never_arrived()).await;
+    shop.provider_control()
         .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
-    scene
-        .service
+    shop.service
         .hang_injection_handle()
         .hang_next_request_for_order(&stuck.order, InjectedHangPoint::BeforeCall);
     let waking = async {
         assert!(
-            scene
-                .service
+            shop.service
                 .hang_injection_handle()
                 .wait_until_request_hangs(&stuck.order, PATIENCE)
                 .await,
             "the pod is about to charge"
         );
-        scene.until_expired(&stuck.id).await;
+        shop.until_expired(&stuck.id).await;
         // Somebody else may take the record now, and does not know that the pod will wake.
-        assert!(scene.desk().list_order_charges(&stuck.order).is_empty());
-        scene
-            .service
+        assert!(
+            shop.provider_control()
+                .list_order_charges(&stuck.order)
+                .is_empty()
+        );
+        shop.service
             .hang_injection_handle()
             .wake_hanging_worker(&stuck.order);
     };
-    let (code, ()) = tokio::join!(scene.pay(0, &stuck), waking);
+    let (code, ()) = tokio::join!(shop.pay(0, &stuck), waking);
     assert_eq!(code, Some(409));
     assert!(
-        scene.desk().list_order_charges(&stuck.order).is_empty(),
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .is_empty(),
         "it woke and sent nothing"
     );
     let calls =
         "SELECT count(*) FROM provider_calls WHERE purpose = 'charge' AND finished_at IS NULL";
-    assert_eq!(scene.number(calls).await, 0, "and says so");
-    assert_eq!(crate::deep::races::insist(&scene, &stuck).await, 201);
-    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 1);
-    scene.close().await;
+    assert_eq!(shop.number(calls).await, 0, "and says so");
+    assert_eq!(crate::deep::races::insist(&shop, &stuck).await, 201);
+    assert_eq!(
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .len(),
+        1
+    );
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_the_provider_may_have_forgotten_is_not_charged_with() {
-    let scene = Scene::open("an old key", brisk_service()).await;
-    let stuck = one(&scene, never_arrived()).await;
-    scene
-        .desk()
+    let shop = Shop::open("an old key", brisk_service()).await;
+    let stuck = one(&shop, never_arrived()).await;
+    shop.provider_control()
         .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     // The record was made again a moment ago; an old request still knows the key.
-    scene
-        .run("UPDATE api_requests SET at = at - interval '23 hours' - interval '1 minute'")
+    shop.run("UPDATE api_requests SET at = at - interval '23 hours' - interval '1 minute'")
         .await;
-    assert_eq!(scene.pay(0, &stuck).await, Some(503));
-    assert!(scene.desk().list_order_charges(&stuck.order).is_empty());
+    assert_eq!(shop.pay(0, &stuck).await, Some(503));
+    assert!(
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .is_empty()
+    );
     let why = "SELECT outcome FROM payment_attempts ORDER BY id DESC LIMIT 1";
     assert_eq!(
-        scene.text(why).await,
+        shop.text(why).await,
         "nothing was sent: the idempotency key may have expired at the provider"
     );
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_recovery_pass_charges_only_what_is_proven_absent() {
-    let scene = Scene::open(
+    let shop = Shop::open(
         "the sweep",
         ServiceOptions {
             recoverer: RecoveryWorkerMode::On,
@@ -88,46 +96,43 @@ async fn the_recovery_pass_charges_only_what_is_proven_absent() {
         },
     )
     .await;
-    let stuck = one(&scene, never_arrived()).await;
-    scene
-        .desk()
+    let stuck = one(&shop, never_arrived()).await;
+    shop.provider_control()
         .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     let done = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
-    scene.until(done, 1).await;
-    crate::deep::races::paid_once(&scene, &stuck).await;
+    shop.until(done, 1).await;
+    crate::deep::races::paid_once(&shop, &stuck).await;
     // It looked twice before it took the record, which it took once.
     let looked = "SELECT count(*) FROM provider_calls c, payment_attempts a \
         WHERE c.purpose = 'lookup' AND a.worker = 'recoverer' AND c.at < a.started_at";
-    assert!(scene.number(looked).await >= 2);
+    assert!(shop.number(looked).await >= 2);
     let left = "SELECT what FROM service_events WHERE what LIKE 'skipped %' ORDER BY id LIMIT 1";
-    let left = scene.text(left).await;
+    let left = shop.text(left).await;
     assert!(
         left.starts_with("skipped shop-eu ONE-ABCD: row 15: NOT FOUND once."),
         "{left}"
     );
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_person_has_to_judge_is_left_as_it_was() {
-    let scene = Scene::open("left", brisk_service()).await;
+    let shop = Shop::open("left", brisk_service()).await;
     let stuck = one(
-        &scene,
+        &shop,
         MockChargeBehaviour {
             answer: ChargeResponseDelivery::Lost,
             ..MockChargeBehaviour::default()
         },
     )
     .await;
-    scene
-        .desk()
+    shop.provider_control()
         .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
-    scene
-        .charge_with("a-client-with-a-key-of-its-own", &stuck)
+    shop.charge_with("a-client-with-a-key-of-its-own", &stuck)
         .await;
     let version = "SELECT unstuck.service_version('shop-eu', 'ONE-ABCD')";
-    let before = scene.text(version).await;
-    let left = scene
+    let before = shop.text(version).await;
+    let left = shop
         .service
         .recover_idempotency_record(&stuck.id)
         .await
@@ -136,8 +141,8 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
         panic!("{left:?}")
     };
     assert!(why.starts_with("row 8: This is a double charge"), "{why}");
-    assert_eq!(scene.text(version).await, before, "not even taken");
-    scene.close().await;
+    assert_eq!(shop.text(version).await, before, "not even taken");
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -147,7 +152,7 @@ async fn a_provider_that_promises_nothing_is_charged_once_by_a_key() {
         key_retention: None,
         ..terms
     };
-    let scene = Scene::open(
+    let shop = Shop::open(
         "no promise",
         ServiceOptions {
             policy,
@@ -156,14 +161,15 @@ async fn a_provider_that_promises_nothing_is_charged_once_by_a_key() {
         },
     )
     .await;
-    let stuck = one(&scene, never_arrived()).await;
-    scene
-        .desk()
+    let stuck = one(&shop, never_arrived()).await;
+    shop.provider_control()
         .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
-    assert_eq!(scene.pay(0, &stuck).await, Some(503));
+    assert_eq!(shop.pay(0, &stuck).await, Some(503));
     assert!(
-        scene.desk().list_order_charges(&stuck.order).is_empty(),
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .is_empty(),
         "the first call may still be under way"
     );
-    scene.close().await;
+    shop.close().await;
 }

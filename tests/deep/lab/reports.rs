@@ -10,11 +10,11 @@ use sqlx::{ConnectOptions as _, Row as _};
 use tempfile::TempDir;
 
 use crate::support::cluster::shared;
+use crate::support::database_watch::LogGuard;
 use crate::support::launch::binary;
-use crate::support::proof::LogGuard;
 
 struct Office {
-    world: DemoEnvironment,
+    demo: DemoEnvironment,
     folder: TempDir,
     _log: LogGuard,
 }
@@ -24,13 +24,13 @@ impl Office {
         let cluster = shared().await;
         let log = LogGuard::over(cluster);
         let story = incident::find_incident_by_name("orphan-charges").unwrap();
-        let world = DemoEnvironment::start_on_cluster(
+        let demo = DemoEnvironment::start_on_cluster(
             cluster,
             DemoEnvironmentOptions::without_traffic(Some(story)),
         )
         .await
         .unwrap();
-        world.wait_until_incident_set_up().await.unwrap();
+        demo.wait_until_incident_set_up().await.unwrap();
         let folder = tempfile::tempdir().unwrap();
         fs::write(
             folder.path().join("unstuck.toml"),
@@ -38,7 +38,7 @@ impl Office {
         )
         .unwrap();
         Self {
-            world,
+            demo,
             folder,
             _log: log,
         }
@@ -59,7 +59,7 @@ impl Office {
             .current_dir(self.folder.path())
             .env_clear()
             .env("USER", "dana");
-        command.env("UNSTUCK_DATABASE_URL", self.world.operator_database_url());
+        command.env("UNSTUCK_DATABASE_URL", self.demo.operator_database_url());
         let ran = command.output().await.unwrap();
         let output = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
         (
@@ -70,7 +70,7 @@ impl Office {
     }
 
     async fn number(&self, sql: &'static str) -> i64 {
-        let mut connection = self.world.admin_connect_options().connect().await.unwrap();
+        let mut connection = self.demo.admin_connect_options().connect().await.unwrap();
         sqlx::query_scalar(sql)
             .fetch_one(&mut connection)
             .await
@@ -79,7 +79,7 @@ impl Office {
 
     /// The report that the service's own books would make, and the charges nobody asked for.
     async fn report(&self) -> (String, usize, usize) {
-        let mut connection = self.world.admin_connect_options().connect().await.unwrap();
+        let mut connection = self.demo.admin_connect_options().connect().await.unwrap();
         let paid = "SELECT provider_ref, order_id, amount, currency FROM payments WHERE status = 'succeeded' AND provider_ref IS NOT NULL ORDER BY created_at";
         let rows = sqlx::query(paid).fetch_all(&mut connection).await.unwrap();
         let mut text = "ref,order,type,amount_minor,currency,at\n".to_owned();
@@ -88,11 +88,11 @@ impl Office {
             let (amount, currency): (i64, String) = (row.get(2), row.get(3));
             writeln!(text, "{of},{order},charge,{amount},{currency},2026-01-01").unwrap();
         }
-        let story = self.world.wait_until_incident_set_up().await.unwrap();
+        let story = self.demo.wait_until_incident_set_up().await.unwrap();
         let mut orphans = 0;
         for record in &story.records {
             for charge in self
-                .world
+                .demo
                 .provider_control()
                 .list_order_charges(&record.order)
             {
@@ -222,7 +222,7 @@ async fn a_load_that_is_killed_is_seen_by_nobody_and_can_be_done_again() {
         .current_dir(office.folder.path())
         .env_clear()
         .env("USER", "dana");
-    command.env("UNSTUCK_DATABASE_URL", office.world.operator_database_url());
+    command.env("UNSTUCK_DATABASE_URL", office.demo.operator_database_url());
     command
         .stdout(std::process::Stdio::null())
         .stderr(std::process::Stdio::null());
@@ -283,7 +283,7 @@ async fn a_loaded_report_is_a_source_of_the_case() {
     command
         .env_clear()
         .env("USER", "dana")
-        .env("UNSTUCK_DATABASE_URL", office.world.operator_database_url());
+        .env("UNSTUCK_DATABASE_URL", office.demo.operator_database_url());
     let ran = command.output().await.unwrap();
     let bundle = fs::read_to_string(office.folder.path().join("case.json"));
     let bundle = bundle.unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&ran.stderr)));
@@ -312,12 +312,7 @@ async fn a_loaded_report_is_a_source_of_the_case() {
 /// Books that have these payments as well, one made a day: provider, order, status, minor units, ref.
 async fn our_rows(payments: &[(&str, &str, &str, i64, &str)]) -> Office {
     let office = Box::pin(Office::open()).await;
-    let mut connection = office
-        .world
-        .admin_connect_options()
-        .connect()
-        .await
-        .unwrap();
+    let mut connection = office.demo.admin_connect_options().connect().await.unwrap();
     for (nth, (provider, order, status, amount, of)) in (0_i32..).zip(payments) {
         let row = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, provider_ref, created_at)
              VALUES ('pay_' || $1::int4::text, $2, 'shop', 'k_' || $1::int4::text, $3, $4, $5, 'EUR', $6, '2026-12-14 10:00Z'::timestamptz + $1::int4 * interval '1 day')";
@@ -342,7 +337,7 @@ impl Office {
             .env_clear()
             .env("USER", "dana");
         command
-            .env("UNSTUCK_DATABASE_URL", self.world.operator_database_url())
+            .env("UNSTUCK_DATABASE_URL", self.demo.operator_database_url())
             .output()
             .unwrap()
     }

@@ -48,7 +48,7 @@ impl Shop {
         }
     }
 
-    pub fn desk(&self) -> ProviderControl {
+    pub fn provider_control(&self) -> ProviderControl {
         self.provider.test_control_handle()
     }
 

@@ -14,20 +14,20 @@ use sqlx::postgres::PgPoolOptions;
 
 use super::contract::finish;
 use super::port::{Seen, Yours, serve};
-use crate::support::retry_approval::{Two, brisk_service, never_arrived};
-use crate::support::scene::{Scene, Stuck};
+use crate::support::retry_approval::{TwoConsoles, brisk_service, never_arrived};
+use crate::support::shop::{Shop, Stuck};
 use crate::support::stripe::{Card, Stripe, intent};
 
 /// A team's own code: it charges payment intents, and finds them again in the list, which has them at once.
-struct Shop {
+struct StripeShop {
     db: PgPool,
     intents: String,
     client: reqwest::Client,
 }
 
-impl Shop {
-    async fn open(scene: &mut Scene, stripe: &Stripe) -> Self {
-        let login = DemoPaymentService::create_recovery_worker_login(&mut scene.database)
+impl StripeShop {
+    async fn open(shop: &mut Shop, stripe: &Stripe) -> Self {
+        let login = DemoPaymentService::create_recovery_worker_login(&mut shop.database)
             .await
             .unwrap()
             .application_name("shop");
@@ -80,7 +80,7 @@ fn seen(intent: &Value) -> Seen {
     }
 }
 
-impl Yours for Shop {
+impl Yours for StripeShop {
     async fn look_up(&self, scope: &str, key: &str) -> Seen {
         let wanted = self.provider_key(scope, key).await;
         let mut page = String::new();
@@ -142,14 +142,14 @@ impl Yours for Shop {
 
 /// A service whose recoverer is the shop's, a provider where others pay at the same time, and one stuck record: the
 /// pod's own call got lost before anybody took it.
-async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
+async fn opened(name: &str) -> (Shop, Stripe, StripeShop, TwoConsoles, Stuck) {
     let down = ServiceOptions {
         recoverer: RecoveryWorkerMode::Down {
             why: "the shop's is in its place",
         },
         ..brisk_service()
     };
-    let mut scene = Scene::open("a provider like Stripe", down).await;
+    let mut shop = Shop::open("a provider like Stripe", down).await;
     let stripe = Stripe::start().await.with_page_size(2);
     let mut others: Vec<Value> = ["x", "y", "z"]
         .into_iter()
@@ -159,30 +159,32 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
         other["created"] = engine::clock::now().0.timestamp().into();
     }
     stripe.set_objects(others);
-    let shop = Shop::open(&mut scene, &stripe).await;
-    let two = Box::pin(Two::asking(&mut scene, |_| {
+    let stripe_shop = StripeShop::open(&mut shop, &stripe).await;
+    let two = Box::pin(TwoConsoles::asking(&mut shop, |_| {
         stripe.adapter(DEMO_PROVIDER_NAME)
     }))
     .await;
-    let stuck = scene.stuck_as(std::iter::once((
+    let stuck = shop.stuck_as(std::iter::once((
         format!("{name}-ABCD"),
         format!("ord_{name}"),
         never_arrived(),
     )));
     let stuck = stuck.await.remove(0);
-    (scene, stripe, shop, two, stuck)
+    (shop, stripe, stripe_shop, two, stuck)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_never_sent_is_released_for_retry_and_charged_once() {
-    let (scene, stripe, shop, mut two, stuck) = opened("never").await;
+    let (shop, stripe, stripe_shop, mut two, stuck) = opened("never").await;
     two.retry_request(&stuck).await;
     assert_eq!(stripe.take_service_writes(), [], "nobody has charged yet");
     // A recoverer that starts twice, and a client that asks again, change nothing any more.
     for _ in 0..2 {
-        serve(&shop.db, "shop-1", 3.0, &shop).await.unwrap();
+        serve(&stripe_shop.db, "shop-1", 3.0, &stripe_shop)
+            .await
+            .unwrap();
     }
-    assert_eq!(scene.pay(0, &stuck).await, Some(201));
+    assert_eq!(shop.pay(0, &stuck).await, Some(201));
 
     let [charge] = <[Value; 1]>::try_from(stripe.intents_of(&stuck.order)).expect("one charge");
     assert_eq!(
@@ -208,12 +210,11 @@ async fn what_was_never_sent_is_released_for_retry_and_charged_once() {
         charge["id"].as_str().map(ProviderRef::new)
     );
     two.kim.look_up(&stuck).await;
-    scene
-        .until(
-            "SELECT count(*) FROM idempotency_keys WHERE locked_until < clock_timestamp()",
-            1,
-        )
-        .await;
+    shop.until(
+        "SELECT count(*) FROM idempotency_keys WHERE locked_until < clock_timestamp()",
+        1,
+    )
+    .await;
     let over = two
         .kim
         .plan(RequestedAction::Resume, &stuck)
@@ -224,16 +225,16 @@ async fn what_was_never_sent_is_released_for_retry_and_charged_once() {
         "{over}"
     );
     assert!(stripe.take_requests() > 5);
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() {
-    let (scene, stripe, shop, mut two, stuck) = opened("declined").await;
+    let (shop, stripe, stripe_shop, mut two, stuck) = opened("declined").await;
     stripe.set_card(Card::Declined);
     let (scope, key) = (stuck.id.scope.as_str(), stuck.id.key.as_str());
     assert!(
-        matches!(shop.charge(scope, key).await, Seen::NotCertain(_)),
+        matches!(stripe_shop.charge(scope, key).await, Seen::NotCertain(_)),
         "the customer may still try another card"
     );
     let declined = stripe.intents_of(&stuck.order)[0]["id"]
@@ -252,7 +253,7 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
         first.contains(&format!("Have the payment service cancel {declined}")),
         "{first}"
     );
-    shop.cancel(&declined).await;
+    stripe_shop.cancel(&declined).await;
 
     two.kim.look_up(&stuck).await;
     let plan = two
@@ -279,7 +280,7 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
         (&record.status, &record.payment_status),
         (&RecordStatus::Done, &Some(PaymentStatus::Failed))
     );
-    let reason = scene
+    let reason = shop
         .text("SELECT failure_reason FROM payments WHERE order_id = 'ord_declined'")
         .await;
     assert!(
@@ -288,8 +289,7 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
     );
     // The client's retry gets the final no, and nobody charges again.
     assert_eq!(
-        scene
-            .reported(0, &stuck)
+        shop.reported(0, &stuck)
             .await
             .map(|reported| (reported.code, reported.fresh)),
         Some((402, false))
@@ -305,5 +305,5 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
         "one charge was tried, and cancelled"
     );
     assert!(stripe.take_requests() > 1);
-    scene.close().await;
+    shop.close().await;
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-use super::main_job::read_step;
 use super::operator::Operator;
+use super::resume::read_step;
 use super::schema::Schema;
 use super::service::{Fate, Purchase, Stop};
 use super::shop::Shop;

@@ -4,14 +4,14 @@ use super::schema::Schema;
 use super::service::{Fate, Stop};
 use super::shop::{AMOUNT, Shop};
 
-/// Runs a scenario as one test for each of the named schemas.
+/// Runs a race as one test for each of the named schemas.
 macro_rules! on_schemas {
-    ($scenario:ident: $($name:ident = $schema:ident),+) => {
-        mod $scenario {
+    ($race:ident: $($name:ident = $schema:ident),+) => {
+        mod $race {
             $(
                 #[tokio::test(flavor = "multi_thread")]
                 async fn $name() {
-                    super::$scenario(super::Schema::$schema).await;
+                    super::$race(super::Schema::$schema).await;
                 }
             )+
         }

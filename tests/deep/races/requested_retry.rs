@@ -6,10 +6,10 @@ use demo::service::{InjectedHangPoint, RecoveryWorkerMode, ServiceOptions};
 use super::{every_intent_ended, paid_once};
 use crate::support::PATIENCE;
 use crate::support::decisions::STEPS;
-use crate::support::retry_approval::{Two, brisk_service, never_arrived};
-use crate::support::scene::{Scene, Stuck};
+use crate::support::retry_approval::{TwoConsoles, brisk_service, never_arrived};
+use crate::support::shop::{Shop, Stuck};
 
-async fn stuck(scene: &Scene, names: &[&str]) -> Vec<Stuck> {
+async fn stuck(shop: &Shop, names: &[&str]) -> Vec<Stuck> {
     let cast = names.iter().map(|name| {
         (
             format!("{name}-ABCD"),
@@ -17,26 +17,25 @@ async fn stuck(scene: &Scene, names: &[&str]) -> Vec<Stuck> {
             never_arrived(),
         )
     });
-    let records = scene.stuck_as(cast).await;
+    let records = shop.stuck_as(cast).await;
     // From now on the provider answers.
     for record in &records {
-        scene
-            .desk()
+        shop.provider_control()
             .set_mock_charge_behaviour(&record.order, MockChargeBehaviour::default());
     }
     records
 }
 
-pub async fn opened(purpose: &str, names: &[&str]) -> (Scene, Two, Vec<Stuck>) {
-    let mut scene = Scene::open(purpose, brisk_service()).await;
-    let two = Box::pin(Two::at(&mut scene)).await;
-    let records = stuck(&scene, names).await;
-    (scene, two, records)
+pub async fn opened(purpose: &str, names: &[&str]) -> (Shop, TwoConsoles, Vec<Stuck>) {
+    let mut shop = Shop::open(purpose, brisk_service()).await;
+    let two = Box::pin(TwoConsoles::at(&mut shop)).await;
+    let records = stuck(&shop, names).await;
+    (shop, two, records)
 }
 
 /// What became of a hand back: `taken recoverer, finished recoverer: …`.
-async fn events(scene: &Scene, id: i64) -> String {
-    scene
+async fn events(shop: &Shop, id: i64) -> String {
+    shop
         .text(&format!(
             "SELECT coalesce(string_agg(event || ' ' || worker || coalesce(': ' || detail, ''), ', ' ORDER BY id), '') \
              FROM {STEPS} s WHERE decision = {id}"
@@ -44,18 +43,18 @@ async fn events(scene: &Scene, id: i64) -> String {
         .await
 }
 
-async fn until_ended(scene: &Scene, id: i64) -> String {
+async fn until_ended(shop: &Shop, id: i64) -> String {
     let ended =
         format!("SELECT count(*) FROM {STEPS} s WHERE decision = {id} AND event <> 'taken'");
-    scene.until(&ended, 1).await;
-    events(scene, id).await
+    shop.until(&ended, 1).await;
+    events(shop, id).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_record_that_was_released_for_retry_is_charged_once_by_the_recoverer() {
-    let (scene, mut two, records) = opened("handed back", &["one"]).await;
+    let (shop, mut two, records) = opened("handed back", &["one"]).await;
     let id = two.retry_request(&records[0]).await;
-    let reported = until_ended(&scene, id).await;
+    let reported = until_ended(&shop, id).await;
     assert!(
         reported
             .starts_with("taken recoverer, finished recoverer: sent one charge with the same key"),
@@ -64,101 +63,102 @@ async fn a_record_that_was_released_for_retry_is_charged_once_by_the_recoverer()
     assert!(
         reported.contains(&format!(
             "payment SUCCEEDED, charge {}",
-            scene.desk().list_order_charges("ord_one")[0].id
+            shop.provider_control().list_order_charges("ord_one")[0].id
         )),
         "{reported}"
     );
-    paid_once(&scene, &records[0]).await;
+    paid_once(&shop, &records[0]).await;
     assert_eq!(
-        scene.desk().list_order_charges("ord_one")[0]
+        shop.provider_control().list_order_charges("ord_one")[0]
             .idempotency_key
             .as_deref(),
         Some("pay:shop-eu:one-ABCD")
     );
     // Its login is its own, and it says in the service's events what it did.
     let who = format!("SELECT count(*) FROM {STEPS} s WHERE session_role NOT LIKE 'recoverer%'");
-    assert_eq!(scene.number(&who).await, 0);
+    assert_eq!(shop.number(&who).await, 0);
     let noted = "SELECT string_agg(left(what, 12), ', ' ORDER BY id) FROM service_events WHERE kind = 'recoverer'";
     assert_eq!(
-        scene.text(noted).await,
+        shop.text(noted).await,
         "switched off, claimed retr, retry reques"
     );
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
-    let (mut scene, mut two, records) = opened("handed back late", &["yes", "no"]).await;
-    scene.service.kill_recovery_worker();
+    let (mut shop, mut two, records) = opened("handed back late", &["yes", "no"]).await;
+    shop.service.kill_recovery_worker();
     let mut ids = Vec::new();
     for record in &records {
         ids.push(two.retry_request(record).await);
     }
     // The first call was only slow: it arrives now, long after everybody looked.
-    scene.charge_directly(&records[0]).await;
-    scene.desk().set_mock_charge_behaviour(
+    shop.charge_directly(&records[0]).await;
+    shop.provider_control().set_mock_charge_behaviour(
         &records[1].order,
         MockChargeBehaviour::declined("insufficient_funds"),
     );
-    scene.charge_directly(&records[1]).await;
-    scene.service.restart_recovery_worker();
+    shop.charge_directly(&records[1]).await;
+    shop.service.restart_recovery_worker();
     let (yes, no) = (
-        until_ended(&scene, ids[0]).await,
-        until_ended(&scene, ids[1]).await,
+        until_ended(&shop, ids[0]).await,
+        until_ended(&shop, ids[1]).await,
     );
     assert!(yes.contains("charged nothing: payment SUCCEEDED"), "{yes}");
     assert!(
         no.contains("had declined the charge (insufficient_funds), so the recoverer charged nothing: payment FAILED"),
         "{no}"
     );
-    paid_once(&scene, &records[0]).await;
-    assert_eq!(scene.desk().list_order_charges(&records[1].order).len(), 1);
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    paid_once(&shop, &records[0]).await;
+    assert_eq!(
+        shop.provider_control()
+            .list_order_charges(&records[1].order)
+            .len(),
+        1
+    );
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn withdrawn_in_time_it_is_never_taken() {
-    let (mut scene, mut two, records) = opened("withdrawn", &["back", "next"]).await;
-    scene.service.kill_recovery_worker();
+    let (mut shop, mut two, records) = opened("withdrawn", &["back", "next"]).await;
+    shop.service.kill_recovery_worker();
     let first = two.retry_request(&records[0]).await;
     two.withdraw(&records[0]).await;
     let second = two.retry_request(&records[1]).await;
-    scene.service.restart_recovery_worker();
+    shop.service.restart_recovery_worker();
     // The later one is served: it has looked at everything that waits.
     assert!(
-        until_ended(&scene, second)
+        until_ended(&shop, second)
             .await
             .contains("finished recoverer")
     );
-    assert_eq!(events(&scene, first).await, "withdrawn operator:kim");
+    assert_eq!(events(&shop, first).await, "withdrawn operator:kim");
     assert!(
-        scene
-            .desk()
+        shop.provider_control()
             .list_order_charges(&records[0].order)
             .is_empty()
     );
-    assert_eq!(scene.payments(&records[0].order).await, "unknown -");
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    assert_eq!(shop.payments(&records[0].order).await, "unknown -");
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn past_its_time_nothing_is_charged() {
-    let (mut scene, mut two, records) = opened("too late", &["taken", "missed"]).await;
-    scene
-        .run("SELECT unstuck.set_limit('resume_life_s', 1)")
+    let (mut shop, mut two, records) = opened("too late", &["taken", "missed"]).await;
+    shop.run("SELECT unstuck.set_limit('resume_life_s', 1)")
         .await;
     // Taken in time, and then the recoverer slept too long.
-    scene
-        .service
+    shop.service
         .hang_injection_handle()
         .hang_next_request_for_order(&records[0].order, InjectedHangPoint::BeforeCall);
     let taken = two.retry_request(&records[0]).await;
     assert!(
-        scene
-            .service
+        shop.service
             .hang_injection_handle()
             .wait_until_request_hangs(&records[0].order, PATIENCE)
             .await,
@@ -169,34 +169,35 @@ async fn past_its_time_nothing_is_charged() {
             "SELECT count(*) FROM unstuck.decision WHERE id = {id} AND not_after < clock_timestamp()"
         )
     };
-    scene.until(&over(taken), 1).await;
-    scene
-        .service
+    shop.until(&over(taken), 1).await;
+    shop.service
         .hang_injection_handle()
         .wake_hanging_worker(&records[0].order);
-    let reported = until_ended(&scene, taken).await;
+    let reported = until_ended(&shop, taken).await;
     assert!(
         reported.contains("refused recoverer: nothing was sent"),
         "{reported}"
     );
     // Never taken up at all.
-    scene.service.kill_recovery_worker();
+    shop.service.kill_recovery_worker();
     let missed = two.retry_request(&records[1]).await;
-    scene.until(&over(missed), 1).await;
-    scene.service.restart_recovery_worker();
+    shop.until(&over(missed), 1).await;
+    shop.service.restart_recovery_worker();
     for record in &records {
         assert!(
-            scene.desk().list_order_charges(&record.order).is_empty(),
+            shop.provider_control()
+                .list_order_charges(&record.order)
+                .is_empty(),
             "{record:?}"
         );
-        assert_eq!(scene.payments(&record.order).await, "unknown -");
+        assert_eq!(shop.payments(&record.order).await, "unknown -");
     }
-    assert_eq!(events(&scene, missed).await, "");
+    assert_eq!(events(&shop, missed).await, "");
     // The client comes again, and the service goes on as ever.
-    assert_eq!(super::insist(&scene, &records[1]).await, 201);
-    paid_once(&scene, &records[1]).await;
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    assert_eq!(super::insist(&shop, &records[1]).await, 201);
+    paid_once(&shop, &records[1]).await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -207,7 +208,7 @@ async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
         InjectedHangPoint::BeforeSaving,
         InjectedHangPoint::BeforeFinish,
     ];
-    let (mut scene, mut two, records) = opened(
+    let (mut shop, mut two, records) = opened(
         "killed",
         &["looking", "calling", "saving", "finishing", "client"],
     )
@@ -217,71 +218,73 @@ async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
         .iter()
         .zip(points.into_iter().chain([InjectedHangPoint::BeforeCall]))
     {
-        scene
-            .service
+        shop.service
             .hang_injection_handle()
             .hang_next_request_for_order(&record.order, point);
         ids.push(two.retry_request(record).await);
         assert!(
-            scene
-                .service
+            shop.service
                 .hang_injection_handle()
                 .wait_until_request_hangs(&record.order, PATIENCE)
                 .await,
             "{point:?}"
         );
-        scene.service.kill_recovery_worker();
-        scene
-            .service
+        shop.service.kill_recovery_worker();
+        shop.service
             .hang_injection_handle()
             .remove_hang_point(&record.order);
         if *record == records[4] {
             // Here a client is quicker than the next recoverer.
-            assert_eq!(super::insist(&scene, record).await, 201);
+            assert_eq!(super::insist(&shop, record).await, 201);
         }
-        scene.service.restart_recovery_worker();
+        shop.service.restart_recovery_worker();
     }
     for (record, id) in records.iter().zip(&ids) {
-        let reported = until_ended(&scene, *id).await;
+        let reported = until_ended(&shop, *id).await;
         assert!(
             reported.starts_with("taken recoverer, finished recoverer: "),
             "{record:?}: {reported}"
         );
         println!("{}: {reported}", record.order);
-        paid_once(&scene, record).await;
+        paid_once(&shop, record).await;
     }
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn while_the_provider_says_nothing_certain_the_retry_request_is_refused() {
-    let (mut scene, mut two, records) = opened("not certain", &["open"]).await;
-    scene.service.kill_recovery_worker();
+    let (mut shop, mut two, records) = opened("not certain", &["open"]).await;
+    shop.service.kill_recovery_worker();
     let id = two.retry_request(&records[0]).await;
     let pending = demo::provider::ChargeStatus::Pending;
-    scene.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         &records[0].order,
         MockChargeBehaviour {
             status: pending,
             ..MockChargeBehaviour::default()
         },
     );
-    scene.charge_directly(&records[0]).await;
-    scene.service.restart_recovery_worker();
-    let reported = until_ended(&scene, id).await;
+    shop.charge_directly(&records[0]).await;
+    shop.service.restart_recovery_worker();
+    let reported = until_ended(&shop, id).await;
     assert!(reported.contains("refused recoverer: row 12"), "{reported}");
-    assert_eq!(scene.desk().list_order_charges(&records[0].order).len(), 1);
+    assert_eq!(
+        shop.provider_control()
+            .list_order_charges(&records[0].order)
+            .len(),
+        1
+    );
     // It gave the lease back: a person need not wait for its end.
-    scene.until_expired(&records[0].id).await;
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    shop.until_expired(&records[0].id).await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
-    let (scene, mut two, records) = opened("lost again", &["lost"]).await;
-    scene.desk().set_mock_charge_behaviour(
+    let (shop, mut two, records) = opened("lost again", &["lost"]).await;
+    shop.provider_control().set_mock_charge_behaviour(
         &records[0].order,
         MockChargeBehaviour {
             answer: ChargeResponseDelivery::Lost,
@@ -289,14 +292,14 @@ async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
         },
     );
     let id = two.retry_request(&records[0]).await;
-    let reported = until_ended(&scene, id).await;
+    let reported = until_ended(&shop, id).await;
     assert!(
         reported.starts_with("taken recoverer, finished recoverer: found the existing charge"),
         "{reported}"
     );
-    paid_once(&scene, &records[0]).await;
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    paid_once(&shop, &records[0]).await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -307,20 +310,19 @@ async fn when_it_is_down_nobody_answers() {
         },
         ..brisk_service()
     };
-    let mut scene = Scene::open("down", down).await;
-    let mut two = Two::at(&mut scene).await;
-    let records = stuck(&scene, &["down"]).await;
-    scene
-        .run("SELECT unstuck.set_limit('resume_answer_s', 1)")
+    let mut shop = Shop::open("down", down).await;
+    let mut two = TwoConsoles::at(&mut shop).await;
+    let records = stuck(&shop, &["down"]).await;
+    shop.run("SELECT unstuck.set_limit('resume_answer_s', 1)")
         .await;
     let id = two.retry_request(&records[0]).await;
     let unanswered = format!(
         "SELECT count(*) FROM unstuck.decision WHERE id = {id} AND at < clock_timestamp() - interval '1 second'"
     );
-    scene.until(&unanswered, 1).await;
+    shop.until(&unanswered, 1).await;
     let state = two.kim.read(&records[0]).await.resumes[0].state;
     assert_eq!(state, guard::approval::ResumeRequestState::Unanswered);
-    assert_eq!(events(&scene, id).await, "");
+    assert_eq!(events(&shop, id).await, "");
     two.withdraw(&records[0]).await;
-    scene.close().await;
+    shop.close().await;
 }

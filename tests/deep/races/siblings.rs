@@ -5,10 +5,10 @@ use guard::action::RequestedAction;
 use serde_json::{Value, json};
 
 use super::is_done;
-use crate::support::scene::{Scene, Stuck, by_hand, call, intended};
+use crate::support::shop::{Shop, Stuck, by_hand, call, intended};
 
 /// One order, two keys: the first was charged and its answer lost, the second never reached the provider.
-async fn double_order(scene: &Scene) -> (Stuck, Stuck) {
+async fn double_order(shop: &Shop) -> (Stuck, Stuck) {
     let lost = MockChargeBehaviour {
         answer: ChargeResponseDelivery::Lost,
         ..MockChargeBehaviour::default()
@@ -17,11 +17,11 @@ async fn double_order(scene: &Scene) -> (Stuck, Stuck) {
         answer: ChargeResponseDelivery::NeverArrived,
         ..MockChargeBehaviour::default()
     };
-    let charged = scene
+    let charged = shop
         .stuck_as([("FIRST-AAAA".to_owned(), "ord_1".to_owned(), lost)].into_iter())
         .await
         .remove(0);
-    let other = scene
+    let other = shop
         .stuck_as([("OTHER-BBBB".to_owned(), "ord_1".to_owned(), never)].into_iter())
         .await
         .remove(0);
@@ -30,17 +30,19 @@ async fn double_order(scene: &Scene) -> (Stuck, Stuck) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
-    let mut scene = Scene::open("siblings", by_hand()).await;
-    let (charged, other) = double_order(&scene).await;
-    let login = scene.login("kim").await;
-    let mut kim = scene.console("kim", &login).await;
+    let mut shop = Shop::open("siblings", by_hand()).await;
+    let (charged, other) = double_order(&shop).await;
+    let login = shop.login("kim").await;
+    let mut kim = shop.console("kim", &login).await;
     // The provider lists the charge by order: it is shown, and decides nothing.
     kim.look_up(&other).await;
     let record_facts = kim.read(&other).await;
     let seen = serde_json::to_value(&record_facts.evidence[0])
         .unwrap()
         .to_string();
-    let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
+    let charge = shop.provider_control().list_order_charges("ord_1")[0]
+        .id
+        .clone();
     assert!(seen.contains(&charge), "{seen}");
     let refused = kim
         .plan(RequestedAction::Resume, &other)
@@ -51,7 +53,7 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
     // Its own record adopts it.
     assert!(is_done(&kim.resume(&charged).await));
     assert_eq!(
-        scene.payments("ord_1").await,
+        shop.payments("ord_1").await,
         format!("succeeded {charge}, unknown -")
     );
     // And still not the other one, which now has a paid sibling.
@@ -62,15 +64,15 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
         .unwrap_err()
         .to_string();
     assert!(refused.contains("is for the same order"), "{refused}");
-    assert_eq!(scene.desk().list_order_charges("ord_1").len(), 1);
-    assert!(scene.asked_by_consoles() >= 3);
-    scene.close().await;
+    assert_eq!(shop.provider_control().list_order_charges("ord_1").len(), 1);
+    assert!(shop.asked_by_consoles() >= 3);
+    shop.close().await;
 }
 
 /// Everything an order for the other record has to say, with the charge of the first.
 async fn forged_order(
-    scene: &Scene,
-    kim: &crate::support::scene::Console,
+    shop: &Shop,
+    kim: &crate::support::shop::Console,
     other: &Stuck,
     evidence: &Value,
 ) -> Value {
@@ -81,15 +83,18 @@ async fn forged_order(
         "version": record.version, "attempt": record.attempt, "plan_hash": "forged", "reason": "forged", "ticket": "INC-1",
         "evidence_id": evidence, "max_evidence_age_s": 300,
         "expect": {
-            "payment_id": record.payment, "provider_ref": scene.desk().list_order_charges("ord_1")[0].id,
+            "payment_id": record.payment, "provider_ref": shop.provider_control().list_order_charges("ord_1")[0].id,
             "amount": other.amount, "currency": "EUR",
         },
     })
 }
 
 /// Evidence for the other record, sent straight to the function, that lists the charge under these names.
-fn forged_evidence(scene: &Scene, other: &Stuck, reference: &Value, key: &Value) -> Value {
-    let charge = scene.desk().list_order_charges("ord_1").remove(0);
+fn forged_evidence(shop: &Shop, other: &Stuck, reference: &Value, key: &Value) -> Value {
+    let charge = shop
+        .provider_control()
+        .list_order_charges("ord_1")
+        .remove(0);
     json!({
         "environment": "demo", "operator": "kim", "scope": other.id.scope, "key": other.id.key,
         "evidence": {
@@ -105,16 +110,16 @@ fn forged_evidence(scene: &Scene, other: &Stuck, reference: &Value, key: &Value)
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_order_sent_straight_to_the_function_does_not_adopt_it_either() {
-    let mut scene = Scene::open("forged", by_hand()).await;
-    let (charged, other) = double_order(&scene).await;
-    let login = scene.login("kim").await;
-    let mut kim = scene.console("kim", &login).await;
-    let mut raw = scene.raw(&login).await;
+    let mut shop = Shop::open("forged", by_hand()).await;
+    let (charged, other) = double_order(&shop).await;
+    let login = shop.login("kim").await;
+    let mut kim = shop.console("kim", &login).await;
+    let mut raw = shop.raw(&login).await;
     let payment = kim.read(&other).await.detail.record.payment;
     // What the provider really said: the charge carries the first payment's names.
     kim.look_up(&other).await;
     let honest = json!(kim.read(&other).await.evidence[0].id);
-    let order = forged_order(&scene, &kim, &other, &honest).await;
+    let order = forged_order(&shop, &kim, &other, &honest).await;
     let order = intended(&mut raw, order).await;
     let answered = call(&mut raw, "do_adopt", &order).await;
     assert_eq!(answered.outcome, "refused", "{answered:?}");
@@ -133,11 +138,11 @@ async fn an_order_sent_straight_to_the_function_does_not_adopt_it_either() {
         let evidence = call(
             &mut raw,
             "do_evidence",
-            &forged_evidence(&scene, &other, &reference, &key),
+            &forged_evidence(&shop, &other, &reference, &key),
         )
         .await;
         assert_eq!(evidence.outcome, "done", "{evidence:?}");
-        let order = forged_order(&scene, &kim, &other, &evidence.read_back["evidence_id"]).await;
+        let order = forged_order(&shop, &kim, &other, &evidence.read_back["evidence_id"]).await;
         let order = intended(&mut raw, order).await;
         let answered = call(&mut raw, "do_adopt", &order).await;
         assert_eq!(answered.outcome, "refused", "{answered:?}");
@@ -146,24 +151,28 @@ async fn an_order_sent_straight_to_the_function_does_not_adopt_it_either() {
             "{answered:?}"
         );
     }
-    let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
+    let charge = shop.provider_control().list_order_charges("ord_1")[0]
+        .id
+        .clone();
     assert_eq!(
-        scene.payments("ord_1").await,
+        shop.payments("ord_1").await,
         format!("succeeded {charge}, unknown -")
     );
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_that_only_a_record_remembers_is_somebodys_too() {
-    let mut scene = Scene::open("remembered", by_hand()).await;
-    let (charged, other) = double_order(&scene).await;
-    let login = scene.login("kim").await;
-    let kim = scene.console("kim", &login).await;
-    let mut raw = scene.raw(&login).await;
+    let mut shop = Shop::open("remembered", by_hand()).await;
+    let (charged, other) = double_order(&shop).await;
+    let login = shop.login("kim").await;
+    let kim = shop.console("kim", &login).await;
+    let mut raw = shop.raw(&login).await;
     // The worker of the first got as far as `charged`: the record knows the charge, the payment does not yet.
-    let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
-    scene
+    let charge = shop.provider_control().list_order_charges("ord_1")[0]
+        .id
+        .clone();
+    shop
         .run(&format!(
             "UPDATE idempotency_keys SET recovery_point = 'charged', provider_ref = '{charge}' WHERE key = '{}'",
             charged.id.key
@@ -173,10 +182,10 @@ async fn a_charge_that_only_a_record_remembers_is_somebodys_too() {
     let evidence = call(
         &mut raw,
         "do_evidence",
-        &forged_evidence(&scene, &other, &payment, &Value::Null),
+        &forged_evidence(&shop, &other, &payment, &Value::Null),
     )
     .await;
-    let order = forged_order(&scene, &kim, &other, &evidence.read_back["evidence_id"]).await;
+    let order = forged_order(&shop, &kim, &other, &evidence.read_back["evidence_id"]).await;
     let order = intended(&mut raw, order).await;
     let answered = call(&mut raw, "do_adopt", &order).await;
     assert_eq!(answered.outcome, "refused", "{answered:?}");
@@ -186,6 +195,6 @@ async fn a_charge_that_only_a_record_remembers_is_somebodys_too() {
             .contains("is stored with record shop-eu FIRST-AAAA"),
         "{answered:?}"
     );
-    assert_eq!(scene.payments("ord_1").await, "unknown -, unknown -");
-    scene.close().await;
+    assert_eq!(shop.payments("ord_1").await, "unknown -, unknown -");
+    shop.close().await;
 }

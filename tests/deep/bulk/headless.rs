@@ -23,23 +23,23 @@ use unstuck::shell::poll;
 use crate::support::PATIENCE;
 use crate::support::model::rendered::{draw, words};
 use crate::support::model::samples::look;
-use crate::support::scene::Scene;
+use crate::support::shop::Shop;
 use crate::support::store::demo;
 
 /// A person at a console.
-pub struct Desk {
+pub struct HeadlessConsole {
     pub model: Model,
     polling: poll::PollerHandle,
     answers: mpsc::Receiver<Msg>,
     hands: EffectRunner,
 }
 
-impl Desk {
+impl HeadlessConsole {
     /// Over a way of its own to the server.
-    pub fn at(scene: &Scene, operator: &str, server: PgConnectOptions) -> Self {
-        let store = Arc::new(PgStore::new(Scene::store_options(server)));
+    pub fn at(shop: &Shop, operator: &str, server: PgConnectOptions) -> Self {
+        let store = Arc::new(PgStore::new(Shop::store_options(server)));
         let (output, answers) = mpsc::channel(256);
-        let adapter = scene.adapter();
+        let adapter = shop.adapter();
         let context = OperatorContext {
             environment: demo(),
             operator: Operator::new(operator),

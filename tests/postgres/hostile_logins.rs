@@ -8,7 +8,7 @@ use sqlx::{Connection, Executor};
 use store::install;
 use store::options::StoreOptions;
 
-use super::approving::{requested_retry, take, world};
+use super::approving::{requested_retry, take, with_two_people};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables, demo, server_timers};
 
@@ -24,7 +24,7 @@ const ELSEWHERE: [(&str, &str); 5] = [
 
 #[tokio::test]
 async fn a_recoverer_in_another_time_zone_takes_what_was_released_for_retry() {
-    let (mut ground, mut kim, mut lee) = world().await;
+    let (mut ground, mut kim, mut lee) = with_two_people().await;
     // One column of each kind that the settings write differently.
     ground
         .run("ALTER TABLE payments ADD COLUMN span interval DEFAULT '1 day 02:03', ADD COLUMN raw bytea DEFAULT 'é', ADD COLUMN rate float8 DEFAULT 0.1")

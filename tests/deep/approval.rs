@@ -13,8 +13,8 @@ use regex::Regex;
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::{Ended, Pty};
-use crate::support::scene::{Scene, Stuck, by_hand};
-use crate::support::seat::{Seat, step};
+use crate::support::shop::{Shop, Stuck, by_hand};
+use crate::support::terminal::{Terminal, step};
 
 /// The page can show an approval before this notice arrives, and the notice would then replace that of a look-up.
 const APPROVAL_NOTICE: &str = r"ap_\d+ for \S+: approved by lee at";
@@ -23,50 +23,48 @@ const OPERATOR: &[&str] = &["unstuck_operator"];
 const APPROVER: &[&str] = &["unstuck_approver"];
 const BOTH: &[&str] = &["unstuck_operator", "unstuck_approver"];
 
-/// A scene in production with one stuck record, and two seats at it. `None`: somebody else's server.
-struct Two {
-    scene: Scene,
+/// A shop in production with one stuck record, and two terminals at it. `None`: somebody else's server.
+struct TwoTerminals {
+    shop: Shop,
     stuck: Stuck,
-    kim: Seat,
-    lee: Seat,
+    kim: Terminal,
+    lee: Terminal,
 }
 
-impl Two {
+impl TwoTerminals {
     async fn new(purpose: &str, fate: MockChargeBehaviour, limits: &[(&str, i64)]) -> Option<Self> {
         // Nobody takes up what is handed back: this is about the two people.
         let options = ServiceOptions {
             recoverer: RecoveryWorkerMode::Down { why: "not needed" },
             ..by_hand()
         };
-        let mut scene = Scene::open(purpose, options).await;
-        scene
-            .run("SELECT unstuck.set_environment('demo', 'production')")
+        let mut shop = Shop::open(purpose, options).await;
+        shop.run("SELECT unstuck.set_environment('demo', 'production')")
             .await;
         for (limit, value) in limits {
-            scene
-                .run(&format!("SELECT unstuck.set_limit('{limit}', {value})"))
+            shop.run(&format!("SELECT unstuck.set_limit('{limit}', {value})"))
                 .await;
         }
         let cast = vec![("K001-ABCD".to_owned(), "ord_1".to_owned(), fate)];
-        let stuck = scene.stuck_as(cast.into_iter()).await.remove(0);
-        let kims = scene
+        let stuck = shop.stuck_as(cast.into_iter()).await.remove(0);
+        let kims = shop
             .database
             .create_login("kim", BOTH)
             .await
             .expect("a login");
-        let lees = scene
+        let lees = shop
             .database
             .create_login("lee", APPROVER)
             .await
             .expect("a login");
         let cluster = shared().await;
-        let seat = |login, who| Seat::for_login(cluster, &scene, login, who, "production");
-        let (Some(kim), Some(lee)) = (seat(&kims, "kim"), seat(&lees, "lee")) else {
-            scene.close().await;
+        let terminal = |login, who| Terminal::for_login(cluster, &shop, login, who, "production");
+        let (Some(kim), Some(lee)) = (terminal(&kims, "kim"), terminal(&lees, "lee")) else {
+            shop.close().await;
             return None;
         };
         Some(Self {
-            scene,
+            shop,
             stuck,
             kim,
             lee,
@@ -176,11 +174,12 @@ const YES: &str = r"approve demo shop-eu \S+ EUR [\d.]+";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
-    let Some(two) = Two::new("a second person", Two::adopting(), &[]).await else {
+    let Some(two) = TwoTerminals::new("a second person", TwoTerminals::adopting(), &[]).await
+    else {
         return;
     };
-    let Two {
-        scene,
+    let TwoTerminals {
+        shop,
         stuck,
         kim,
         lee,
@@ -228,20 +227,23 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 1);
+    assert_eq!(
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .len(),
+        1
+    );
     assert!(
-        scene
-            .payments(&stuck.order)
+        shop.payments(&stuck.order)
             .await
             .starts_with("succeeded ch_")
     );
     assert_eq!(
-        scene
-            .number("SELECT count(*) FROM unstuck.approval_use")
+        shop.number("SELECT count(*) FROM unstuck.approval_use")
             .await,
         1
     );
-    let seen = scene.close().await.transactions;
+    let seen = shop.close().await.transactions;
     for one in [
         "outcome ask done",
         "outcome approve done",
@@ -259,11 +261,11 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         ..MockChargeBehaviour::default()
     };
     let limits = [("absence_gap_s", 1), ("settle_s", 0)];
-    let Some(two) = Two::new("a service retry", fate, &limits).await else {
+    let Some(two) = TwoTerminals::new("a service retry", fate, &limits).await else {
         return;
     };
-    let Two {
-        scene,
+    let TwoTerminals {
+        shop,
         stuck,
         kim,
         lee,
@@ -306,27 +308,34 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
     .await
     .unwrap();
     assert_eq!(
-        scene.desk().list_order_charges(&stuck.order).len(),
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .len(),
         0,
         "the console charges nothing"
     );
     assert_eq!(
-        scene
-            .number("SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back'")
+        shop.number("SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back'")
             .await,
         1
     );
-    let seen = scene.close().await.transactions;
+    let seen = shop.close().await.transactions;
     assert_eq!(seen.get("outcome hand_back done"), Some(&1), "{seen:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
-    let Some(two) = Two::new("a no", Two::adopting(), &[("break_glass_after_s", 1)]).await else {
+    let Some(two) = TwoTerminals::new(
+        "a no",
+        TwoTerminals::adopting(),
+        &[("break_glass_after_s", 1)],
+    )
+    .await
+    else {
         return;
     };
-    let Two {
-        scene,
+    let TwoTerminals {
+        shop,
         stuck,
         kim,
         lee,
@@ -357,8 +366,7 @@ async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
     })
     .await
     .unwrap();
-    scene
-        .run("SELECT unstuck.set_limit('approval_wait_s', 3)")
+    shop.run("SELECT unstuck.set_limit('approval_wait_s', 3)")
         .await;
     tokio::task::spawn_blocking(move || {
         let (mut kim, lee) = (kim, lee);
@@ -372,11 +380,11 @@ async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
     .await
     .unwrap();
     assert!(
-        scene.payments(&stuck.order).await.starts_with("unknown"),
+        shop.payments(&stuck.order).await.starts_with("unknown"),
         "{}",
-        scene.payments(&stuck.order).await
+        shop.payments(&stuck.order).await
     );
-    let seen = scene.close().await.transactions;
+    let seen = shop.close().await.transactions;
     assert_eq!(
         (
             seen.get("outcome refuse done"),
@@ -389,17 +397,17 @@ async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
-    let Some(two) = Two::new(
+    let Some(two) = TwoTerminals::new(
         "break glass",
-        Two::adopting(),
+        TwoTerminals::adopting(),
         &[("break_glass_after_s", 2)],
     )
     .await
     else {
         return;
     };
-    let Two {
-        scene,
+    let TwoTerminals {
+        shop,
         stuck,
         kim,
         lee: _,
@@ -451,12 +459,12 @@ async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
     .await
     .unwrap();
     let logged = "SELECT detail FROM unstuck.action_log WHERE action = 'adopt' AND result = 'done'";
-    let logged = scene.text(logged).await;
+    let logged = shop.text(logged).await;
     assert!(
         logged.starts_with("BREAK GLASS, incident INC-7"),
         "{logged}"
     );
-    let seen = scene.close().await.transactions;
+    let seen = shop.close().await.transactions;
     assert_eq!(
         (
             seen.get("outcome withdraw done"),
@@ -469,21 +477,22 @@ async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
-    let Some(two) = Two::new("no approver", Two::adopting(), &[]).await else {
+    let Some(two) = TwoTerminals::new("no approver", TwoTerminals::adopting(), &[]).await else {
         return;
     };
-    let Two {
-        mut scene,
+    let TwoTerminals {
+        mut shop,
         stuck,
         kim,
         lee: _,
     } = two;
-    let pats = scene
+    let pats = shop
         .database
         .create_login("pat", OPERATOR)
         .await
         .expect("a login");
-    let pat = Seat::for_login(shared().await, &scene, &pats, "pat", "production").expect("a seat");
+    let pat =
+        Terminal::for_login(shared().await, &shop, &pats, "pat", "production").expect("a terminal");
     let order = stuck.order.clone();
     tokio::task::spawn_blocking(move || {
         let here = pat;
@@ -510,10 +519,9 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
     .await
     .unwrap();
     assert_eq!(
-        scene
-            .number("SELECT count(*) FROM unstuck.approval_decision")
+        shop.number("SELECT count(*) FROM unstuck.approval_decision")
             .await,
         0
     );
-    scene.close().await;
+    shop.close().await;
 }

@@ -12,7 +12,7 @@ use console::texts::{
 };
 use regex::Regex;
 
-use crate::support::demo::{Place, Provider, wait_for_console};
+use crate::support::demo::{DemoFolder, Provider, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::pty::{Ended, Line, Pty};
 
@@ -158,7 +158,7 @@ fn the_job(pty: &mut Pty) {
 }
 
 #[track_caller]
-fn leave(mut pty: Pty, place: &Place) {
+fn leave(mut pty: Pty, place: &DemoFolder) {
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     assert!(pty.view().modes.restored(), "{}", pty.screen());
@@ -168,7 +168,7 @@ fn leave(mut pty: Pty, place: &Place) {
 
 #[test]
 fn the_whole_story_at_120_by_32() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = place.demo("oom-kill").size(120, 32).start();
     the_job(&mut pty);
     place.assert_in_use();
@@ -177,7 +177,7 @@ fn the_whole_story_at_120_by_32() {
 
 #[test]
 fn the_whole_story_at_80_by_24_and_what_hands_do_by_mistake() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut pty = place.demo("oom-kill").size(80, 24).start();
     the_job(&mut pty);
     let left = stuck(&pty);

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use unstuck::cli::args::CommonArgs;
 
 use crate::support::command;
-use crate::support::scene::{Console, Stuck};
+use crate::support::shop::{Console, Stuck};
 use crate::support::store::{Ground, Tables};
 use crate::support::stripe::{Fault, Stripe, intent, with_fields};
 
@@ -231,9 +231,9 @@ impl Row {
 }
 
 /// What the console shows at a place, read as the console reads it.
-async fn on_screen(desk: &mut Console, settings: &Settings, place: ConsolePage) -> Value {
+async fn on_screen(console: &mut Console, settings: &Settings, place: ConsolePage) -> Value {
     let mut model = Model::new(ConsoleSettings {
-        context: desk.context.clone(),
+        context: console.context.clone(),
         acting: WriteMode::On,
         look: settings.look.clone(),
         poll_every: settings.poll,
@@ -249,7 +249,7 @@ async fn on_screen(desk: &mut Console, settings: &Settings, place: ConsolePage) 
             matches!(effect, Effect::Open(_) | Effect::Ticket(_)),
             "{effect:?}"
         );
-        let read = desk.answer(effect).await;
+        let read = console.answer(effect).await;
         wished.extend(update(&mut model, read, clock::now()));
     }
     let is = model.screens.answer.case_verdict().expect("an answer");
@@ -282,8 +282,8 @@ async fn five_places_give_one_answer() {
 
     let mut options = ground.options();
     options.policy = settings.policy.clone();
-    let mut desk = Console::open("dana", options, stripe.adapter("stripe")).await;
-    desk.context.policy = settings.policy.clone();
+    let mut console = Console::open("dana", options, stripe.adapter("stripe")).await;
+    console.context.policy = settings.policy.clone();
     let mut wrong = Vec::new();
     for Case {
         name,
@@ -301,13 +301,13 @@ async fn five_places_give_one_answer() {
         let first = our_rows[0].stuck();
         let (scope, key) = (first.id.scope.as_str(), first.id.key.as_str());
         for row in our_rows.iter().filter(|row| row.order == first.order) {
-            desk.look_up(&row.stuck()).await;
+            console.look_up(&row.stuck()).await;
         }
         let answers = [
             (
                 "record page",
                 on_screen(
-                    &mut desk,
+                    &mut console,
                     &settings,
                     ConsolePage::Record(first.id.clone(), ScreenId::STUCK_PAYMENTS),
                 )
@@ -316,7 +316,7 @@ async fn five_places_give_one_answer() {
             (
                 "screen 7",
                 on_screen(
-                    &mut desk,
+                    &mut console,
                     &settings,
                     ConsolePage::Ticket(first.id.clone(), ScreenId::SUPPORT_TICKET),
                 )

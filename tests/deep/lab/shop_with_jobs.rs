@@ -19,7 +19,7 @@ use crate::support::cluster::{WatchedDatabase, fresh_database};
 /// However busy the machine is, nothing here takes this long.
 pub const LIMIT: Duration = Duration::from_mins(2);
 
-pub struct Town {
+pub struct ShopWithJobs {
     pub service: DemoPaymentService,
     pub provider: DemoPaymentProvider,
     pub carrier: ShippingCarrier,
@@ -51,18 +51,22 @@ pub fn by_hand() -> ServiceOptions {
     }
 }
 
-impl Town {
+impl ShopWithJobs {
     pub async fn open(name: &str) -> Self {
         Self::open_with(name, ProviderFeatures::default(), by_hand()).await
     }
 
-    pub async fn open_with(name: &str, habits: ProviderFeatures, options: ServiceOptions) -> Self {
+    pub async fn open_with(
+        name: &str,
+        features: ProviderFeatures,
+        options: ServiceOptions,
+    ) -> Self {
         let database = fresh_database(name).await;
         let owner = database.admin_options();
         DemoPaymentService::create_schema(&owner, ServiceFlawSet::CORRECT)
             .await
             .unwrap();
-        let provider = DemoPaymentProvider::start_with_features(habits, 7)
+        let provider = DemoPaymentProvider::start_with_features(features, 7)
             .await
             .unwrap();
         let carrier = ShippingCarrier::start().await.unwrap();
@@ -99,13 +103,14 @@ impl Town {
         }
     }
 
-    pub fn desk(&self) -> ProviderControl {
+    pub fn provider_control(&self) -> ProviderControl {
         self.provider.test_control_handle()
     }
 
     /// From now on the provider's webhooks reach the service.
     pub fn subscribe(&self) {
-        self.desk().set_webhook_urls(self.service.webhook_urls());
+        self.provider_control()
+            .set_webhook_urls(self.service.webhook_urls());
     }
 
     /// One pass of a job.

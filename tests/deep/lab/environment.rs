@@ -6,25 +6,25 @@ use sqlx::{ConnectOptions, Connection, PgConnection, Row};
 
 use crate::support::cluster::{options, shared};
 
-async fn admin(world: &DemoEnvironment) -> PgConnection {
-    world.admin_connect_options().connect().await.unwrap()
+async fn admin(demo: &DemoEnvironment) -> PgConnection {
+    demo.admin_connect_options().connect().await.unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_consoles_login_may_read_and_not_write() {
-    let world = DemoEnvironment::start_on_cluster(
+    let demo = DemoEnvironment::start_on_cluster(
         shared().await,
         DemoEnvironmentOptions::without_traffic(None),
     )
     .await
     .unwrap();
-    world.wait_until_incident_set_up().await.unwrap();
+    demo.wait_until_incident_set_up().await.unwrap();
     // Under another name: what the console sends is watched, and these statements must not look like its.
     assert_eq!(
-        world.operator_connect_options().get_application_name(),
+        demo.operator_connect_options().get_application_name(),
         Some("unstuck")
     );
-    let other_name = world
+    let other_name = demo
         .operator_connect_options()
         .application_name("not-the-console");
     let mut console = other_name.connect().await.unwrap();
@@ -50,7 +50,7 @@ async fn the_consoles_login_may_read_and_not_write() {
             "{write}"
         );
     }
-    let mut by_url = world
+    let mut by_url = demo
         .operator_database_url()
         .parse::<sqlx::postgres::PgConnectOptions>()
         .unwrap()
@@ -66,17 +66,17 @@ async fn the_consoles_login_may_read_and_not_write() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_has_a_second_person_who_may_decide_and_not_act() {
-    let world = DemoEnvironment::start_on_cluster(
+    let demo = DemoEnvironment::start_on_cluster(
         shared().await,
         DemoEnvironmentOptions::without_traffic(None),
     )
     .await
     .unwrap();
     assert_eq!(
-        world.approver_connect_options().get_application_name(),
+        demo.approver_connect_options().get_application_name(),
         Some("unstuck")
     );
-    let mut approver = world
+    let mut approver = demo
         .approver_database_url()
         .parse::<sqlx::postgres::PgConnectOptions>()
         .unwrap()
@@ -108,13 +108,13 @@ fn the_consoles_adapter_promises_what_the_services_recoverer_goes_by() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_with_traffic_works_and_leaves_nothing_behind() {
-    let world = DemoEnvironment::start(DemoEnvironmentOptions {
+    let demo = DemoEnvironment::start(DemoEnvironmentOptions {
         cluster: options(),
         ..DemoEnvironmentOptions::default()
     })
     .await
     .unwrap();
-    let mut connection = admin(&world).await;
+    let mut connection = admin(&demo).await;
     let busy = async {
         loop {
             let done: i64 =
@@ -132,9 +132,9 @@ async fn a_world_with_traffic_works_and_leaves_nothing_behind() {
         .await
         .unwrap();
     connection.close().await.unwrap();
-    let directory = world.cluster().and_then(demo::cluster::Cluster::directory);
-    let provider = world.provider_url();
-    world.shutdown().await.unwrap();
+    let directory = demo.cluster().and_then(demo::cluster::Cluster::directory);
+    let provider = demo.provider_url();
+    demo.shutdown().await.unwrap();
     assert!(directory.is_none_or(|directory| !directory.exists()));
     assert!(
         reqwest::Client::builder()
@@ -154,10 +154,10 @@ async fn a_world_with_every_system_runs_and_breaks_no_rule() {
         systems: OptionalDemoFeature::ALL.to_vec(),
         ..DemoEnvironmentOptions::default()
     };
-    let world = DemoEnvironment::start_on_cluster(shared().await, asked)
+    let demo = DemoEnvironment::start_on_cluster(shared().await, asked)
         .await
         .unwrap();
-    let mut connection = admin(&world).await;
+    let mut connection = admin(&demo).await;
     // Each of them has done its work at least once.
     let signs = [
         "SELECT count(*) > 3 FROM webhook_events WHERE applied_at IS NOT NULL",
@@ -188,6 +188,6 @@ async fn a_world_with_every_system_runs_and_breaks_no_rule() {
         .await
         .unwrap();
     assert_eq!(differ, 0, "an ordinary day");
-    assert!(world.carrier_control().is_some());
-    world.shutdown().await.unwrap();
+    assert!(demo.carrier_control().is_some());
+    demo.shutdown().await.unwrap();
 }

@@ -1,7 +1,7 @@
 //! A payment service with stuck records, its provider, and consoles as people use them.
 //!
 //! Everything is real: pods over HTTP, leases that expire, a provider that loses an answer, and consoles
-//! that go the whole way from look-up to guarded call. A scene is closed by [`RecoveryStepRehearsal::close`], which
+//! that go the whole way from look-up to guarded call. A shop is closed by [`Shop::close`], which
 //! looks at what the consoles did: at the server, in the tables, at the provider.
 
 use std::sync::Arc;
@@ -38,7 +38,7 @@ use unstuck::shell::act::{EffectRunner, LookUpResultStorage};
 
 use super::PATIENCE;
 use super::cluster::{prepared, shared};
-use super::proof::{LogGuard, witness};
+use super::database_watch::{LogGuard, witness};
 use super::store::{demo, install_unstuck};
 
 /// What a raw connection calls itself: the console's login, not the console.
@@ -60,7 +60,7 @@ pub struct ClientResponse {
 }
 
 /// The service, the provider, the database.
-pub struct Scene {
+pub struct Shop {
     pub service: DemoPaymentService,
     pub provider: DemoPaymentProvider,
     pub database: TemporaryDatabase,
@@ -89,7 +89,7 @@ pub fn by_hand() -> ServiceOptions {
     }
 }
 
-impl Scene {
+impl Shop {
     pub async fn open(purpose: &str, options: ServiceOptions) -> Self {
         Self::on_cluster(shared().await, purpose, options).await
     }
@@ -139,7 +139,7 @@ impl Scene {
         }
     }
 
-    pub fn desk(&self) -> ProviderControl {
+    pub fn provider_control(&self) -> ProviderControl {
         self.provider.test_control_handle()
     }
 
@@ -239,7 +239,7 @@ impl Scene {
             order: order.to_owned(),
             amount,
         };
-        self.desk().set_mock_charge_behaviour(
+        self.provider_control().set_mock_charge_behaviour(
             order,
             MockChargeBehaviour {
                 answer: ChargeResponseDelivery::Lost,
@@ -252,7 +252,9 @@ impl Scene {
             .map(|reported| reported.code);
         assert_eq!(reported, Some(503), "the answer was to be lost");
         assert!(
-            self.desk().wait_for_charge(order, PATIENCE).await,
+            self.provider_control()
+                .wait_for_charge(order, PATIENCE)
+                .await,
             "{stuck:?} was charged"
         );
         self.until_expired(&stuck.id).await;
@@ -322,7 +324,7 @@ impl Scene {
         // A few at a time: a pod that is slower than its own lease sends nothing, and there is nothing to lose.
         for some in cast.chunks(6) {
             let sent = some.iter().map(|(stuck, fate)| {
-                self.desk()
+                self.provider_control()
                     .set_mock_charge_behaviour(&stuck.order, fate.clone());
                 self.lose(stuck)
             });
@@ -331,7 +333,9 @@ impl Scene {
         for (stuck, fate) in &cast {
             if fate.answer == ChargeResponseDelivery::Lost {
                 assert!(
-                    self.desk().wait_for_charge(&stuck.order, PATIENCE).await,
+                    self.provider_control()
+                        .wait_for_charge(&stuck.order, PATIENCE)
+                        .await,
                     "{stuck:?} was charged"
                 );
             }
@@ -430,7 +434,7 @@ impl Scene {
         options
     }
 
-    /// The adapter for this scene's provider, which may be asked as fast as a test can.
+    /// The adapter for this shop's provider, which may be asked as fast as a test can.
     pub fn adapter(&self) -> HttpProvider {
         adapter_at(&self.provider.url())
     }
@@ -459,7 +463,7 @@ impl Scene {
             .await
     }
 
-    /// Looks at everything the consoles did, and takes the scene away. Gives what the triggers saw.
+    /// Looks at everything the consoles did, and takes the shop away. Gives what the triggers saw.
     pub async fn close(mut self) -> witness::ObservedChanges {
         self.closed = Closed::Done;
         let mut admin = self.admin().await;
@@ -473,7 +477,7 @@ impl Scene {
         }
         let open = "SELECT count(*) FROM unstuck.log_check WHERE NOT intact OR NOT follows";
         assert_eq!(self.number(open).await, 0, "the log's chain is whole");
-        let asked = self.desk().access_log();
+        let asked = self.provider_control().access_log();
         let wrong: Vec<_> = asked
             .iter()
             .filter(|access| {
@@ -490,7 +494,7 @@ impl Scene {
 
     /// How often the provider was asked by a console.
     pub fn asked_by_consoles(&self) -> usize {
-        self.desk()
+        self.provider_control()
             .access_log()
             .iter()
             .filter(|access| access.client.starts_with("unstuck/"))
@@ -498,11 +502,11 @@ impl Scene {
     }
 }
 
-impl Drop for Scene {
+impl Drop for Shop {
     fn drop(&mut self) {
         assert!(
             self.closed == Closed::Done || std::thread::panicking(),
-            "a scene ends with close()"
+            "a shop ends with close()"
         );
     }
 }

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::approving::{again, approve, requested_retry, take, world};
+use super::approving::{again, approve, requested_retry, take, with_two_people};
 use super::{SAME_USER, UNDECIDED};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables};
@@ -30,7 +30,7 @@ async fn dispute(
 
 #[tokio::test]
 async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_second_person() {
-    let (mut ground, mut kim, mut lee) = world().await;
+    let (mut ground, mut kim, mut lee) = with_two_people().await;
     let mut mallory = Person::new(&mut ground, "mallory", OPERATOR).await;
     let lie = mallory.look_up("found", forged()).await;
     let evidence = kim.look_up("found", charge("succeeded")).await;
@@ -91,7 +91,7 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
 
 #[tokio::test]
 async fn a_disputed_look_up_is_never_proof_that_nothing_was_charged() {
-    let (mut ground, mut kim, mut lee) = world().await;
+    let (mut ground, mut kim, mut lee) = with_two_people().await;
     let mut pod = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     let (order, given) = requested_retry(&mut ground, &mut kim, &mut lee).await;
     let used = order["evidence_id"].as_i64().unwrap();
@@ -125,7 +125,7 @@ async fn a_disputed_look_up_is_never_proof_that_nothing_was_charged() {
 
 #[tokio::test]
 async fn a_disputed_charge_still_stops_every_end_but_being_adopted() {
-    let (mut ground, mut kim, mut lee) = world().await;
+    let (mut ground, mut kim, mut lee) = with_two_people().await;
     let mut pat = Person::new(&mut ground, "pat", OPERATOR).await;
     // An honest charge that somebody wants out of the way.
     let seen = pat.look_up("found", forged()).await;

@@ -9,9 +9,9 @@ use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use nix::sys::signal::Signal;
 
 use crate::support::cluster::own;
+use crate::support::database_watch::LogGuard;
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
-use crate::support::proof::LogGuard;
 use crate::support::pty::{Ended, Pty};
 
 /// Says LOST, keeps the last picture and says of when it is, and says why nothing can be done.
@@ -43,18 +43,17 @@ async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
     }
     let _log = LogGuard::over(&cluster);
     let story = incident::find_incident_by_name("oom-kill").expect("the story");
-    let world = DemoEnvironment::start_on_cluster(
+    let demo = DemoEnvironment::start_on_cluster(
         &cluster,
         DemoEnvironmentOptions::without_traffic(Some(story)),
     )
     .await
-    .expect("a world");
-    world
-        .wait_until_incident_set_up()
+    .expect("a demo");
+    demo.wait_until_incident_set_up()
         .await
         .expect("the story was told");
     let mut pty = Launch::unstuck(&[])
-        .env("UNSTUCK_DATABASE_URL", world.operator_database_url())
+        .env("UNSTUCK_DATABASE_URL", demo.operator_database_url())
         .start();
     pty.wait_for("3 Unkn(own)? 1");
     pty.wait_for(r"data \d s old");

@@ -12,7 +12,7 @@ use serde_json::json;
 use store::postgres::PgStore;
 use store::settlement::{ReportLoadSession, ReportLoadStartOutcome};
 
-use super::approving::{again, approve, world};
+use super::approving::{again, approve, with_two_people};
 use crate::support::people::{KEY, SCOPE, charge, with};
 use crate::support::store::{demo, policy};
 
@@ -49,7 +49,7 @@ async fn load(store: &PgStore, name: char, rows: Vec<serde_json::Value>) {
 
 #[tokio::test]
 async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_stops_it() {
-    let (mut ground, mut asker, mut approver) = world().await;
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
     let store = ground.store();
     let record = RecordId::new(SCOPE, KEY);
     let mut facts = store
@@ -147,7 +147,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
 
 #[tokio::test]
 async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
-    let (mut ground, mut asker, _) = world().await;
+    let (mut ground, mut asker, _) = with_two_people().await;
     ground
         .run("UPDATE payments SET provider_ref = 'ch_102' WHERE id = 'P-102'")
         .await;

@@ -8,38 +8,37 @@ use guard::log::Outcome;
 use super::{every_intent_ended, is_done, paid_once};
 use crate::support::PATIENCE;
 use crate::support::cluster::shared;
-use crate::support::scene::{Console, Scene, Stuck, by_hand, pause};
+use crate::support::shop::{Console, Shop, Stuck, by_hand, pause};
 use crate::support::wire::{Cut, Wire};
 
-/// A scene, a stuck record, and a console behind a wire.
-async fn behind_a_wire(purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
+/// A shop, a stuck record, and a console behind a wire.
+async fn behind_a_wire(purpose: &str) -> Option<(Shop, Stuck, Console, Wire)> {
     waiting_for(PATIENCE, purpose).await
 }
 
-async fn waiting_for(act_within: Duration, purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
+async fn waiting_for(act_within: Duration, purpose: &str) -> Option<(Shop, Stuck, Console, Wire)> {
     // Somebody's server has no loopback port of ours.
     let (port, _) = shared().await.tcp_port_and_password()?;
-    let mut scene = Scene::open(purpose, by_hand()).await;
-    let stuck = scene.stuck(1).await.remove(0);
-    let login = scene.login("kim").await;
+    let mut shop = Shop::open(purpose, by_hand()).await;
+    let stuck = shop.stuck(1).await.remove(0);
+    let login = shop.login("kim").await;
     let wire = Wire::to(port).await;
     let server = sqlx::postgres::PgConnectOptions::new_without_pgpass()
         .host("127.0.0.1")
         .port(wire.port)
         .username(&login.name)
         .password(&login.password)
-        .database(scene.database.name())
+        .database(shop.database.name())
         .ssl_mode(sqlx::postgres::PgSslMode::Disable);
-    let mut options = Scene::store_options(server);
+    let mut options = Shop::store_options(server);
     options.act_within = act_within;
-    let kim = Console::open("kim", options, scene.adapter()).await;
-    Some((scene, stuck, kim, wire))
+    let kim = Console::open("kim", options, shop.adapter()).await;
+    Some((shop, stuck, kim, wire))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("an answer lost")).await
-    else {
+    let Some((shop, stuck, mut kim, wire)) = Box::pin(behind_a_wire("an answer lost")).await else {
         return;
     };
     let armed = kim.ready(&stuck).await;
@@ -64,12 +63,11 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
         (entry.result.as_deref(), entry.intent),
         (Some("done"), Some(*intent))
     );
-    paid_once(&scene, &stuck).await;
+    paid_once(&shop, &stuck).await;
     // It was sent once; what was read back is the first one's doing, and there is nothing left to plan.
     assert!(
-        scene
-            .log
-            .calls(scene.database.name(), "do_adopt")
+        shop.log
+            .calls(shop.database.name(), "do_adopt")
             .is_none_or(|calls| calls == 1)
     );
     let refused = kim
@@ -78,13 +76,13 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
         .unwrap_err()
         .to_string();
     assert!(refused.contains("The record is done"), "{refused}");
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("a call lost")).await else {
+    let Some((shop, stuck, mut kim, wire)) = Box::pin(behind_a_wire("a call lost")).await else {
         return;
     };
     let armed = kim.ready(&stuck).await;
@@ -98,7 +96,7 @@ async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
     else {
         panic!("{outcome:?}")
     };
-    assert_eq!(scene.payments(&stuck.order).await, "unknown -");
+    assert_eq!(shop.payments(&stuck.order).await, "unknown -");
     let entry = kim
         .store
         .resolve_unknown_outcome(*intent)
@@ -106,23 +104,22 @@ async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
         .unwrap()
         .expect("an outcome");
     assert_eq!(entry.result.as_deref(), Some("not done"));
-    assert_eq!(scene.payments(&stuck.order).await, "unknown -");
+    assert_eq!(shop.payments(&stuck.order).await, "unknown -");
     assert!(
-        scene
-            .log
-            .calls(scene.database.name(), "do_adopt")
+        shop.log
+            .calls(shop.database.name(), "do_adopt")
             .is_none_or(|calls| calls == 0)
     );
     // A new plan, and only that, does it.
     assert!(is_done(&kim.resume(&stuck).await));
-    paid_once(&scene, &stuck).await;
-    every_intent_ended(&scene).await;
-    scene.close().await;
+    paid_once(&shop, &stuck).await;
+    every_intent_ended(&shop).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("evidence lost")).await else {
+    let Some((shop, stuck, mut kim, wire)) = Box::pin(behind_a_wire("evidence lost")).await else {
         return;
     };
     let armed = kim.armed(RequestedAction::LookUp, &stuck).await.unwrap();
@@ -152,12 +149,12 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
         .to_string();
     assert!(refused.contains("No look-up has been made"), "{refused}");
     assert!(is_done(&kim.resume(&stuck).await));
-    scene.close().await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
-    let Some((scene, stuck, mut kim, wire)) =
+    let Some((shop, stuck, mut kim, wire)) =
         Box::pin(waiting_for(Duration::from_secs(8), "nobody asks")).await
     else {
         return;
@@ -170,7 +167,7 @@ async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
     ));
     pause(4 * 8).await;
     kim.store.run_next_background_task().await.unwrap();
-    every_intent_ended(&scene).await;
-    assert_eq!(scene.payments(&stuck.order).await, "unknown -");
-    scene.close().await;
+    every_intent_ended(&shop).await;
+    assert_eq!(shop.payments(&stuck.order).await, "unknown -");
+    shop.close().await;
 }

@@ -29,13 +29,13 @@ pub struct TerminalOutput {
 pub type Keyboard = Arc<Mutex<Box<dyn Write + Send>>>;
 
 pub struct Shared {
-    pub face: Mutex<Face>,
+    pub emulator: Mutex<Emulator>,
     pub changed: Condvar,
     pub output: Arc<Mutex<TerminalOutput>>,
 }
 
 /// The terminal as it looks right now, and all that was written to it.
-pub struct Face {
+pub struct Emulator {
     pub term: Term<Answers>,
     parser: Processor,
     pub raw: Vec<u8>,
@@ -51,7 +51,7 @@ impl Shared {
             keyboard: Arc::clone(keyboard),
             output: Arc::clone(&output),
         };
-        let face = Face {
+        let emulator = Emulator {
             term: Term::new(Config::default(), &Size { cols, rows }, answers),
             parser: Processor::new(),
             raw: Vec::new(),
@@ -59,7 +59,7 @@ impl Shared {
             last_output: now(),
         };
         Shared {
-            face: Mutex::new(face),
+            emulator: Mutex::new(emulator),
             changed: Condvar::new(),
             output,
         }
@@ -148,13 +148,13 @@ pub fn show(mut reader: Box<dyn Read + Send>, shared: &Shared) {
     let mut buffer = [0_u8; 8192];
     while let Ok(count @ 1..) = reader.read(&mut buffer) {
         let bytes = &buffer[..count];
-        let mut face = locked(&shared.face);
-        let Face { term, parser, .. } = &mut *face;
+        let mut emulator = locked(&shared.emulator);
+        let Emulator { term, parser, .. } = &mut *emulator;
         parser.advance(term, bytes);
-        face.raw.extend_from_slice(bytes);
-        face.last_output = now();
-        let piece = (face.last_output, face.raw.len());
-        face.pieces.push(piece);
+        emulator.raw.extend_from_slice(bytes);
+        emulator.last_output = now();
+        let piece = (emulator.last_output, emulator.raw.len());
+        emulator.pieces.push(piece);
         shared.changed.notify_all();
     }
 }

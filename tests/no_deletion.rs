@@ -2,7 +2,7 @@
 //!
 //! Four readings of the same promise: what the server was sent, what its tables saw, what its functions
 //! say, and what the role may do. The first two run at the end of every test that opens a console, see
-//! `support::proof`; here they are shown to see, and a whole session is led past them.
+//! `support::database_watch`; here they are shown to see, and a whole session is led past them.
 
 use std::collections::BTreeMap;
 
@@ -19,8 +19,8 @@ use store::postgres::PgStore;
 use triage::search_term::{SearchTerm, SearchTermQueue};
 
 use crate::support::cluster::shared;
-use crate::support::proof::{Watch, witness};
-use crate::support::scene::{Console, RAW, Scene, by_hand};
+use crate::support::database_watch::{Watch, witness};
+use crate::support::shop::{Console, RAW, Shop, by_hand};
 use crate::support::store::{Ground, Tables};
 
 /// What a connection of these tests calls itself that does what no console does.
@@ -28,23 +28,22 @@ const CULPRIT: &str = "the-culprit";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
-    let mut scene = Scene::open("a session", by_hand()).await;
+    let mut shop = Shop::open("a session", by_hand()).await;
     let declined = MockChargeBehaviour {
         answer: ChargeResponseDelivery::Lost,
         ..MockChargeBehaviour::declined("card_declined")
     };
-    let mut records = scene.stuck(3).await;
+    let mut records = shop.stuck(3).await;
     records.extend(
-        scene
-            .stuck_as([("NO-0001".to_owned(), "ord_no".to_owned(), declined)].into_iter())
+        shop.stuck_as([("NO-0001".to_owned(), "ord_no".to_owned(), declined)].into_iter())
             .await,
     );
-    let login = scene.login("kim").await;
-    let mut pooled = Scene::store_options(scene.options(&login));
+    let login = shop.login("kim").await;
+    let mut pooled = Shop::store_options(shop.options(&login));
     pooled.pooling = ConnectionPoolingMode::Transaction;
     let consoles = [
-        scene.console("kim", &login).await,
-        Console::open("kim", pooled, scene.adapter()).await,
+        shop.console("kim", &login).await,
+        Console::open("kim", pooled, shop.adapter()).await,
     ];
     for (nth, mut kim) in consoles.into_iter().enumerate() {
         kim.store.poll().await.unwrap();
@@ -92,16 +91,16 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         kim.store.poll().await.unwrap();
     }
     assert_eq!(
-        scene.payments("ord_no").await.split(' ').next(),
+        shop.payments("ord_no").await.split(' ').next(),
         Some("failed")
     );
-    let statements = scene.log.look(|watch| watch.statements);
+    let statements = shop.log.look(|watch| watch.statements);
     assert!(
         statements.is_none_or(|statements| statements > 200),
         "{statements:?}"
     );
-    assert!(scene.asked_by_consoles() >= 3);
-    let seen = scene.close().await;
+    assert!(shop.asked_by_consoles() >= 3);
+    let seen = shop.close().await;
     let expected = [
         ("event refused command refused", 2),
         ("intent adopt", 2),
@@ -259,10 +258,10 @@ async fn no_function_of_ours_says_a_word_of_removal() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
-    let mut scene = Scene::open("rights", by_hand()).await;
-    let login = scene.login("kim").await;
+    let mut shop = Shop::open("rights", by_hand()).await;
+    let login = shop.login("kim").await;
     let role = sql::quote_identifier(&login.name);
-    let facts = PgStore::new(Scene::store_options(scene.options(&login)))
+    let facts = PgStore::new(Shop::store_options(shop.options(&login)))
         .connect()
         .await
         .unwrap();
@@ -311,8 +310,8 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
         (format!("ALTER ROLE {role} SUPERUSER"), "SUPERUSER on role"),
     ];
     for (grant, output) in extra {
-        scene.run(&grant).await;
-        let facts = PgStore::new(Scene::store_options(scene.options(&login)))
+        shop.run(&grant).await;
+        let facts = PgStore::new(Shop::store_options(shop.options(&login)))
             .connect()
             .await
             .unwrap();
@@ -322,21 +321,21 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
             "{grant}: {rights:?}"
         );
     }
-    scene.run("ALTER TABLE outbox OWNER TO CURRENT_USER").await;
-    scene.close().await;
+    shop.run("ALTER TABLE outbox OWNER TO CURRENT_USER").await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
-    let mut scene = Scene::open("outside", by_hand()).await;
-    let stuck = scene.stuck(1).await.remove(0);
-    let login = scene.login("kim").await;
-    let mut kim = scene.console("kim", &login).await;
+    let mut shop = Shop::open("outside", by_hand()).await;
+    let stuck = shop.stuck(1).await.remove(0);
+    let login = shop.login("kim").await;
+    let mut kim = shop.console("kim", &login).await;
     kim.resume(&stuck).await;
     let everything = "SELECT md5(string_agg(t, '|' ORDER BY t)) FROM (SELECT k::text FROM idempotency_keys k UNION ALL SELECT p::text FROM payments p \
         UNION ALL SELECT l::text FROM unstuck.action_log l UNION ALL SELECT e::text FROM unstuck.evidence e) AS a(t)";
-    let before = scene.text(everything).await;
-    let mut raw = scene.raw(&login).await;
+    let before = shop.text(everything).await;
+    let mut raw = shop.raw(&login).await;
     // The server answers this one with a warning: nothing is granted, as what follows shows.
     sqlx::query("GRANT ALL ON payments, idempotency_keys, unstuck.action_log TO CURRENT_USER")
         .execute(&mut raw)
@@ -406,7 +405,7 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
     }
     assert!(count >= 60, "{count}");
     // The tables' owner is stopped too where only growing is allowed.
-    let mut admin = scene.admin().await;
+    let mut admin = shop.admin().await;
     for table in ["unstuck.action_log", "unstuck.evidence", "unstuck.note"] {
         for statement in [
             format!("UPDATE {table} SET operator = 'somebody'"),
@@ -426,10 +425,10 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
         }
     }
     assert_eq!(
-        scene.text(everything).await,
+        shop.text(everything).await,
         before,
         "nothing of it changed anything"
     );
     assert!(witness::seen(&mut admin, RAW).await.transactions.is_empty());
-    scene.close().await;
+    shop.close().await;
 }

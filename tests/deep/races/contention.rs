@@ -15,8 +15,8 @@ use guard::plan::Armed;
 
 use super::{every_intent_ended, insist, is_done, is_no, paid_once};
 use crate::support::decisions::STEPS;
-use crate::support::retry_approval::{Two, brisk_service, never_arrived};
-use crate::support::scene::{ClientResponse, Console, Scene, Stuck};
+use crate::support::retry_approval::{TwoConsoles, brisk_service, never_arrived};
+use crate::support::shop::{ClientResponse, Console, Shop, Stuck};
 
 const LOST: usize = 160;
 const NEVER: usize = 40;
@@ -27,17 +27,17 @@ const BATCH: usize = 20;
 type Split = BTreeMap<String, usize>;
 
 /// Who finished the payment, as the service's own table has it: `operator:kim`, `recoverer`, `pod-b`.
-async fn winner(scene: &Scene, stuck: &Stuck) -> String {
+async fn winner(shop: &Shop, stuck: &Stuck) -> String {
     let won = "SELECT string_agg(t.actor, ' and ') FROM payment_transitions t JOIN payments p ON p.id = t.payment_id \
         WHERE t.to_status = 'succeeded' AND p.order_id = ";
-    scene.text(&format!("{won}'{}'", stuck.order)).await
+    shop.text(&format!("{won}'{}'", stuck.order)).await
 }
 
 /// The operator whose change of this record is in the log as done; nobody: a dash.
-async fn logged(scene: &Scene, stuck: &Stuck) -> String {
+async fn logged(shop: &Shop, stuck: &Stuck) -> String {
     let done = "SELECT coalesce(string_agg('operator:' || operator, ' and '), '-') FROM unstuck.action_log \
         WHERE entry = 'outcome' AND action = 'adopt' AND result = 'done' AND key = ";
-    scene.text(&format!("{done}'{}'", stuck.id.key)).await
+    shop.text(&format!("{done}'{}'", stuck.id.key)).await
 }
 
 /// Whom a round favours: everybody else sets off when the database shows that this one has.
@@ -78,9 +78,9 @@ impl Favoured {
 }
 
 /// Does a part of a round: at once, or when the favoured one has begun.
-async fn after<T>(scene: &Scene, sign: Option<&String>, work: impl Future<Output = T>) -> T {
+async fn after<T>(shop: &Shop, sign: Option<&String>, work: impl Future<Output = T>) -> T {
     if let Some(sign) = sign {
-        scene.until(sign, 1).await;
+        shop.until(sign, 1).await;
     }
     work.await
 }
@@ -110,7 +110,7 @@ fn claims(
     claims
 }
 
-async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Split {
+async fn lost_answers(shop: &Shop, kim: &mut Console, lee: &mut Console) -> Split {
     let lost = MockChargeBehaviour {
         answer: ChargeResponseDelivery::Lost,
         ..MockChargeBehaviour::default()
@@ -123,24 +123,24 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
         )
     });
     let mut split = Split::new();
-    for (round, stuck) in scene.stuck_as(cast).await.iter().enumerate() {
+    for (round, stuck) in shop.stuck_as(cast).await.iter().enumerate() {
         let (one, two) = (kim.ready(stuck).await, lee.ready(stuck).await);
         let turn = TURNS[round % TURNS.len()];
         let calls = format!(
             "SELECT count(*) FROM provider_calls WHERE key = '{}'",
             stuck.id.key
         );
-        let sign = turn.sign(stuck, scene.number(&calls).await);
+        let sign = turn.sign(stuck, shop.number(&calls).await);
         let waits = |who: Favoured| sign.as_ref().filter(|_| who != turn);
         let (one, two, recovered, reported) = tokio::join!(
-            after(scene, waits(Favoured::Kim), kim.act(one)),
-            after(scene, waits(Favoured::Lee), lee.act(two)),
+            after(shop, waits(Favoured::Kim), kim.act(one)),
+            after(shop, waits(Favoured::Lee), lee.act(two)),
             after(
-                scene,
+                shop,
                 waits(Favoured::Recoverer),
-                scene.service.recover_idempotency_record(&stuck.id)
+                shop.service.recover_idempotency_record(&stuck.id)
             ),
-            after(scene, waits(Favoured::Nobody), scene.reported(1, stuck)),
+            after(shop, waits(Favoured::Nobody), shop.reported(1, stuck)),
         );
         let (one, two, recovered) = (
             &one.outcome,
@@ -153,17 +153,17 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
         );
         let mut claimed = claims([("kim", one), ("lee", two)], &recovered, reported);
         // Nobody has to have won: a retry may hold the lease and meet another's fence. Then the client comes again.
-        if claimed.is_empty() && !scene.payments(&stuck.order).await.starts_with("succeeded") {
-            scene.until_expired(&stuck.id).await;
+        if claimed.is_empty() && !shop.payments(&stuck.order).await.starts_with("succeeded") {
+            shop.until_expired(&stuck.id).await;
             claimed = vec!["pod-b".to_owned()];
         }
         assert_eq!(
-            insist(scene, stuck).await,
+            insist(shop, stuck).await,
             201,
             "the client gets the one answer"
         );
-        paid_once(scene, stuck).await;
-        let won = winner(scene, stuck).await;
+        paid_once(shop, stuck).await;
+        let won = winner(shop, stuck).await;
         assert_eq!(
             claimed,
             std::slice::from_ref(&won),
@@ -174,7 +174,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
         } else {
             "-"
         };
-        assert_eq!(logged(scene, stuck).await, in_the_log, "round {round}");
+        assert_eq!(logged(shop, stuck).await, in_the_log, "round {round}");
         *split.entry(won).or_default() += 1;
     }
     split
@@ -182,7 +182,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
 
 /// One round on a record that was never charged; whether it was handed back.
 async fn requested_retry(
-    scene: &Scene,
+    shop: &Shop,
     round: usize,
     stuck: &Stuck,
     (kim, send): (&mut Console, Armed),
@@ -203,9 +203,9 @@ async fn requested_retry(
     let (first, second) = [(None, Some(&there)), (Some(&holding), None), (None, None)][round % 3];
     let third = first.or(second);
     let (sent, held, reported) = tokio::join!(
-        after(scene, first, kim.act(send)),
-        after(scene, second, lee.act(hold)),
-        after(scene, third, scene.reported(1, stuck)),
+        after(shop, first, kim.act(send)),
+        after(shop, second, lee.act(hold)),
+        after(shop, third, shop.reported(1, stuck)),
     );
     for outcome in [&sent.outcome, &held.outcome] {
         assert!(
@@ -230,7 +230,7 @@ async fn requested_retry(
     );
     let answered = async {
         loop {
-            match scene.reported(1, stuck).await {
+            match shop.reported(1, stuck).await {
                 Some(ClientResponse {
                     code: 201,
                     fresh: now,
@@ -242,8 +242,8 @@ async fn requested_retry(
     fresh += tokio::time::timeout(crate::support::PATIENCE, answered)
         .await
         .expect("a final answer");
-    paid_once(scene, stuck).await;
-    let won = winner(scene, stuck).await;
+    paid_once(shop, stuck).await;
+    let won = winner(shop, stuck).await;
     assert_eq!(
         fresh,
         usize::from(won == "pod-b"),
@@ -253,38 +253,38 @@ async fn requested_retry(
 }
 
 /// Every hand back ends, and says `finished` by its own doing exactly where the recoverer finished the payment.
-async fn retry_requests_ended(scene: &Scene) {
+async fn retry_requests_ended(shop: &Shop) {
     let open = format!(
         "SELECT count(*) FROM unstuck.decision q WHERE q.action = 'hand_back' AND 1 <> \
         (SELECT count(*) FROM {STEPS} v WHERE v.decision = q.id AND v.event <> 'taken')"
     );
-    scene.until(&open, 0).await;
+    shop.until(&open, 0).await;
     let wrong = "SELECT count(*) FROM unstuck.decision q \
         JOIN payment_transitions t ON t.payment_id = q.payment_id AND t.to_status = 'succeeded' \
         WHERE q.action = 'hand_back' \
         AND (t.actor = 'recoverer') <> (q.state = 'finished' AND q.worker IS NOT NULL AND q.detail NOT LIKE 'found it done%')";
     assert_eq!(
-        scene.number(wrong).await,
+        shop.number(wrong).await,
         0,
         "a hand back says what the recoverer did"
     );
 }
 
-/// The scene, two people who may hand back, and a second operator.
-async fn opened(purpose: &str) -> (Scene, Two, Console) {
-    let mut scene = Scene::open(purpose, brisk_service()).await;
-    let lees = scene.login("lee-at-work").await;
-    let two = Two::at(&mut scene).await;
-    let lee = scene.console("lee", &lees).await;
-    (scene, two, lee)
+/// The shop, two people who may hand back, and a second operator.
+async fn opened(purpose: &str) -> (Shop, TwoConsoles, Console) {
+    let mut shop = Shop::open(purpose, brisk_service()).await;
+    let lees = shop.login("lee-at-work").await;
+    let two = TwoConsoles::at(&mut shop).await;
+    let lee = shop.console("lee", &lees).await;
+    (shop, two, lee)
 }
 
 /// Everything is done, nothing twice, and the log has an end for every beginning.
-async fn all_done(scene: &Scene, rounds: usize) {
-    every_intent_ended(scene).await;
+async fn all_done(shop: &Shop, rounds: usize) {
+    every_intent_ended(shop).await;
     let twice = "SELECT count(*) FROM (SELECT 1 FROM payments WHERE status = 'succeeded' GROUP BY order_id HAVING count(*) > 1) x";
-    assert_eq!(scene.number(twice).await, 0);
-    let done = scene
+    assert_eq!(shop.number(twice).await, 0);
+    let done = shop
         .number("SELECT count(*) FROM idempotency_keys WHERE status = 'done'")
         .await;
     assert_eq!(usize::try_from(done), Ok(rounds));
@@ -292,17 +292,17 @@ async fn all_done(scene: &Scene, rounds: usize) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_consoles_the_recoverer_and_a_retry_on_a_charge_that_was_lost() {
-    let (scene, mut two, mut lee) = Box::pin(opened("a lost charge")).await;
-    let split = Box::pin(lost_answers(&scene, &mut two.kim, &mut lee)).await;
+    let (shop, mut two, mut lee) = Box::pin(opened("a lost charge")).await;
+    let split = Box::pin(lost_answers(&shop, &mut two.kim, &mut lee)).await;
     println!("{LOST} rounds with a charge, by winner: {split:?}");
     assert_eq!(split.values().sum::<usize>(), LOST);
-    all_done(&scene, LOST).await;
-    scene.close().await;
+    all_done(&shop, LOST).await;
+    shop.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_retry_request_a_hold_the_recoverer_and_a_retry_on_what_was_never_charged() {
-    let (scene, mut two, mut lee) = Box::pin(opened("never charged")).await;
+    let (shop, mut two, mut lee) = Box::pin(opened("never charged")).await;
     let cast = (0..NEVER).map(|nth| {
         (
             format!("N{nth:02}-ABCD"),
@@ -310,24 +310,23 @@ async fn a_retry_request_a_hold_the_recoverer_and_a_retry_on_what_was_never_char
             never_arrived(),
         )
     });
-    let records = scene.stuck_as(cast).await;
+    let records = shop.stuck_as(cast).await;
     let (mut split, mut accepted) = (Split::new(), 0);
     for batch in records.chunks(BATCH) {
         for stuck in batch {
-            scene
-                .desk()
+            shop.provider_control()
                 .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
         }
         let armed = two.approved(&batch.iter().collect::<Vec<_>>()).await;
         for (round, (stuck, send)) in batch.iter().zip(armed).enumerate() {
             accepted += usize::from(
-                requested_retry(&scene, round, stuck, (&mut two.kim, send), &mut lee).await,
+                requested_retry(&shop, round, stuck, (&mut two.kim, send), &mut lee).await,
             );
-            *split.entry(winner(&scene, stuck).await).or_default() += 1;
+            *split.entry(winner(&shop, stuck).await).or_default() += 1;
         }
     }
     println!("{NEVER} rounds without one, {accepted} handed back, by winner: {split:?}");
-    retry_requests_ended(&scene).await;
-    all_done(&scene, NEVER).await;
-    scene.close().await;
+    retry_requests_ended(&shop).await;
+    all_done(&shop, NEVER).await;
+    shop.close().await;
 }

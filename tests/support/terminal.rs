@@ -1,4 +1,4 @@
-//! A place at the real binary: `unstuck --act` on a scene, configured as a team would, in a terminal.
+//! The real binary in a terminal: `unstuck --act` on a shop's database, configured as a team would.
 
 use std::time::Duration;
 use std::{fs, thread};
@@ -14,28 +14,28 @@ use tempfile::TempDir;
 use super::keys::Key;
 use super::launch::{Launch, binary};
 use super::pty::Pty;
-use super::scene::Scene;
+use super::shop::Shop;
 
 /// A step that asks for a key takes it only after it was on screen for a moment.
 const READING: Duration = Duration::from_millis(700);
 
-/// A folder with a configuration, and the address of a scene's database.
-pub struct Seat {
+/// A folder with a configuration, and the address of a shop's database.
+pub struct Terminal {
     folder: TempDir,
     address: String,
     operator: String,
 }
 
-impl Seat {
+impl Terminal {
     /// `None` on a server that has no loopback port of ours.
-    pub fn at(cluster: &Cluster, scene: &Scene, login: &DatabaseLogin) -> Option<Self> {
-        Self::for_login(cluster, scene, login, "kim", "demo")
+    pub fn at(cluster: &Cluster, shop: &Shop, login: &DatabaseLogin) -> Option<Self> {
+        Self::for_login(cluster, shop, login, "kim", "demo")
     }
 
     /// The same for somebody else, where the database is of another kind.
     pub fn for_login(
         cluster: &Cluster,
-        scene: &Scene,
+        shop: &Shop,
         login: &DatabaseLogin,
         operator: &str,
         kind: &str,
@@ -45,14 +45,14 @@ impl Seat {
         let config = format!(
             "[environments.demo]\nkind = \"{kind}\"\n[providers.labpay]\nfile = \"lab.toml\"\nbase_url = \"{}\"\n\
              [policy]\nstuck_after = \"1s\"\nevidence_freshness = \"120s\"\nnot_found_gap = \"2s\"\nskew = \"1s\"\n",
-            scene.provider.url()
+            shop.provider.url()
         );
         fs::write(folder.path().join("unstuck.toml"), config).expect("a configuration");
         // Nothing in the lab is live, and production takes nothing else: an adapter that does not tell.
         let adapter = include_str!("../../crates/provider/src/adapters/lab.toml")
             .replace("live = \"/livemode\"\n", "");
         fs::write(folder.path().join("lab.toml"), adapter).expect("an adapter");
-        let name = scene.database.name();
+        let name = shop.database.name();
         let address = format!(
             "postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable",
             login.name, login.password
@@ -84,7 +84,7 @@ impl Seat {
         self.folder.path()
     }
 
-    /// The address of the scene's database, with its password.
+    /// The address of the shop's database, with its password.
     pub fn address(&self) -> &str {
         &self.address
     }

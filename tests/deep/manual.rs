@@ -9,10 +9,10 @@ use regex::Regex;
 use sqlx::ConnectOptions as _;
 
 use crate::support::closed_port::with_closed_port;
-use crate::support::demo::Place;
+use crate::support::demo::DemoFolder;
 use crate::support::pty::Ended;
 use crate::support::source::files;
-use crate::support::team::{Team, ask, world};
+use crate::support::team::{Team, ask, start_demo};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -41,16 +41,16 @@ fn commands() -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_command_of_the_pages_runs() {
-    let (eu, us) = tokio::join!(world("tight-fingerprint", 7), world("calm", 8));
-    for (world, name) in [(&eu, "eu"), (&us, "us")] {
-        world.wait_until_incident_set_up().await.unwrap();
+    let (eu, us) = tokio::join!(start_demo("tight-fingerprint", 7), start_demo("calm", 8));
+    for (demo, name) in [(&eu, "eu"), (&us, "us")] {
+        demo.wait_until_incident_set_up().await.unwrap();
         ask(
-            world,
+            demo,
             &format!("SELECT unstuck.set_environment('{name}', 'demo')"),
         )
         .await;
     }
-    let spare = world("calm", 9).await;
+    let spare = start_demo("calm", 9).await;
     ask(
         &spare,
         "SELECT unstuck.set_environment('prod', 'production')",
@@ -65,7 +65,7 @@ async fn every_command_of_the_pages_runs() {
     )
     .await;
     let report = format!("{ROOT}/tests/fixtures/reports/stripe-monday-tuesday.csv");
-    let (place, empty, commands) = (Place::new(), tempfile::tempdir().unwrap(), commands());
+    let (place, empty, commands) = (DemoFolder::new(), tempfile::tempdir().unwrap(), commands());
     assert!(commands.len() >= 18, "{commands:?}");
     let opened = Regex::new("1 Overview|DATABASES").unwrap();
     for line in commands {
@@ -114,16 +114,16 @@ async fn promtool_takes_the_metrics_and_the_alerts() {
         );
     };
     assert!(rules.status.success(), "{rules:?}");
-    let world = world("slow-provider", 7).await;
-    world.wait_until_incident_set_up().await.unwrap();
+    let demo = start_demo("slow-provider", 7).await;
+    demo.wait_until_incident_set_up().await.unwrap();
     let databases = [
-        ("demo", world.operator_database_url()),
+        ("demo", demo.operator_database_url()),
         (
             "dead",
             with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
         ),
     ];
-    let team = Team::new(&world.provider_url(), &databases).await;
+    let team = Team::new(&demo.provider_url(), &databases).await;
     for name in ["demo", "dead", "all"] {
         team.run(&[
             "-e",

@@ -12,16 +12,16 @@ use sqlx::{AssertSqlSafe, PgConnection};
 use store::install;
 use store::options::StoreOptions;
 
-use super::cast::{Action, NOTHING_FOUND, RECORD, SIBLING, Truth};
-use super::worker::{self, Deed, Order, Seat, act};
+use super::actions::{Action, NOTHING_FOUND, RECORD, SIBLING, Truth};
+use super::worker::{self, Deed, Order, WorkerSettings, act};
 use crate::support::acting::described;
 use crate::support::cluster::shared;
-use crate::support::scene::{Console, Scene, Stuck, by_hand, call};
+use crate::support::shop::{Console, Shop, Stuck, by_hand, call};
 use crate::support::store::demo;
 
 /// Where everything is played.
-pub struct Stage {
-    pub scene: Scene,
+pub struct Fixture {
+    pub shop: Shop,
     pub admin: PgConnection,
     pub server: u16,
     pub retention: u64,
@@ -53,7 +53,7 @@ pub struct Facts {
     pub payment: String,
 }
 
-impl Stage {
+impl Fixture {
     /// `None` on a server that has no loopback port of ours.
     pub async fn open(purpose: &str, retention: u64) -> Option<Self> {
         Box::pin(Self::open_with(purpose, retention, None)).await
@@ -61,7 +61,7 @@ impl Stage {
 
     pub async fn open_with(purpose: &str, retention: u64, own: Option<OwnSchema>) -> Option<Self> {
         let (server, _) = shared().await.tcp_port_and_password()?;
-        let mut scene = Scene::open(
+        let mut shop = Shop::open(
             purpose,
             demo::service::ServiceOptions {
                 pods: 1,
@@ -71,10 +71,10 @@ impl Stage {
         )
         .await;
         // Whoever takes up what is handed back comes when the rounds are over.
-        scene.service.kill_recovery_worker();
+        shop.service.kill_recovery_worker();
         if let Some(own) = &own {
-            scene.run(own.tables).await;
-            let owner = StoreOptions::new(scene.database.admin_options());
+            shop.run(own.tables).await;
+            let owner = StoreOptions::new(shop.database.admin_options());
             let mapping = described(&own.mapping);
             let script = Box::pin(install::generate_install_script(Some(&mapping), &owner)).await;
             Box::pin(install::execute_install_script(
@@ -86,7 +86,7 @@ impl Stage {
             .expect("the installation");
         }
         let mapping = own.map(|own| own.mapping);
-        let mut admin = scene.admin().await;
+        let mut admin = shop.admin().await;
         for (limit, value) in [
             ("act_window_s", 3_600),
             ("settle_s", 0),
@@ -97,14 +97,14 @@ impl Stage {
                 .bind(i64::try_from(value).unwrap_or(0));
             set.execute(&mut admin).await.expect("a limit");
         }
-        let kim = scene.login("kim").await;
-        let lee = scene
+        let kim = shop.login("kim").await;
+        let lee = shop
             .database
             .create_login("lee", &["unstuck_approver"])
             .await
             .expect("a login");
         let kim = Box::pin(person(
-            &scene,
+            &shop,
             server,
             retention,
             mapping.clone(),
@@ -113,7 +113,7 @@ impl Stage {
         ))
         .await;
         let lee = Box::pin(person(
-            &scene,
+            &shop,
             server,
             retention,
             mapping.clone(),
@@ -126,7 +126,7 @@ impl Stage {
             .build()
             .expect("a client");
         Some(Self {
-            scene,
+            shop,
             admin,
             server,
             retention,
@@ -141,14 +141,14 @@ impl Stage {
     /// Looks at everything the consoles did, and takes the stage away.
     pub async fn close(self) {
         drop((self.kim, self.lee));
-        self.scene.close().await;
+        self.shop.close().await;
     }
 
     /// The service's recoverer comes, and takes up everything that was handed back: each is charged once.
     pub async fn take_up(&mut self) {
-        self.scene.service.restart_recovery_worker();
+        self.shop.service.restart_recovery_worker();
         let waiting = "SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back' AND state <> 'finished'";
-        self.scene.until(waiting, 0).await;
+        self.shop.until(waiting, 0).await;
         let handed = "SELECT k.key, k.status, k.order_id, p.status, p.provider_ref FROM unstuck.decision q \
             JOIN idempotency_keys k ON k.key = q.key JOIN payments p ON p.key = q.key WHERE q.action = 'hand_back'";
         let rows: Vec<(String, String, String, String, Option<String>)> = sqlx::query_as(handed)
@@ -157,7 +157,7 @@ impl Stage {
             .expect("what was left to the service");
         for (key, record, order, payment, charge) in &rows {
             let charges: Vec<String> = self
-                .desk()
+                .provider_control()
                 .list_order_charges(order)
                 .into_iter()
                 .map(|charge| charge.id)
@@ -177,11 +177,11 @@ impl Stage {
             "{} records were taken up by the recoverer: one charge each",
             rows.len()
         );
-        self.scene.service.kill_recovery_worker();
+        self.shop.service.kill_recovery_worker();
     }
 
-    pub fn desk(&self) -> ProviderControl {
-        self.scene.desk()
+    pub fn provider_control(&self) -> ProviderControl {
+        self.shop.provider_control()
     }
 
     /// The login of a person.
@@ -234,8 +234,8 @@ impl Stage {
                     },
                 )
                 .await;
-                self.desk()
-                    .refund(&self.desk().list_order_charges(&stuck.order)[0].id);
+                self.provider_control()
+                    .refund(&self.provider_control().list_order_charges(&stuck.order)[0].id);
                 self.run(SIBLING, &key).await;
             }
             Truth::Absent => self.run(NOTHING_FOUND, &key).await,
@@ -333,7 +333,9 @@ impl Stage {
     async fn look_up(&mut self, who: &str, action: Action, stuck: &Stuck) {
         let (outcome, observed) = match (
             action.truth(),
-            self.desk().list_order_charges(&stuck.order).first(),
+            self.provider_control()
+                .list_order_charges(&stuck.order)
+                .first(),
         ) {
             (Truth::Absent, _) | (_, None) => ("not_found", json!([])),
             (truth, Some(charge)) => {
@@ -366,12 +368,13 @@ impl Stage {
 
     /// A charge as the pod asked for it.
     pub async fn charge(&self, stuck: &Stuck, fate: MockChargeBehaviour) {
-        self.desk().set_mock_charge_behaviour(&stuck.order, fate);
+        self.provider_control()
+            .set_mock_charge_behaviour(&stuck.order, fate);
         let key = &stuck.id.key;
         let body: Value = json!({"order_id": stuck.order, "reference": format!("pay_{key}"), "amount": stuck.amount, "currency": "EUR"});
         let asked = self
             .client
-            .post(format!("{}/v1/charges", self.scene.provider.url()))
+            .post(format!("{}/v1/charges", self.shop.provider.url()))
             .header("idempotency-key", format!("pay:shop-eu:{key}"))
             .header("user-agent", "payment-service/fixture")
             .json(&body);
@@ -428,13 +431,19 @@ impl Stage {
     }
 
     /// Where somebody would sit who goes by these ports.
-    pub fn seat(&self, who: &str, database: u16, provider: u16, desk: String) -> Seat {
-        let address = address(&self.scene, self.login(who), database);
+    pub fn settings(
+        &self,
+        who: &str,
+        database: u16,
+        provider: u16,
+        control: String,
+    ) -> WorkerSettings {
+        let address = address(&self.shop, self.login(who), database);
         let provider = format!("http://127.0.0.1:{provider}");
-        Seat {
+        WorkerSettings {
             database: address,
             provider,
-            desk,
+            control,
             operator: who.to_owned(),
             retention: self.retention,
             mapping: self.mapping.clone(),
@@ -442,8 +451,8 @@ impl Stage {
     }
 }
 
-fn address(scene: &Scene, login: &DatabaseLogin, port: u16) -> String {
-    let name = scene.database.name();
+fn address(shop: &Shop, login: &DatabaseLogin, port: u16) -> String {
+    let name = shop.database.name();
     format!(
         "postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable",
         login.name, login.password
@@ -451,22 +460,22 @@ fn address(scene: &Scene, login: &DatabaseLogin, port: u16) -> String {
 }
 
 async fn person(
-    scene: &Scene,
+    shop: &Shop,
     port: u16,
     retention: u64,
     mapping: Option<String>,
     who: &str,
     login: DatabaseLogin,
 ) -> (DatabaseLogin, Console, PgConnection) {
-    let seat = Seat {
-        database: address(scene, &login, port),
-        provider: scene.provider.url(),
-        desk: String::new(),
+    let settings = WorkerSettings {
+        database: address(shop, &login, port),
+        provider: shop.provider.url(),
+        control: String::new(),
         operator: who.to_owned(),
         retention,
         mapping,
     };
-    let console = worker::open(&seat).await;
-    let raw = scene.raw(&login).await;
+    let console = worker::open(&settings).await;
+    let raw = shop.raw(&login).await;
     (login, console, raw)
 }

@@ -9,7 +9,7 @@ use payments::ids::RecordId;
 use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
-use super::town::{Town, by_hand};
+use super::shop_with_jobs::{ShopWithJobs, by_hand};
 
 fn open(payment: &str) -> (String, String) {
     (payment.to_owned(), "processing".to_owned())
@@ -32,8 +32,8 @@ fn without_keys() -> ServiceOptions {
 }
 
 /// How often the provider was asked to charge.
-fn charges_asked(town: &Town) -> usize {
-    town.desk()
+fn charges_asked(shop: &ShopWithJobs) -> usize {
+    shop.provider_control()
         .access_log()
         .iter()
         .filter(|access| access.method == "POST" && access.path == "/v1/charges")
@@ -42,16 +42,16 @@ fn charges_asked(town: &Town) -> usize {
 
 #[tokio::test]
 async fn without_keys_an_ordinary_day_is_an_ordinary_day() {
-    let town = Town::open_with(
+    let shop = ShopWithJobs::open_with(
         "no keys",
         ProviderFeatures::without_idempotency_keys(),
         without_keys(),
     )
     .await;
-    assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 201);
-    let again = town.pay("K-1", "ord_1", 500).await;
+    assert_eq!(shop.pay("K-1", "ord_1", 500).await.code, 201);
+    let again = shop.pay("K-1", "ord_1", 500).await;
     assert_eq!((again.code, again.replayed), (201, true));
-    let charges = town.desk().list_order_charges("ord_1");
+    let charges = shop.provider_control().list_order_charges("ord_1");
     assert_eq!(
         (charges.len(), charges[0].idempotency_key.clone()),
         (1, None)
@@ -60,20 +60,20 @@ async fn without_keys_an_ordinary_day_is_an_ordinary_day() {
 
 #[tokio::test]
 async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
-    let town = Town::open_with(
+    let shop = ShopWithJobs::open_with(
         "no keys, lost",
         ProviderFeatures::without_idempotency_keys(),
         without_keys(),
     )
     .await;
-    town.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_1",
         MockChargeBehaviour {
             answer: ChargeResponseDelivery::Lost,
             ..MockChargeBehaviour::default()
         },
     );
-    town.desk().set_mock_charge_behaviour(
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_2",
         MockChargeBehaviour {
             answer: ChargeResponseDelivery::NeverArrived,
@@ -81,14 +81,14 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
         },
     );
     for order in ["ord_1", "ord_2"] {
-        assert_eq!(town.pay(order, order, 500).await.code, 503);
+        assert_eq!(shop.pay(order, order, 500).await.code, 503);
     }
     for _ in 0..3 {
-        town.much_later().await;
-        town.pay("ord_1", "ord_1", 500).await;
-        assert_eq!(town.pay("ord_2", "ord_2", 500).await.code, 503);
-        town.much_later().await;
-        let recovered = town
+        shop.much_later().await;
+        shop.pay("ord_1", "ord_1", 500).await;
+        assert_eq!(shop.pay("ord_2", "ord_2", 500).await.code, 503);
+        shop.much_later().await;
+        let recovered = shop
             .service
             .recover_idempotency_record(&RecordId::new("shop-eu", "ord_2"))
             .await
@@ -98,22 +98,22 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
             "{recovered:?}"
         );
     }
-    assert_eq!(town.state("ord_1").await, done("succeeded"));
-    assert_eq!(town.state("ord_2").await, open("unknown"));
-    assert_eq!(charges_asked(&town), 2, "once each, whatever came back");
-    assert_eq!(town.breaches().await, Vec::<String>::new());
+    assert_eq!(shop.state("ord_1").await, done("succeeded"));
+    assert_eq!(shop.state("ord_2").await, open("unknown"));
+    assert_eq!(charges_asked(&shop), 2, "once each, whatever came back");
+    assert_eq!(shop.breaches().await, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn without_look_up_the_payment_waits_for_the_webhook() {
-    let town = Town::open_with(
+    let shop = ShopWithJobs::open_with(
         "no look-up",
         ProviderFeatures::with_id_lookup_only(),
         by_hand(),
     )
     .await;
-    town.subscribe();
-    town.desk().set_mock_charge_behaviour(
+    shop.subscribe();
+    shop.provider_control().set_mock_charge_behaviour(
         "ord_1",
         MockChargeBehaviour {
             answer: ChargeResponseDelivery::Lost,
@@ -121,12 +121,12 @@ async fn without_look_up_the_payment_waits_for_the_webhook() {
             ..MockChargeBehaviour::default()
         },
     );
-    assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
+    assert_eq!(shop.pay("K-1", "ord_1", 500).await.code, 503);
     for _ in 0..3 {
-        town.much_later().await;
-        assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
-        town.much_later().await;
-        let recovered = town
+        shop.much_later().await;
+        assert_eq!(shop.pay("K-1", "ord_1", 500).await.code, 503);
+        shop.much_later().await;
+        let recovered = shop
             .service
             .recover_idempotency_record(&RecordId::new("shop-eu", "K-1"))
             .await
@@ -136,16 +136,16 @@ async fn without_look_up_the_payment_waits_for_the_webhook() {
             "{recovered:?}"
         );
     }
-    assert_eq!(town.state("ord_1").await, open("unknown"));
-    town.much_later().await;
-    town.desk()
+    assert_eq!(shop.state("ord_1").await, open("unknown"));
+    shop.much_later().await;
+    shop.provider_control()
         .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened);
-    town.until(
+    shop.until(
         "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
         1,
     )
     .await;
-    assert_eq!(town.state("ord_1").await, done("succeeded"));
-    assert_eq!(charges_asked(&town), 1);
-    assert_eq!(town.breaches().await, Vec::<String>::new());
+    assert_eq!(shop.state("ord_1").await, done("succeeded"));
+    assert_eq!(charges_asked(&shop), 1);
+    assert_eq!(shop.breaches().await, Vec::<String>::new());
 }
