@@ -1,9 +1,9 @@
 //! Schemas that no team wrote for this console: each is described by a few lines, and its numbers are right.
 
 mod application;
-mod beside;
-mod decided;
+mod decisions;
 mod holds;
+mod logs_and_events;
 mod mistakes;
 mod orders;
 mod others;
@@ -24,9 +24,9 @@ use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
-use super::calm::{assess, line};
 use crate::support::acting::described;
 use crate::support::command::Place;
+use crate::support::model::alarms::{assess, line};
 use crate::support::store::{Ground, Tables};
 
 /// A database with these tables, and the console on it with this description.
