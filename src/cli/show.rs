@@ -1,4 +1,4 @@
-//! `unstuck show SCOPE KEY`: prints everything about one record, for a ticket or a script. It calls
+//! `unstuck show SCOPE KEY`: prints the page of a payment's purchase and everything about its record, for a ticket or a script. It calls
 //! no provider and changes nothing.
 
 mod text;
@@ -16,6 +16,7 @@ use engine::inquiry::SupportCaseData;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::recovery::Decision;
+use triage::case::SupportCase;
 use triage::verdict::SupportCaseVerdict;
 
 /// Reads one payment or idempotency record and prints it.
@@ -29,7 +30,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         found:
             RecordWithVerdict {
                 record_facts,
-                triage,
+                answer,
                 warning,
             },
         settings,
@@ -48,11 +49,20 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
     };
     let decision = plan::current_recovery_decision(&record_facts, &settings.safety_check_context());
     if args.json {
-        out.print_json(&record_json(&record_facts, &decision, triage.as_ref()));
+        out.print_json(&record_json(
+            &record_facts,
+            &decision,
+            answer.as_ref().map(|(_, verdict)| verdict),
+        ));
     } else {
+        let language = settings.team.languages.language_at_wrapped_index(0);
+        let purchase = (answer.as_ref()).map(|(case, verdict)| text::Purchase {
+            case,
+            verdict,
+            language,
+        });
         out.print_lines(
-            &text::build_record_details_page(&record_facts, &decision, triage.as_ref())
-                .to_plain_text(),
+            &text::build_record_details_page(&record_facts, &decision, purchase).to_plain_text(),
         );
     }
     warning.map_or(Ok(at_best), |warning| Err(warning.into()))
@@ -60,7 +70,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
 
 struct RecordWithVerdict {
     record_facts: RecordWithHistory,
-    triage: Option<SupportCaseVerdict>,
+    answer: Option<(SupportCase, SupportCaseVerdict)>,
     /// A data warning: the reason why the record that was read may be out of date.
     warning: Option<StoreError>,
 }
@@ -95,7 +105,7 @@ async fn read_record_and_verdict(
     };
     Ok(Some(RecordWithVerdict {
         record_facts,
-        triage: inquiry.map(|inquiry| inquiry.triage_verdict(&settings.safety_check_context()).1),
+        answer: inquiry.map(|inquiry| inquiry.triage_verdict(&settings.safety_check_context())),
         warning,
     }))
 }

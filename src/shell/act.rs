@@ -11,8 +11,12 @@ use tokio::task::JoinSet;
 use super::fault::InjectedPanic;
 use super::group::{BulkPaymentTaskRunner, StopSignal};
 use super::{export, refund_sheet, report};
-use console::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
-use console::msg::{Msg, OperatorActionResult, PlanDialogResponse, TicketScreenResponse};
+use console::effect::{
+    BulkPaymentTask, DialogRunNumber, Effect, RefundPurpose, RefundScope, SupportScreenRequest,
+};
+use console::msg::{
+    Msg, OperatorActionResult, PlanDialogResponse, RefundList, ReportStatus, TicketScreenResponse,
+};
 use engine::account::ProviderAccountContext;
 use engine::clock;
 pub use engine::executor::LookUpResultStorage;
@@ -21,6 +25,7 @@ use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
+use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
 use payments::query::TimeWindow;
 use triage::search_term::SearchTerm;
@@ -102,7 +107,7 @@ impl EffectRunner {
             Effect::Group(_, BulkPaymentTask::Stop) => self.stop.request_stop(),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
             Effect::Report(range, snapshot) => self.spawn_read(async move {
-                Msg::Exported(Box::pin(write_incident_report(&worker, range, &snapshot)).await)
+                Box::pin(write_incident_report(&worker, range, &snapshot)).await
             }),
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
                 let entry = worker.read_outcome_from_audit_log(intent).await;
@@ -223,7 +228,7 @@ fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> M
     Msg::Guard(run, PlanDialogResponse::Acted(Box::new(acted)))
 }
 
-async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Snapshot) -> String {
+async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Snapshot) -> Msg {
     let gathered = async {
         gather_incident_report(
             &worker.session().await?,
@@ -233,12 +238,20 @@ async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Sn
         .await
     };
     match Box::pin(gathered).await {
-        Ok(made) => format!(
-            "{} {}",
-            report::incident_status_sentence(&made),
-            export::write_export_files(report::incident_report_files(&made)).await
+        Ok(made) => {
+            let status = if made.is_closed() {
+                ReportStatus::Closed
+            } else {
+                ReportStatus::Open
+            };
+            let written = export::write_export_files(report::incident_report_files(&made)).await;
+            let sentence = report::incident_status_sentence(&made);
+            Msg::Reported(status, format!("{sentence} {written}"))
+        }
+        Err(error) => Msg::Reported(
+            ReportStatus::Failed,
+            format!("The report was not written: {error}."),
         ),
-        Err(error) => format!("The report was not written: {error}."),
     }
 }
 
@@ -267,21 +280,23 @@ async fn handle_support_screen_request(worker: Worker, request: SupportScreenReq
             since,
             worker.find_affected_customers(cause, since).await,
         )),
-        SupportScreenRequest::Refunds(cause, since, asked) => Msg::Exported(
-            match Box::pin(worker.find_refunds(cause, since, &asked)).await {
-                Ok((found, reach)) => {
-                    let written = export::write_export_files(refund_sheet::refund_export_files(
-                        &found,
-                        clock::now(),
-                    ))
-                    .await;
-                    format!(
-                        "{} {written}",
-                        refund_sheet::refund_summary_sentence(&found, &reach)
-                    )
-                }
-                Err(error) => format!("The list of refunds was not written: {error}."),
-            },
-        ),
+        SupportScreenRequest::Refunds(scope, purpose) => {
+            let list = Box::pin(list_refunds(&worker, &scope, purpose)).await;
+            Msg::Ticket(TicketScreenResponse::Refunds(purpose, list))
+        }
     }
+}
+
+async fn list_refunds(
+    worker: &Worker,
+    scope: &RefundScope,
+    purpose: RefundPurpose,
+) -> Result<RefundList, StoreError> {
+    let (sheet, reach) = worker.find_refunds(&scope.ids, scope.cause).await?;
+    let mut summary = refund_sheet::refund_summary_sentence(&sheet, &reach);
+    if purpose == RefundPurpose::WriteSheet {
+        let files = refund_sheet::refund_export_files(&sheet, clock::now());
+        summary = format!("{summary} {}", export::write_export_files(files).await);
+    }
+    Ok(RefundList { sheet, summary })
 }

@@ -13,6 +13,7 @@ pub fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
             provider,
             order,
             back,
+            ..
         } = row.clone();
         let (amount, currency) = (back.money.format_amount(), back.money.currency.to_string());
         vec![

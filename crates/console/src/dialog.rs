@@ -23,6 +23,7 @@ pub mod no_delete;
 pub mod one;
 pub mod plan;
 pub mod reader;
+pub mod refunds;
 mod second;
 mod setup_notes;
 pub mod steps;
@@ -39,6 +40,7 @@ pub enum Dialog {
     NoDelete(no_delete::DeleteRefusalDialog),
     /// A read-only page, such as the help.
     Reader(reader::ReadOnlyPage),
+    Refunds(Box<refunds::RefundDialog>),
 }
 
 impl Dialog {
@@ -51,6 +53,7 @@ impl Dialog {
             Self::Acknowledge(_) => KeyBindingScope::Acknowledge,
             Self::NoDelete(_) => KeyBindingScope::NoDelete,
             Self::Reader(reader) => reader.key_binding_scope(),
+            Self::Refunds(_) => KeyBindingScope::Refunds,
         }
     }
 
@@ -60,7 +63,7 @@ impl Dialog {
             Self::Plan(plan) => plan.steps.focused_field(),
             Self::Acknowledge(dialog) => dialog.focused_field(),
             Self::Reader(reader) => reader.focused_search_field(),
-            Self::Menu(_) | Self::NoDelete(_) => None,
+            Self::Menu(_) | Self::NoDelete(_) | Self::Refunds(_) => None,
         }
     }
 
@@ -71,6 +74,7 @@ impl Dialog {
             Self::Acknowledge(dialog) => dialog.on_command(world, command, now),
             Self::NoDelete(card) => card.on_command(world, command, now),
             Self::Reader(reader) => reader.handle_key_command(world, command),
+            Self::Refunds(list) => list.on_command(command),
         }
     }
 
@@ -81,6 +85,7 @@ impl Dialog {
             Self::Acknowledge(dialog) => dialog.draw(world, canvas, area),
             Self::NoDelete(card) => card.draw(world, canvas, area),
             Self::Reader(reader) => reader.draw(canvas, area),
+            Self::Refunds(list) => list.draw(world, canvas, area),
         }
     }
 }

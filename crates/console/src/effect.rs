@@ -51,9 +51,23 @@ pub enum SupportScreenRequest {
     Customer(RecordId),
     /// Finds the other purchases that the same cause has affected since the given time.
     Others(DoubleChargeCause, Instant),
-    /// Looks up every purchase with the same cause since a given time, and writes the charges to refund to a file. The
-    /// response is `Msg::Exported`.
-    Refunds(DoubleChargeCause, Instant, RecordId),
+    /// Looks up purchases at the provider, and finds their charges to refund.
+    Refunds(RefundScope, RefundPurpose),
+}
+
+/// The purchases of a refund list. The double charges that live reconciliation has found are always among them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RefundScope {
+    pub ids: Vec<RecordId>,
+    /// Adds the purchases that this cause has affected since this time.
+    pub cause: Option<(DoubleChargeCause, Instant)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RefundPurpose {
+    Show,
+    WriteSheet,
 }
 
 /// A task that the console requests for a group of payments. Its responses arrive as `PlanDialogResponse::Group`.
@@ -100,7 +114,7 @@ pub enum Effect {
     /// `PlanDialogResponse::Acted`, without a provider look-up.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
-    /// Write the incident report for this time window to files. The response is `Msg::Exported`.
+    /// Write the incident report for this time window to files. The response is `Msg::Reported`.
     Report(TimeWindow, Box<Snapshot>),
     /// Log that a finding is acknowledged. The response is `Msg::Notice`.
     Acknowledge(Box<Acknowledgement>),

@@ -135,8 +135,7 @@ impl Model {
     /// cursor.
     pub fn selected_record_id(&self) -> Option<RecordId> {
         match &self.place {
-            ConsolePage::Record(id, _) => Some(id.clone()),
-            ConsolePage::Ticket(id, _) => self.screens.answer.selected_record_id(id).cloned(),
+            ConsolePage::Purchase(id, _) => self.screens.purchase.selected_record_id(id).cloned(),
             ConsolePage::Screen(id) => self.screens.get(*id)?.target(&self.world),
         }
     }
@@ -171,8 +170,7 @@ impl Model {
             (Some(scope), _) => return vec![scope, KeyBindingScope::Moving],
             (None, ConsolePage::Screen(ScreenId::SUPPORT_TICKET)) => KeyBindingScope::Find,
             (None, ConsolePage::Screen(_)) => KeyBindingScope::List,
-            (None, ConsolePage::Record(..)) => KeyBindingScope::Record,
-            (None, ConsolePage::Ticket(..)) => KeyBindingScope::Ticket,
+            (None, ConsolePage::Purchase(..)) => KeyBindingScope::Purchase,
         };
         let lost = matches!(self.world.data_freshness(now), DataFreshness::Lost(_))
             .then_some(KeyBindingScope::Lost);

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::effect::{DialogRunNumber, SearchSequenceNumber};
+use super::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordWithHistory;
@@ -17,6 +17,7 @@ use triage::candidates::PaymentSearchMatch;
 use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
+use triage::refunds::RefundSheet;
 use triage::verdict::DoubleChargeCause;
 
 /// The result of reading a record in full. It is `None` if the record does not exist.
@@ -51,8 +52,8 @@ pub enum Msg {
     Ticket(TicketScreenResponse),
     /// A notice to show, such as a finished copy or a failed task.
     Notice(String),
-    /// A refund sheet or an incident report has been written, or has failed. The text says which.
-    Exported(String),
+    /// The incident report has been written, or has failed. The text says so.
+    Reported(ReportStatus, String),
     /// The demo has played the last event of its incident.
     IncidentUnfolded,
     /// The process was asked to end (SIGTERM, SIGHUP).
@@ -114,6 +115,23 @@ pub enum TicketScreenResponse {
         Instant,
         Result<Vec<AffectedPurchase>, StoreError>,
     ),
+    Refunds(RefundPurpose, Result<RefundList, StoreError>),
+}
+
+/// The charges to refund, as they were just read at the provider.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefundList {
+    pub sheet: RefundSheet,
+    /// Says how many charges there are, what the search has left out, and where the sheet was saved.
+    pub summary: String,
+}
+
+/// What an incident report says about its incident.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReportStatus {
+    Closed,
+    Open,
+    Failed,
 }
 
 /// The result of an action, with the record as it was afterwards.

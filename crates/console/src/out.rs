@@ -1,7 +1,7 @@
 //! The requests that a screen or dialog returns. They are plain data, which `update/apply.rs`
 //! applies.
 
-use crate::effect::Effect;
+use crate::effect::{Effect, RefundScope};
 use crate::notice::Notice;
 use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
 use guard::action::RequestedAction;
@@ -55,6 +55,7 @@ pub enum DialogToOpen {
     Approval(RecordId, ApprovalId),
     /// Closes the current dialog without opening another, and writes the incident report.
     Report,
+    Refunds(RefundScope),
     NoDelete,
     FindBox,
 }
@@ -91,7 +92,7 @@ impl UiRequests {
     ) -> Self {
         id.map_or_else(
             || Self::info_notice(why_not, now),
-            |id| Self::navigate_to(ConsolePage::Record(id, from)),
+            |id| Self::navigate_to(ConsolePage::Purchase(id, from)),
         )
     }
 

@@ -1,4 +1,4 @@
-//! Navigation: screens, record pages and their history.
+//! Navigation: screens, the pages of purchases and their history.
 
 use crate::world::open_payments::OverviewPaymentGroup;
 use payments::ids::RecordId;
@@ -34,18 +34,15 @@ pub enum ScreenFocusTarget {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConsolePage {
     Screen(ScreenId),
-    /// The detail page of one payment record, with the screen from which it was opened.
-    Record(RecordId, ScreenId),
-    /// The support page that says whether this record's customer was charged twice. It also holds the screen from which
-    /// it was opened.
-    Ticket(RecordId, ScreenId),
+    /// The page of this payment's purchase, with the screen from which it was opened.
+    Purchase(RecordId, ScreenId),
 }
 
 impl ConsolePage {
     /// The record that is open.
     pub fn id_of_open_record(&self) -> Option<&RecordId> {
         match self {
-            Self::Record(id, _) | Self::Ticket(id, _) => Some(id),
+            Self::Purchase(id, _) => Some(id),
             Self::Screen(_) => None,
         }
     }
@@ -54,14 +51,14 @@ impl ConsolePage {
     pub fn has_support_search_box(&self) -> bool {
         matches!(
             self,
-            Self::Screen(ScreenId::SUPPORT_TICKET) | Self::Ticket(..)
+            Self::Screen(ScreenId::SUPPORT_TICKET) | Self::Purchase(..)
         )
     }
 
     /// Returns the screen that is shown, or the screen from which the shown record was opened.
     pub fn underlying_screen_id(&self) -> ScreenId {
         match self {
-            Self::Screen(id) | Self::Record(_, id) | Self::Ticket(_, id) => *id,
+            Self::Screen(id) | Self::Purchase(_, id) => *id,
         }
     }
 }

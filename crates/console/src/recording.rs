@@ -62,7 +62,7 @@ impl MaskedConsole {
                 .commands
                 .push(format!("open {} {}", id.scope, id.key));
             self.model.apply_ui_requests(
-                UiRequests::navigate_to(ConsolePage::Record(
+                UiRequests::navigate_to(ConsolePage::Purchase(
                     id,
                     self.model.place.underlying_screen_id(),
                 )),
@@ -128,7 +128,9 @@ impl MaskedConsole {
                     .mask_text(&free_text::mask_notice(text, real))
                     .into_owned(),
             ),
-            Msg::Exported(text) => Msg::Exported(self.masks.mask_text(text).into_owned()),
+            Msg::Reported(status, text) => {
+                Msg::Reported(*status, self.masks.mask_text(text).into_owned())
+            }
             Msg::IncidentUnfolded => Msg::IncidentUnfolded,
             Msg::Terminate => Msg::Terminate,
         })

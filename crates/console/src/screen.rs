@@ -10,10 +10,10 @@ use std::any::Any;
 use crate::place::ScreenId;
 use crate::tab::{Screen, ScreenInfo};
 
-pub mod answer;
 pub mod audit;
 pub mod conflicts;
 pub mod overview;
+pub mod purchase;
 pub mod record;
 pub mod records;
 pub mod rules;
@@ -23,10 +23,8 @@ pub mod ticket;
 #[derive(Debug)]
 pub struct Screens {
     pub tabs: Vec<Box<dyn Screen>>,
-    /// The state of the record page. It and the support verdict page are the two pages that any screen can open for a
-    /// record.
-    pub record: record::RecordScreenState,
-    pub answer: answer::SupportVerdictPageState,
+    /// The page that any screen can open for a payment.
+    pub purchase: purchase::PurchasePage,
 }
 
 impl Default for Screens {
@@ -43,8 +41,7 @@ impl Default for Screens {
         ];
         Self {
             tabs,
-            record: record::RecordScreenState::default(),
-            answer: answer::SupportVerdictPageState::default(),
+            purchase: purchase::PurchasePage::default(),
         }
     }
 }

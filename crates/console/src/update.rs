@@ -4,11 +4,14 @@ use crate::dialog::group::BulkPlanDialog;
 use crate::dialog::plan::PlanDialog;
 use crate::dialog::steps::StopRequest;
 use crate::dialog::{Dialog, reader};
-use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
+use crate::effect::{
+    BulkPaymentTask, DialogRunNumber, Effect, RefundPurpose, SupportScreenRequest,
+};
 use crate::model::{Model, QuitState};
 use crate::msg::{
-    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, TicketScreenResponse,
+    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, RefundList, TicketScreenResponse,
 };
+use crate::notice::Notice;
 use crate::out::UiRequests;
 use crate::place::{ConsolePage, ScreenId};
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
@@ -41,7 +44,8 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
     let writes_file = |effect: &&Effect| {
         matches!(
             effect,
-            Effect::Report(..) | Effect::Ticket(SupportScreenRequest::Refunds(..))
+            Effect::Report(..)
+                | Effect::Ticket(SupportScreenRequest::Refunds(_, RefundPurpose::WriteSheet))
         )
     };
     model.files_in_progress += effects.iter().filter(writes_file).count();
@@ -112,18 +116,24 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         {
             return model
                 .screens
-                .answer
+                .purchase
                 .on_support_case_loaded(&model.world, id, read, now);
         }
         Msg::Ticket(TicketScreenResponse::LookedUp(id, result))
             if model.place.id_of_open_record() == Some(&id) =>
         {
-            model.screens.answer.on_look_up_result(&model.world, result);
+            for (id, evidence) in result.iter().flat_map(|all| &all.evidence) {
+                model.world.keep_found_charges(id, evidence);
+            }
+            model
+                .screens
+                .purchase
+                .on_look_up_result(&model.world, result);
         }
         Msg::Ticket(TicketScreenResponse::Customer(id, payments))
             if model.place.id_of_open_record() == Some(&id) =>
         {
-            model.screens.answer.on_customer_payments(payments);
+            model.screens.purchase.on_customer_payments(payments);
         }
         Msg::Ticket(
             TicketScreenResponse::Case(..)
@@ -131,7 +141,10 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             | TicketScreenResponse::Customer(..),
         ) => {}
         Msg::Ticket(TicketScreenResponse::Others(cause, since, found)) => {
-            model.screens.answer.on_similar_cases(cause, since, found);
+            model.screens.purchase.on_similar_cases(cause, since, found);
+        }
+        Msg::Ticket(TicketScreenResponse::Refunds(purpose, list)) => {
+            return on_refund_list(model, purpose, list, now);
         }
         Msg::Notice(text) => return UiRequests::info_notice(text, now),
         Msg::IncidentUnfolded => {
@@ -139,10 +152,11 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
                 drill.on_incident_unfolded(&model.world, now);
             }
         }
-        Msg::Exported(text) => {
+        Msg::Reported(status, text) => {
+            model.world.report = Some((status, model.world.database_time_for_ages(now)));
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
             return UiRequests {
-                say: Some(crate::notice::Notice::for_finished_slow_task(text, now)),
+                say: Some(Notice::for_finished_slow_task(text, now)),
                 ..UiRequests::none()
             };
         }
@@ -177,6 +191,30 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
     UiRequests::none()
 }
 
+fn on_refund_list(
+    model: &mut Model,
+    purpose: RefundPurpose,
+    list: Result<RefundList, StoreError>,
+    now: Now,
+) -> UiRequests {
+    let mut out = UiRequests::none();
+    if purpose == RefundPurpose::WriteSheet {
+        model.files_in_progress = model.files_in_progress.saturating_sub(1);
+        let rows = list.iter().flat_map(|list| list.sheet.rows());
+        (model.world.on_sheets).extend(rows.filter_map(|row| row.record.clone()));
+        let text = list.as_ref().map_or_else(
+            |error| format!("The refund sheet was not written: {error}."),
+            |list| list.summary.clone(),
+        );
+        out.say = Some(Notice::for_finished_slow_task(text, now));
+    }
+    if let Some(Dialog::Refunds(dialog)) = &mut model.dialog {
+        dialog.on_list(purpose, list);
+        out.say = None;
+    }
+    out
+}
+
 fn on_payment_record_loaded(
     model: &mut Model,
     id: RecordId,
@@ -191,7 +229,7 @@ fn on_payment_record_loaded(
                 && before
                     .is_some_and(|old| old.detail.record.version != facts.detail.record.version);
             model.world.cache_record(&mut facts);
-            model.screens.answer.recompute_verdict(&model.world);
+            model.screens.purchase.recompute_verdict(&model.world);
             None
         }
         Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
@@ -219,7 +257,7 @@ fn on_record_search_result(
             now,
         ),
         Ok([]) => UiRequests::info_notice(format!("No record matches {text}."), now),
-        Ok([one]) => UiRequests::navigate_to(ConsolePage::Record(
+        Ok([one]) => UiRequests::navigate_to(ConsolePage::Purchase(
             one.id.clone(),
             model.place.underlying_screen_id(),
         )),
@@ -322,7 +360,7 @@ fn on_action_or_look_up_response(
 /// Recomputes the verdict of the open customer support case, and returns the effect that rereads the case.
 fn refresh_support_verdict(model: &mut Model) -> Option<Effect> {
     // Scroll to the top of the new answer.
-    model.screens.answer.from = 0;
-    model.screens.answer.recompute_verdict(&model.world);
+    model.screens.purchase.from = 0;
+    model.screens.purchase.recompute_verdict(&model.world);
     model.load_support_case_effect()
 }

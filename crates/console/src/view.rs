@@ -10,7 +10,6 @@ use crate::drill::coach::{LearnerPageAndCursor, coach_hint};
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::model::{LineInputPurpose, Model};
 use crate::place::{ConsolePage, ScreenId};
-use crate::screen::record;
 use crate::texts::DATABASE_LOST_BANNER;
 use crate::ui::layout::{LayoutSize, ScreenAreas, inset_horizontally, split_bottom, split_top};
 use crate::ui::widgets::band::{self, StatusBar};
@@ -64,16 +63,12 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
                     .into_iter()
                     .for_each(|screen| screen.view(world, &mut canvas, body, now));
             }
-            ConsolePage::Record(id, _) => {
-                let record = record::RecordPageData {
-                    world,
-                    id,
-                    answer: model.screens.answer.case_verdict(),
-                    now,
-                };
-                model.screens.record.draw(record, &mut canvas, body);
+            ConsolePage::Purchase(id, _) => {
+                model
+                    .screens
+                    .purchase
+                    .draw(world, id, &mut canvas, body, now)
             }
-            ConsolePage::Ticket(..) => model.screens.answer.draw(world, &mut canvas, body),
         }
         canvas.set_overlay_style(None);
     }
@@ -141,7 +136,8 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         ConsolePage::Screen(ScreenId::OVERVIEW)
             if matches!(
                 command,
-                Command::App(AppCommand::Actions | AppCommand::Sql | AppCommand::Pause)
+                Command::App(AppCommand::Actions)
+                    | Command::Row(RowCommand::LookUpAll)
                     | Command::Ticket(SupportCaseCommand::Export)
             ) =>
         {
@@ -149,23 +145,17 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         }
         // Letters start the search there.
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
-            if matches!(
-                command,
-                Command::App(
-                    AppCommand::Quit | AppCommand::Pause | AppCommand::Copy | AppCommand::Sql
-                )
-            ) =>
+            if command == Command::App(AppCommand::Quit) =>
         {
             model.has_no_dialog_or_prompt()
         }
         ConsolePage::Screen(here) => only_on
             .iter()
             .any(|(only, screens)| *only == command && !screens.contains(&here)),
-        ConsolePage::Ticket(..) => !model
+        ConsolePage::Purchase(..) => !model
             .screens
-            .answer
+            .purchase
             .shows_command_in_footer(&model.world, command),
-        ConsolePage::Record(..) => false,
     };
     model.world.setup.team.seat.allows_command(command)
         && !(is_idle && model.has_no_dialog_or_prompt())
@@ -278,7 +268,7 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
 
 fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.place {
-        ConsolePage::Record(id, from) | ConsolePage::Ticket(id, from) => {
+        ConsolePage::Purchase(id, from) => {
             let from_title = model
                 .screens
                 .get(*from)
@@ -288,26 +278,16 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 .record_list(*from)
                 .map_or(&[][..], |list| list.list.row_order());
             let mut right = Line::empty();
-            let walks = matches!(model.place, ConsolePage::Record(..));
-            if let Some(place) = order.iter().position(|other| other == id).filter(|_| walks) {
+            if let Some(place) = order.iter().position(|other| other == id) {
                 let text = format!("{} of {}  ", place.saturating_add(1), order.len());
                 right = Line::new(StyleRole::Dim, text)
                     .append_styled(StyleRole::Key, "J/K")
                     .append_plain(" next ");
             }
-            let what = match &model.place {
-                ConsolePage::Ticket(..) => "charged twice? > ",
-                ConsolePage::Record(..) | ConsolePage::Screen(_) => "",
-            };
-            let lead = format!(" {from_title} > {what}");
+            let lead = format!(" {from_title} > ");
             let taken = lead.len() + right.width(canvas.charset()) + 4;
             let room = usize::from(area.width).saturating_sub(taken);
-            let name = match &model.place {
-                ConsolePage::Ticket(..) => model.screens.answer.title(id),
-                ConsolePage::Record(..) | ConsolePage::Screen(_) => {
-                    model.world.payment_display_label(id)
-                }
-            };
+            let name = model.screens.purchase.title(&model.world, id);
             let name = truncate_to_width(&name, room, EndKeptOnTruncation::End, canvas.charset());
             canvas.draw_line(
                 area,

@@ -3,10 +3,10 @@
 //!
 //! Screens read a [`ConsoleData`], and only `update` writes it. It does not depend on screens or dialogs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::keys::keymap::Command;
-use crate::msg::{BulkTaskResponse, PlanDialogResponse};
+use crate::msg::{BulkTaskResponse, PlanDialogResponse, ReportStatus};
 use crate::place::TimeDisplayMode;
 use crate::texts::READ_ONLY_NOTICE;
 use crate::ui::Appearance;
@@ -26,6 +26,7 @@ use payments::record::Record;
 use payments::recovery::RecoveryStep;
 use payments::time::{Instant, Now, Seconds};
 
+pub mod checklist;
 pub mod latest_poll;
 pub mod lesson;
 pub mod look_up;
@@ -114,6 +115,10 @@ pub struct ConsoleData {
     /// The results of provider look-ups that the database did not store. They are kept in memory for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
     pub look_up: Option<RunningProviderLookUp>,
+    /// The payments of the refund sheets that this console has written.
+    pub on_sheets: BTreeSet<RecordId>,
+    /// What this console's last incident report said, and the database's time when it was written.
+    pub report: Option<(ReportStatus, Instant)>,
     /// The size of the terminal, in columns and rows.
     pub size: (u16, u16),
 }
@@ -134,6 +139,8 @@ impl ConsoleData {
             retry_requests: RetryRequests::default(),
             session_evidence: BTreeMap::new(),
             look_up: None,
+            on_sheets: BTreeSet::new(),
+            report: None,
             size: (80, 24),
         }
     }
@@ -252,7 +259,7 @@ impl ConsoleData {
             || (seat == team::ConsoleUserRole::Support && self.setup.acting == WriteMode::Off)
         {
             return Some(
-                "Only payments on-call can do that. Press Y on the verdict page to copy the \
+                "Only payments on-call can do that. Press Y on the page of the purchase to copy the \
                  facts for them."
                     .into(),
             );
@@ -346,6 +353,17 @@ impl ConsoleData {
             MAX_RECORDS_IN_LOOK_UP_CACHE,
             |own| own.last().map(|last| last.started_at),
         );
+    }
+
+    /// Keeps the look-ups of a purchase's page that found charges, so that the lists and the next step agree with the page.
+    /// Those that found nothing are dropped, because only stored ones count towards the proof that there is no charge.
+    pub fn keep_found_charges(&mut self, id: &RecordId, look_ups: &[Evidence]) {
+        for evidence in look_ups.iter().filter(|one| !one.charges().is_empty()) {
+            self.keep_look_up_in_memory(id.clone(), evidence.clone());
+        }
+        if let Some(mut record) = self.records.get(id).cloned() {
+            self.cache_record(&mut record);
+        }
     }
 
     /// Evicts old cached payment records that are no longer in any list. Opening such a record loads it again.

@@ -21,6 +21,8 @@ use databases::SlowDatabasePolicy;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::list_charges_for_look_up;
+use monitor::snapshot::OperatorAttentionLevel;
+use payments::balance::FindingKind;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::live::{
     FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
@@ -54,6 +56,9 @@ pub const RECONCILIATION_ROUND_TIME_LIMIT: Duration = Duration::from_secs(50);
 /// than [`RECENT_CHARGE_MAX_AGE`].
 const BUSY_RECONCILIATION_INTERVAL: Seconds = Seconds(60);
 const RECENT_CHARGE_MAX_AGE: Seconds = Seconds(900);
+
+/// The reconciliation interval while somebody works at a console that shows a double charge, so that its refund shows soon.
+const AWAITED_REFUND_INTERVAL: Seconds = Seconds(15);
 
 /// The shortest pause between two updates of the results. An update queries only the databases,
 /// unless a reconciliation round is due.
@@ -211,12 +216,26 @@ impl Reconciler {
 
     fn next_reconciliation_time(&self, now: Instant) -> Option<Instant> {
         let is_busy = self.state.newest_charge_time() > Some(RECENT_CHARGE_MAX_AGE.before(now));
-        let every = if self.cadence == ReconciliationRunMode::Continuous && is_busy {
+        let every = if self.cadence != ReconciliationRunMode::Continuous {
+            self.scope.every
+        } else if self.is_refund_awaited() {
+            self.scope.every.min(AWAITED_REFUND_INTERVAL)
+        } else if is_busy {
             self.scope.every.min(BUSY_RECONCILIATION_INTERVAL)
         } else {
             self.scope.every
         };
         self.state.next_round_due_at(&self.scope, every, now)
+    }
+
+    fn is_refund_awaited(&self) -> bool {
+        let is_owed = |finding: &ReconciliationFinding| {
+            finding.kind == FindingKind::ChargedTwice
+                && !self.acknowledged.contains(&finding.acknowledgement_key())
+        };
+        let mut stores = self.databases.stores();
+        stores.any(|store| store.current_operator_attention() == OperatorAttentionLevel::Close)
+            && self.state.findings().any(is_owed)
     }
 
     /// Runs a reconciliation round if one is due. Otherwise it only rechecks the known mismatches

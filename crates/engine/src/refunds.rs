@@ -126,6 +126,7 @@ pub async fn find_due_refunds(
             {
                 let name = order.order.as_ref().map_or("", |order| order.as_str());
                 found.exclude_order(RefundExclusionReason::InDoubt, name);
+                found.leave_to_a_person(&case);
             }
             found.add_verdicts(&case, &triage);
         }

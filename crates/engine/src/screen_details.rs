@@ -8,10 +8,13 @@ use tokio::sync::watch;
 
 use crate::clock;
 use monitor::snapshot::{ConsoleOnlySnapshotData, OperatorAttentionLevel, Snapshot};
-use payments::ids::{OrderId, PaymentId};
+use monitor::work::WORK_REMEMBERED_FOR;
+use payments::ids::{LogId, OrderId, PaymentId};
 use payments::live::OpenPaymentCountsWithoutRisk;
+use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::rule::RuleReport;
+use payments::time::Instant;
 use store::postgres::PgStore;
 
 /// The shortest time between two background reads of the screen details.
@@ -23,6 +26,8 @@ struct ScreenDetailsRequest {
     set_aside: OpenPaymentCountsWithoutRisk,
     /// The orders whose details are needed, each with one of its payments.
     orders: BTreeMap<OrderId, Option<PaymentId>>,
+    /// The id and time of the audit log's newest entry, if it is of the last day.
+    logged: Option<(LogId, Instant)>,
 }
 
 pub struct ScreenDetailsFeed {
@@ -69,6 +74,9 @@ impl ScreenDetailsFeed {
                 .filter_map(order_and_payment_ids)
                 .chain(of_violations)
                 .collect(),
+            logged: (snapshot.log.value().and_then(|log| log.first()))
+                .filter(|newest| WORK_REMEMBERED_FOR.after(newest.at) > snapshot.db_now)
+                .map(|newest| (newest.id, newest.at)),
         };
         self.wanted
             .send_if_modified(|known| std::mem::replace(known, wanted) != *known);
@@ -88,15 +96,27 @@ async fn refresh_details_on_change(
 ) {
     let mut details = ConsoleOnlySnapshotData::default();
     let mut listed = OpenPaymentCountsWithoutRisk::default();
+    let mut summed_up = None;
     while changes.changed().await.is_ok() {
         let ScreenDetailsRequest {
             set_aside,
             mut orders,
+            logged,
         } = changes.borrow_and_update().clone();
         if set_aside != listed
             && let Ok(payments) = Box::pin(store.open_payments_not_at_risk()).await
         {
             (details.set_aside, listed) = (payments, set_aside);
+        }
+        if let Some((_, at)) = logged.filter(|_| logged != summed_up) {
+            let range = TimeWindow {
+                from: details.work.uncounted_since(at),
+                to: WORK_REMEMBERED_FOR.after(at),
+            };
+            if let Ok(outcomes) = Box::pin(store.logged_actions_in_range(range, None)).await {
+                details.work.add(&outcomes, at);
+                summed_up = logged;
+            }
         }
         orders.extend(details.set_aside.iter().filter_map(order_and_payment_ids));
         details.orders.retain(|order, _| orders.contains_key(order));

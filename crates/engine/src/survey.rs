@@ -2,7 +2,7 @@
 //! to their money. The results are kept in memory, and no change is ever based on them.
 
 use crate::ask_provider::EvidenceFreshness;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,7 +15,8 @@ use guard::payment_state::PaymentState;
 use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
-use payments::ids::{RecordId, VersionedRecordId};
+use payments::balance::FindingKind;
+use payments::ids::{RecordId, Version};
 use payments::live::LiveReconciliationStatus;
 use payments::policy::OperatorContext;
 use payments::query::TimeWindow;
@@ -48,7 +49,7 @@ const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 /// Passes the open payments of each snapshot to the background task that looks them up at their providers, and returns
 /// the task's results.
 pub struct BackgroundProviderLookUpHandle {
-    wanted: watch::Sender<Vec<VersionedRecordId>>,
+    wanted: watch::Sender<Vec<Target>>,
     results: watch::Receiver<Arc<BackgroundProviderLookups>>,
     store: Arc<PgStore>,
     /// The period of the incident, from the creation time of the oldest payment that was seen stuck to that of the
@@ -105,13 +106,7 @@ impl BackgroundProviderLookUpHandle {
                         .contains(&record.created_at)
                 })
             }));
-            // A payment with a finding already has a state, so it comes last.
-            let findings = snapshot.live.iter().flat_map(|one| &one.findings);
-            let found: HashSet<&RecordId> =
-                findings.filter_map(|one| one.record.as_ref()).collect();
-            open.sort_by_key(|record| found.contains(&record.id));
-            let open: Vec<VersionedRecordId> =
-                open.into_iter().map(Record::id_and_version).collect();
+            let open = targets(open, snapshot);
             self.wanted
                 .send_if_modified(|wanted| std::mem::replace(wanted, open) != *wanted);
         }
@@ -132,17 +127,51 @@ impl BackgroundProviderLookUpHandle {
     }
 }
 
+/// A payment to look up. It is looked up again as soon as its row or its finding changes, as after a refund.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Target {
+    id: RecordId,
+    /// Absent for a payment that is in no list.
+    version: Option<Version>,
+    finding: Option<FindingKind>,
+}
+
+/// Returns the open payments, and then the finished ones that may need a correction.
+fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
+    let findings = snapshot.live.iter().flat_map(|one| &one.findings);
+    let found: HashMap<&RecordId, FindingKind> = findings
+        .filter_map(|one| Some((one.record.as_ref()?, one.kind)))
+        .collect();
+    let target = |id: &RecordId, version: Option<&Version>| Target {
+        id: id.clone(),
+        version: version.cloned(),
+        finding: found.get(id).copied(),
+    };
+    let listed: HashSet<&RecordId> = open.iter().map(|record| &record.id).collect();
+    let mut all: Vec<Target> = (open.into_iter())
+        .map(|record| target(&record.id, Some(&record.version)))
+        .collect();
+    // A payment with a finding already has a state, so it comes last.
+    all.sort_by_key(|target| target.finding.is_some());
+    let others = snapshot.correction_candidates().into_iter();
+    let others = others
+        .filter(|id| !listed.contains(id))
+        .take(FIRST_BATCH_SIZE);
+    all.extend(others.map(|id| target(&id, None)));
+    all
+}
+
 struct BackgroundLookUpTask {
     store: Arc<PgStore>,
     providers: Vec<Arc<ProviderAccountContext>>,
     context: OperatorContext,
     published: watch::Sender<Arc<BackgroundProviderLookups>>,
     /// The provider look-up result of each payment, with the time at which that payment is looked up again.
-    known: BTreeMap<RecordId, (PaymentLookupSummary, Instant)>,
+    known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
 }
 
 impl BackgroundLookUpTask {
-    async fn run(mut self, mut wanted: watch::Receiver<Vec<VersionedRecordId>>) {
+    async fn run(mut self, mut wanted: watch::Receiver<Vec<Target>>) {
         let mut size = FIRST_BATCH_SIZE;
         let mut repeats_from = clock::now().0;
         while wanted.has_changed().is_ok() {
@@ -150,22 +179,21 @@ impl BackgroundLookUpTask {
             let now = clock::now().0;
             let listed: HashSet<&RecordId> = open.iter().map(|target| &target.id).collect();
             self.known.retain(|id, _| listed.contains(id));
-            let (mut new, old): (Vec<&VersionedRecordId>, Vec<&VersionedRecordId>) =
-                open.iter().partition(|target| {
-                    self.known
-                        .get(&target.id)
-                        .is_none_or(|(known, _)| known.version != target.version)
-                });
+            let (mut new, old): (Vec<&Target>, Vec<&Target>) = open.iter().partition(|target| {
+                self.known
+                    .get(&target.id)
+                    .is_none_or(|(known, ..)| known != *target)
+            });
             let is_repeat = new.is_empty();
             if is_repeat && now >= repeats_from {
-                let is_due = |target: &&VersionedRecordId| {
+                let is_due = |target: &&Target| {
                     self.known
                         .get(&target.id)
-                        .is_some_and(|(_, due)| *due <= now)
+                        .is_some_and(|(.., due)| *due <= now)
                 };
                 new = old.into_iter().filter(is_due).collect();
             }
-            let batch: Vec<VersionedRecordId> = new.into_iter().take(size).cloned().collect();
+            let batch: Vec<Target> = new.into_iter().take(size).cloned().collect();
             let elapsed = clock::stopwatch();
             if batch.is_empty() {
                 size = FIRST_BATCH_SIZE;
@@ -186,10 +214,7 @@ impl BackgroundLookUpTask {
 
     /// Looks up these payments at their providers and publishes the results. Returns `None` if the payments could not
     /// be read from the database.
-    async fn look_up_payments_and_publish_results(
-        &mut self,
-        targets: &[VersionedRecordId],
-    ) -> Option<()> {
+    async fn look_up_payments_and_publish_results(&mut self, targets: &[Target]) -> Option<()> {
         let ids: Vec<RecordId> = targets.iter().map(|target| target.id.clone()).collect();
         let read = self.store.load_records_with_history(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
@@ -218,35 +243,43 @@ impl BackgroundLookUpTask {
         }
         for target in targets {
             // A payment that has changed meanwhile is looked up again when the list shows its new version.
-            let result = results
-                .remove(&target.id)
-                .filter(|(result, _)| result.version == target.version);
-            let (result, age) =
-                result.unwrap_or_else(|| (summary_with_unknown_state(target, now), Seconds(0)));
-            let least = if result.is_finishable {
+            let result = results.remove(&target.id).filter(|(result, _)| {
+                target
+                    .version
+                    .as_ref()
+                    .is_none_or(|own| *own == result.version)
+            });
+            let (result, age) = result.map_or_else(
+                || (summary_with_unknown_state(target, now), Seconds(0)),
+                |(result, age)| (Some(result), age),
+            );
+            let least = if result.as_ref().is_some_and(|one| one.is_finishable) {
                 FINAL_RESULT_RECHECK_DELAY
             } else {
                 OPEN_RESULT_RECHECK_DELAY
             };
             let wait = Seconds(age.0 / 10).clamp(least, MAX_REPEAT_LOOK_UP_DELAY);
             self.known
-                .insert(target.id.clone(), (result, wait.after(now)));
+                .insert(target.id.clone(), (target.clone(), result, wait.after(now)));
         }
-        let all = self.known.values().map(|(result, _)| result.clone());
+        let all = self
+            .known
+            .values()
+            .filter_map(|(_, result, _)| result.clone());
         self.published
             .send_replace(Arc::new(BackgroundProviderLookups::new(all.collect())));
         Some(())
     }
 }
 
-fn summary_with_unknown_state(target: &VersionedRecordId, at: Instant) -> PaymentLookupSummary {
-    PaymentLookupSummary {
+fn summary_with_unknown_state(target: &Target, at: Instant) -> Option<PaymentLookupSummary> {
+    Some(PaymentLookupSummary {
         too_much: None,
         id: target.id.clone(),
-        version: target.version.clone(),
+        version: target.version.clone()?,
         at,
         state: PaymentState::NotKnown,
         next: "lookup".to_owned(),
         is_finishable: false,
-    }
+    })
 }

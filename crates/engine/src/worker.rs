@@ -45,15 +45,6 @@ pub struct ActionReport {
     pub after: Result<Option<RecordWithHistory>, StoreError>,
 }
 
-/// The reason why a search for refunds gave no result.
-#[derive(Debug, thiserror::Error)]
-pub enum RefundSearchError {
-    #[error("the previous list of charges to refund is still being prepared")]
-    AlreadyRunning,
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
 /// Carries out the console's requests against one database and its providers. Each task uses its
 /// own clone.
 #[derive(Clone)]
@@ -206,21 +197,23 @@ impl Worker {
             .await
     }
 
-    /// Finds the duplicate charges to refund, both for the purchase of the record `asked` and for other purchases that
-    /// were charged twice for the same cause or are among the findings.
+    /// Looks up the purchases of the records `asked`, the open double charges and those with the same `cause` since its time,
+    /// and returns the refunds that are due. The second value is the result of the search for that cause.
     pub async fn find_refunds(
         &self,
-        cause: DoubleChargeCause,
-        since: Instant,
-        asked: &RecordId,
-    ) -> Result<(RefundSheet, AffectedCustomerSearchResult), RefundSearchError> {
-        let Ok(_running) = self.refund_search.try_lock() else {
-            return Err(RefundSearchError::AlreadyRunning);
-        };
+        asked: &[RecordId],
+        cause: Option<(DoubleChargeCause, Instant)>,
+    ) -> Result<(RefundSheet, AffectedCustomerSearchResult), StoreError> {
+        let _one_at_a_time = self.refund_search.lock().await;
         let store = self.connected_store()?;
-        let covered = AffectedCustomerSearchResult::search(&store, Some(cause), since).await?;
+        let covered = match cause {
+            Some((cause, since)) => {
+                AffectedCustomerSearchResult::search(&store, Some(cause), since).await?
+            }
+            None => AffectedCustomerSearchResult::Searched(Vec::new()),
+        };
         let mut known = refunds::double_charges_in_findings(&store, &self.providers).await;
-        known.push(asked.clone());
+        known.extend_from_slice(asked);
         let found = refunds::find_due_refunds(
             &store,
             &self.providers,

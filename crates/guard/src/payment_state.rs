@@ -43,7 +43,7 @@ impl PaymentState {
             Self::InCheckout => "not paid so far",
             Self::Abandoned => "abandoned",
             Self::NoCharge => "no charge found",
-            Self::Refunded => "charged, then refunded",
+            Self::Refunded => State::RefundedStillOpen.label(),
         }
     }
 
@@ -58,6 +58,7 @@ impl PaymentState {
         [
             (FindingKind::NotRecorded, Self::Charged),
             (FindingKind::ChargedTwice, Self::ChargedTwice),
+            (FindingKind::RefundedStillOpen, Self::Refunded),
         ]
         .into_iter()
         .find_map(|(known, state)| (known == kind).then_some(state))

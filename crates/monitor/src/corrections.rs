@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::snapshot::Snapshot;
-use payments::balance::FindingKind;
 use payments::ids::RecordId;
 use payments::rule::RuleReport;
 
@@ -15,14 +14,7 @@ impl Snapshot {
     pub fn correction_candidates(&self) -> BTreeSet<RecordId> {
         let findings = self.live.iter().flat_map(|summary| &summary.findings);
         let found = findings
-            .filter(|finding| {
-                matches!(
-                    finding.kind,
-                    FindingKind::NotRecorded
-                        | FindingKind::NoOrder
-                        | FindingKind::RefundedStillOpen
-                )
-            })
+            .filter(|finding| finding.kind.may_be_corrected())
             .filter_map(|finding| finding.record.clone());
         let rules = self.rules.iter();
         let unserved = rules

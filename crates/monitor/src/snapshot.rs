@@ -153,8 +153,7 @@ pub struct EscalatedRecord {
     pub note: String,
 }
 
-/// The load that a poll put on the database. The Overview screen shows it, so that operators can
-/// see that the console is not what slows the database down.
+/// The load that a poll put on the database.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PollCost {
     pub queries: u32,
@@ -203,6 +202,8 @@ pub struct ConsoleOnlySnapshotData {
     pub set_aside: Vec<Record>,
     /// The display details of each order that the snapshot mentions, by order id.
     pub orders: BTreeMap<OrderId, PaymentDisplayInfo>,
+    #[serde(default)]
+    pub work: crate::work::RecentWork,
 }
 
 /// Everything that one poll has read from a database.

@@ -1,6 +1,4 @@
-//! The provider's state for each open payment, and the breakdown of an incident by that state.
-
-use std::collections::BTreeMap;
+//! The provider's state for each open payment.
 
 use serde::{Deserialize, Serialize};
 
@@ -121,9 +119,14 @@ impl BackgroundProviderLookups {
 
     /// Returns the result of the background provider look-up for a record, unless the record has changed since.
     pub fn result_for_record(&self, record: &Record) -> Option<&PaymentLookupSummary> {
-        let position = self.results.binary_search_by(|one| one.id.cmp(&record.id));
-        let found = self.results.get(position.ok()?)?;
-        (found.version == record.version).then_some(found)
+        self.newest_result(&record.id)
+            .filter(|found| found.version == record.version)
+    }
+
+    /// Returns the newest result for a payment, whatever its version was.
+    pub fn newest_result(&self, id: &RecordId) -> Option<&PaymentLookupSummary> {
+        let position = self.results.binary_search_by(|one| one.id.cmp(id));
+        self.results.get(position.ok()?)
     }
 }
 
@@ -140,48 +143,6 @@ impl PaymentTally {
         if let Some(money) = &record.money {
             self.money.add(money);
         }
-    }
-}
-
-/// The open payments, grouped by their state at the provider.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PaymentStateBreakdown {
-    pub shares: BTreeMap<PaymentState, PaymentTally>,
-    /// The stuck payments whose state at the provider nobody has found out yet.
-    pub unasked: PaymentTally,
-    /// The number of payments that one plan can resume, by the short name of their recovery step.
-    pub finishable: BTreeMap<String, usize>,
-    /// The number of open payments in this breakdown that put no money at risk.
-    pub without_risk: usize,
-}
-
-impl PaymentStateBreakdown {
-    pub fn add(&mut self, record: &Record, result: Option<&PaymentLookupSummary>) {
-        let Some(result) = result else {
-            return self.unasked.add(record);
-        };
-        let share = self.shares.entry(result.state).or_default();
-        match result
-            .too_much
-            .as_ref()
-            .filter(|_| result.state == PaymentState::ChargedTwice)
-        {
-            Some(money) => {
-                share.count += 1;
-                share.money.add(money);
-            }
-            None => share.add(record),
-        }
-        if result.is_finishable {
-            *self.finishable.entry(result.next.clone()).or_default() += 1;
-        }
-    }
-
-    /// Whether any of the payments is charged, or has no answer from the provider that rules a charge out.
-    pub fn may_include_charged_payments(&self) -> bool {
-        let may_be_charged =
-            |state: &PaymentState| state.is_charged() || *state == PaymentState::NotKnown;
-        self.unasked.count > 0 || self.shares.keys().any(may_be_charged)
     }
 }
 

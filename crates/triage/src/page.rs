@@ -3,6 +3,8 @@
 //! A case is untrusted, so all output is escaped for its destination.
 
 mod answer;
+pub mod charges;
+pub mod summary;
 pub mod svg;
 
 pub use answer::build_support_verdict_page;
@@ -10,6 +12,7 @@ pub use answer::build_support_verdict_page;
 use crate::case::SupportCase;
 use crate::lanes::{CaseTimeline, CaseTimelineEntry};
 use crate::verdict::{DoubleChargeVerdict, SupportCaseVerdict};
+use crate::zone::{ShopTimeZone, shop_local_time};
 
 /// The maximum number of timeline entries that a page shows. The rest are only counted.
 pub const MAX_SHOWN_TIMELINE_ENTRIES: usize = 200;
@@ -19,8 +22,19 @@ const TIME_OUT_OF_RANGE_LABEL: &str = "out of range";
 
 /// Formats the time of a timeline entry, such as `09:00:11.240Z`, or returns a label if it has none.
 pub fn format_timeline_time_of_day(entry: &CaseTimelineEntry) -> String {
+    format_timeline_time_in_zone(entry, None)
+}
+
+/// Like [`format_timeline_time_of_day`], but in the shop's zone if it has one. Only UTC is marked with `Z`.
+pub fn format_timeline_time_in_zone(
+    entry: &CaseTimelineEntry,
+    zone: Option<&ShopTimeZone>,
+) -> String {
     match entry.at {
         Some(at) if at.format("%Y").to_string().len() > 4 => TIME_OUT_OF_RANGE_LABEL.to_owned(),
+        Some(at) if zone.is_some() => {
+            (shop_local_time(zone, at).0.format("%H:%M:%S%.3f")).to_string()
+        }
         Some(at) => at.format("%H:%M:%S%.3fZ").to_string(),
         None => "no time".to_owned(),
     }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use payments::ids::{OrderId, ProviderName, ProviderRef};
+use serde::{Deserialize, Serialize};
+
+use payments::ids::{OrderId, ProviderName, ProviderRef, RecordId};
 use payments::money::Totals;
 
 use crate::case::SupportCase;
@@ -12,7 +14,7 @@ use crate::verdict::{
 };
 
 /// The reason why none of an order's charges is listed on the refund sheet.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum RefundExclusionReason {
     /// The order was not charged more than once, or no longer is.
     NotTwice,
@@ -22,11 +24,16 @@ pub enum RefundExclusionReason {
 }
 
 /// One duplicate charge to refund, and its order, which another charge has already paid.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefundSheetRow {
     pub provider: ProviderName,
     pub order: Option<OrderId>,
+    /// The order number that customers quote.
+    pub order_code: Option<OrderId>,
+    /// The payment whose page shows the purchase.
+    pub record: Option<RecordId>,
     pub back: ChargeToRefund,
+    pub keep: Option<ProviderRef>,
 }
 
 impl RefundSheetRow {
@@ -38,10 +45,12 @@ impl RefundSheetRow {
 }
 
 /// The list of duplicate charges to refund, which is built up one verdict at a time.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefundSheet {
     rows: BTreeMap<ProviderRef, RefundSheetRow>,
     left_out: BTreeMap<RefundExclusionReason, Vec<String>>,
+    /// One payment of each purchase that is left out because a person has to check it.
+    to_check: Vec<RecordId>,
 }
 
 impl RefundSheet {
@@ -59,14 +68,28 @@ impl RefundSheet {
                         .as_ref()
                         .map_or("without an order", |order| order.as_str());
                     self.exclude_order(why, name);
+                    if why == RefundExclusionReason::InDoubt {
+                        self.leave_to_a_person(case);
+                    }
                 }
             }
         }
     }
 
+    /// Lists the payment that a case was opened for among those that a person has to check.
+    pub fn leave_to_a_person(&mut self, case: &SupportCase) {
+        let id = case.found.first().filter(|id| !self.to_check.contains(id));
+        self.to_check.extend(id.cloned());
+    }
+
+    pub fn to_check(&self) -> &[RecordId] {
+        &self.to_check
+    }
+
     /// Adds the sheet of another database.
     pub fn merge(&mut self, other: Self) {
         self.rows.extend(other.rows);
+        self.to_check.extend(other.to_check);
         for (why, orders) in other.left_out {
             self.left_out.entry(why).or_default().extend(orders);
         }
@@ -110,7 +133,10 @@ fn refund_rows_for_order(
                 Ok(RefundSheetRow {
                     provider,
                     order: answer.order.clone(),
+                    order_code: answer.order_code.clone(),
+                    record: case.found.first().cloned(),
                     back: back.clone(),
+                    keep: answer.balance.keep.clone(),
                 })
             };
             answer.to_refund.iter().map(refund).collect()

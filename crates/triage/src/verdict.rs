@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::case::SupportCase;
+use payments::balance::State;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
@@ -145,6 +146,18 @@ pub struct OrderVerdict {
     pub to_refund: Vec<ChargeToRefund>,
     /// How strongly the evidence supports the verdict on this order.
     pub confidence: Confidence,
+    #[serde(skip)]
+    pub balance: OrderBalance,
+}
+
+/// The parts of an order's balance that only its page and the refund list show.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OrderBalance {
+    pub state: State,
+    pub due: Totals,
+    pub booked: Totals,
+    /// The charge that pays an order which was charged twice.
+    pub keep: Option<ProviderRef>,
 }
 
 impl OrderVerdict {

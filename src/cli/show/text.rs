@@ -14,22 +14,39 @@ use payments::recovery::{Decision, RecoveryStep};
 use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
-use triage::verdict::SupportCaseVerdict;
+use triage::case::SupportCase;
+use triage::page::charges::{Advice, ChargeRow};
+use triage::page::summary::{NextStep, PurchaseSummary};
+use triage::reply::{ReplyLanguage, customer_reply_text};
+use triage::verdict::{SupportCaseVerdict, SupportNextStep};
 
 /// The placeholder for an unknown value.
 const UNKNOWN_VALUE_PLACEHOLDER: &str = "-";
+
+/// The purchase of a record, as far as its stored look-ups show it.
+#[derive(Clone, Copy)]
+pub struct Purchase<'a> {
+    pub case: &'a SupportCase,
+    pub verdict: &'a SupportCaseVerdict,
+    pub language: &'a ReplyLanguage,
+}
 
 /// Returns the page that `unstuck show` prints for a record. The next recovery step comes last, so that it stays on the
 /// screen.
 pub fn build_record_details_page(
     record_facts: &RecordWithHistory,
     decision: &Decision,
-    triage: Option<&SupportCaseVerdict>,
+    purchase: Option<Purchase<'_>>,
 ) -> ExportDocument {
     let detail = &record_facts.detail;
     let record = &detail.record;
     let now = record_facts.at;
     let mut page = ExportDocument::new(format!("{}  as of {}", record.id, format_timestamp(now)));
+    let triage = purchase.map(|purchase| purchase.verdict);
+    if let Some(purchase) = purchase {
+        add_purchase(purchase, &mut page);
+        page.add_section("The payment");
+    }
     let mut field = |name: &str, value: String| page.add_labelled_value(name, value);
     let status = format!(
         "{}, recovery point {}, attempt {}",
@@ -110,7 +127,23 @@ pub fn build_record_details_page(
     add_provider_lookups_section(record_facts, &mut page);
     add_timeline_section(record_facts, &mut page);
     let next = record_facts.resume_request_awaiting_service().map_or_else(
-        || describe_next_step(&decision.step),
+        || match triage.map(|verdict| NextStep::choose(verdict, Some(&decision.step))) {
+            Some(NextStep::Refund(charges)) => {
+                let named = charges
+                    .iter()
+                    .map(|one| format!("{} ({})", one.charge, one.money));
+                format!(
+                    "refund {} at the provider.",
+                    Vec::from_iter(named).join(" and ")
+                )
+            }
+            Some(NextStep::Answer(next)) if next != SupportNextStep::TellCustomer => {
+                format!("{}.", next.description())
+            }
+            Some(NextStep::Recover(_) | NextStep::Answer(_)) | None => {
+                describe_next_step(&decision.step)
+            }
+        },
         |waiting| {
             format!(
                 "wait. Decision {} is waiting for your service to {}, until {}.",
@@ -122,6 +155,39 @@ pub fn build_record_details_page(
     );
     page.add_paragraph(format!("Next step: {next}"));
     page
+}
+
+/// Adds what the console's page of the purchase shows above its timeline.
+fn add_purchase(
+    Purchase {
+        case,
+        verdict,
+        language,
+    }: Purchase<'_>,
+    page: &mut ExportDocument,
+) {
+    let summary = PurchaseSummary::new(case, verdict);
+    page.add_paragraph(format!(
+        "{}. {}",
+        summary.state.to_uppercase(),
+        summary.meaning
+    ));
+    for (name, sum) in summary.amounts.iter().flat_map(|amounts| amounts.named()) {
+        page.add_labelled_value(name, sum);
+    }
+    for why in summary.why.iter().map(String::as_str).chain(summary.doubt) {
+        page.add_paragraph(why);
+    }
+    if let Some(charges) = summary.charges.filter(|charges| !charges.is_empty()) {
+        let row = |row: ChargeRow| {
+            let advice = row.advice.map_or("", Advice::label).to_owned();
+            vec![advice, row.id, row.amount, row.when, row.status, row.ours]
+        };
+        let heads = ["", "charge", "amount", "UTC", "status", "ours"];
+        page.add_table(&heads, charges.into_iter().map(row).collect());
+    }
+    page.add_section("Reply");
+    page.add_quotation(customer_reply_text(case, verdict, language));
 }
 
 fn text_or_placeholder<T: ToString>(value: Option<&T>) -> String {

@@ -29,6 +29,8 @@ pub struct ReadOnlyPage {
     search: TextInputField,
     /// The scope of the active key bindings. It is `Scope::Line` while the search text is being typed.
     scope: KeyBindingScope,
+    /// The lines that `?` or a search shows in place of `lines`.
+    more: Option<Vec<Line>>,
 }
 
 impl ReadOnlyPage {
@@ -40,6 +42,7 @@ impl ReadOnlyPage {
             copied: None,
             search: TextInputField::new(40),
             scope: KeyBindingScope::Reader,
+            more: None,
         }
     }
 
@@ -91,7 +94,12 @@ impl ReadOnlyPage {
                     self.matching_lines().len().saturating_sub(1),
                 );
             }
+            Command::App(AppCommand::Help) => match self.more.take() {
+                Some(more) => (self.lines, self.from) = (more, 0),
+                None => return DialogToOpen::Nothing.into(),
+            },
             Command::App(AppCommand::Filter) => {
+                self.lines = self.more.take().unwrap_or_else(|| self.lines.clone());
                 (self.scope, self.from) = (KeyBindingScope::Line, 0);
             }
             Command::Row(RowCommand::Enter) => self.scope = KeyBindingScope::Reader,
@@ -135,9 +143,9 @@ impl ReadOnlyPage {
 }
 
 const ON_CALL_KEY_HELP: &[(&str, &str)] = &[
-    ("1", "Overview: what is wrong, and the next step"),
+    ("1", "Overview: the checklist, and the next step"),
     ("j k", "Move down and up; the arrow keys work too"),
-    ("Enter", "Open the selected line"),
+    ("Enter", "Open the selected line, purchase or refund list"),
     ("Esc", "Go back"),
     ("F", "Resume all that can be resumed, with one plan"),
     ("l", "Ask the provider about this payment (read-only)"),
@@ -154,11 +162,11 @@ const SUPPORT_STAFF_KEY_HELP: &[(&str, &str)] = &[
     ("y", "Copy the reply for the customer"),
     ("t", "Show the reply in the next language"),
     ("l", "Ask the provider again (read-only)"),
-    ("Y", "Copy the facts for on-call"),
+    ("Y", "Copy a message for payments on-call"),
     ("Esc", "Go back"),
 ];
 
-/// Builds the help page. The main keys come first, and then the keys of the active key binding scopes.
+/// Builds the help. Its first page has the main keys and fits one screen. The second has all keys, the active ones first.
 pub fn help_page(
     world: &ConsoleData,
     here: &[KeyBindingScope],
@@ -178,7 +186,7 @@ pub fn help_page(
             .append_styled(StyleRole::Good, "ok checked and good"),
         Line::plain("Nothing can be deleted here, and no single key changes a payment."),
     ];
-    let mut part = |title: &str, mark: &str, rows: Vec<(String, &str)>| {
+    let part = |lines: &mut Vec<Line>, title: &str, mark: &str, rows: Vec<(String, &str)>| {
         if !rows.is_empty() {
             lines.extend([
                 Line::empty(),
@@ -197,8 +205,16 @@ pub fn help_page(
     let main_keys = main_keys
         .iter()
         .map(|(key, says)| ((*key).to_owned(), *says));
-    part("The keys that matter", "", main_keys.collect());
+    let mut first = std::mem::take(&mut lines);
+    let all_keys = ("?".to_owned(), "List all keys and commands");
     part(
+        &mut first,
+        "The keys that matter",
+        "",
+        main_keys.chain([all_keys]).collect(),
+    );
+    part(
+        &mut lines,
         "Your own keys",
         "",
         world
@@ -219,6 +235,7 @@ pub fn help_page(
             ""
         };
         part(
+            &mut lines,
             scope.title(),
             mark,
             bindings
@@ -228,6 +245,7 @@ pub fn help_page(
     }
     if seat.allows_command(Command::App(AppCommand::CommandLine)) {
         part(
+            &mut lines,
             "Screens",
             "",
             screens
@@ -236,6 +254,7 @@ pub fn help_page(
                 .collect(),
         );
         part(
+            &mut lines,
             "Commands",
             "",
             commands
@@ -244,7 +263,10 @@ pub fn help_page(
                 .collect(),
         );
     }
-    ReadOnlyPage::new("Help", lines)
+    ReadOnlyPage {
+        more: Some(lines.into_iter().skip(1).collect()),
+        ..ReadOnlyPage::new("Help", first)
+    }
 }
 
 /// Builds the page that shows the SQL queries of a screen.

@@ -37,18 +37,15 @@ pub fn coach_hint(
         return Some("Wait for the provider's response.".to_owned());
     }
     Some(match here.place {
-        ConsolePage::Record(id, _) => hint_for_open_payment(world, id, now),
-        ConsolePage::Ticket(..) => {
-            "Read the verdict: it says what this customer needs. Press Esc to go back.".to_owned()
-        }
+        ConsolePage::Purchase(id, _) => hint_for_open_payment(world, id, now),
         ConsolePage::Screen(screen)
             if has_actionable_payment(drill, world) && *screen != ScreenId::OVERVIEW =>
         {
             GO_TO_OVERVIEW_HINT.to_owned()
         }
-        ConsolePage::Screen(_) if has_actionable_payment(drill, world) => next_step_hint(
-            suggest_next_action(world, &world.group_payments_by_state())?,
-        ),
+        ConsolePage::Screen(_) if has_actionable_payment(drill, world) => {
+            next_step_hint(suggest_next_action(world, &world.checklist())?)
+        }
         ConsolePage::Screen(_) if !matches!(drill.progress, IncidentProgress::FullyShown(_)) => {
             WAIT_FOR_INCIDENT_HINT.to_owned()
         }
@@ -119,8 +116,7 @@ fn hint_for_investigating_alarm(
     screen: ScreenId,
     target: Option<&RecordId>,
 ) -> String {
-    let step = suggest_next_action(world, &world.group_payments_by_state())
-        .filter(|step| step.key.is_none());
+    let step = suggest_next_action(world, &world.checklist()).filter(|step| step.key.is_none());
     match (screen, step) {
         _ if drill.verdict == SupportVerdictViewState::Seen => END_OF_DRILL_HINT.to_owned(),
         _ if !has_visible_alarm(world) => "No alarm now. Watch tab 1, or end with q.".to_owned(),

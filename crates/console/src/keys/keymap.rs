@@ -26,11 +26,11 @@ pub enum KeyBindingScope {
     Moving,
     /// Applies on a screen that lists rows.
     List,
-    Record,
     /// Applies in the search box of the support ticket screen.
     Find,
-    /// Applies on the page that answers whether a customer was charged twice.
-    Ticket,
+    /// Applies on the page of a purchase.
+    Purchase,
+    Refunds,
     /// These key bindings apply while the database is unreachable.
     Lost,
     Menu,
@@ -94,9 +94,9 @@ impl KeyBindingScope {
             Self::Global => "Everywhere",
             Self::Moving => "Moving and scrolling",
             Self::List => "Lists",
-            Self::Record => "Record detail",
             Self::Find => "Ticket: find the customer's payment",
-            Self::Ticket => "Ticket: the answer",
+            Self::Purchase => "The page of a purchase",
+            Self::Refunds => "The refund list",
             Self::Lost => "While the database is unreachable",
             Self::Menu => "Action menu (a)",
             Self::Marked => "Action menu of the marked records (a)",

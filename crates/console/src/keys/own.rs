@@ -15,13 +15,12 @@ const REBINDABLE_COMMANDS: [(&str, Key); 20] = [
 ];
 
 /// The key binding scopes that apply outside dialogs.
-const KEY_SCOPES_OUTSIDE_DIALOGS: [KeyBindingScope; 7] = [
+const KEY_SCOPES_OUTSIDE_DIALOGS: [KeyBindingScope; 6] = [
     KeyBindingScope::Global,
     KeyBindingScope::Moving,
     KeyBindingScope::List,
-    KeyBindingScope::Record,
     KeyBindingScope::Find,
-    KeyBindingScope::Ticket,
+    KeyBindingScope::Purchase,
     KeyBindingScope::Lost,
 ];
 

@@ -21,7 +21,8 @@ pub(super) fn mask_ticket_response(response: &mut TicketScreenResponse) {
         | TicketScreenResponse::Case(_, Ok(None) | Err(_))
         | TicketScreenResponse::LookedUp(..)
         | TicketScreenResponse::Customer(_, Err(_))
-        | TicketScreenResponse::Others(..) => {}
+        | TicketScreenResponse::Others(..)
+        | TicketScreenResponse::Refunds(..) => {}
     }
 }
 

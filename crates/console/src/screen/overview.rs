@@ -1,19 +1,19 @@
-//! Tab 1, Overview: what is wrong, its trend, since when, why, and what to do.
+//! Tab 1, Overview: what is wrong, the checklist of the incident, the next step, and why.
 //!
 //! ```text
-//!  !! 6 PAYMENTS STUCK   Customers may have been charged.
+//!  !! 6 PAYMENTS STUCK   Customers were charged.
 //!     EUR 362.80 · JPY 25,200      since 06:02:19Z (37 s)      6 of them in the last minute
-//!  AT LABPAY
-//!    4 charged but not recorded   EUR 362.80
-//!    2 declined                   JPY 25,200
-//!  WHY
-//!  > 6 payments   pod-b was killed after calling labpay
-//!  DO   F  resume 6: mark 4 as paid, 2 as failed
+//!
+//!    4 charged but not recorded  EUR 362.80   F     mark as paid
+//!    2 declined                  JPY 25,200   F     mark as failed
+//!
+//!  DO   F  resume 6: 4 as paid, 2 as failed
+//!  WHY  6 payments   pod-b was killed after calling labpay
 //! ```
 
 use ratatui::layout::Rect;
 
-use crate::effect::Effect;
+use crate::effect::{Effect, RefundScope};
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
@@ -25,6 +25,7 @@ use crate::ui::layout::{inset_horizontally, split_left, split_top};
 use crate::ui::widgets::table;
 use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
+use crate::world::checklist::{Exit, LineKey, Subject};
 use crate::world::latest_poll::DataFreshness;
 use crate::world::open_payments::OverviewPaymentGroup;
 use axis::TimeAxis;
@@ -44,7 +45,7 @@ const OVERVIEW_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::OVERVIEW,
     titles: ["Overview", "Overview"],
     word: "overview",
-    says: "Overview: what is wrong, since when, why, and what to do",
+    says: "Overview: what is wrong, what is left to do, and why",
     queries: &[
         "get_pulse",
         "get_rates",
@@ -58,6 +59,7 @@ const OVERVIEW_TAB_INFO: ScreenInfo = ScreenInfo {
 /// What Enter opens from a row of the Overview.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OverviewLinkTarget {
+    Line(LineKey),
     Payments(OverviewPaymentGroup),
     Payment(RecordId),
     Approval(RecordId, ApprovalId),
@@ -99,8 +101,8 @@ impl Screen for OverviewScreenState {
         // A cursor that was never moved follows the next step, or else stays on the worst item.
         let was_moved = self.list.cursor() != self.suggested.as_ref();
         let items = story::overview_link_targets(world);
-        let next = next_step::suggest_next_action(world, &world.group_payments_by_state())
-            .and_then(|step| step.item);
+        let next =
+            next_step::suggest_next_action(world, &world.checklist()).and_then(|step| step.item);
         self.suggested = next.or_else(|| items.first().cloned());
         let is_kept = was_moved && self.list.cursor().is_some_and(|one| items.contains(one));
         self.list.sync_rows(items, KeepRowsInPlace::No);
@@ -121,15 +123,12 @@ impl Screen for OverviewScreenState {
         now: Now,
     ) -> Option<UiRequests> {
         Some(match (command, self.list.cursor().cloned()) {
+            (RowCommand::Enter, Some(OverviewLinkTarget::Line(key))) => open_line(world, key),
             (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => {
-                NavigationRequest::Into(
-                    screen_for_selection(world, &selection),
-                    ScreenFocusTarget::Payments(selection),
-                )
-                .into()
+                list_payments(world, selection)
             }
             (RowCommand::Enter, Some(OverviewLinkTarget::Payment(id))) => {
-                UiRequests::navigate_to(ConsolePage::Record(id, ScreenId::OVERVIEW))
+                UiRequests::navigate_to(ConsolePage::Purchase(id, ScreenId::OVERVIEW))
             }
             (RowCommand::Enter, Some(OverviewLinkTarget::Approval(id, number))) => {
                 DialogToOpen::Approval(id, number).into()
@@ -184,9 +183,7 @@ impl Screen for OverviewScreenState {
         );
         let rest = inset_horizontally(split_top(rest, u16::from(rest.height > 8)).1);
         // Without records or responses, the signals would only repeat the summary.
-        let has_signals = world.has_idempotency_table()
-            || snapshot.rates.value().is_some()
-            || assessment.waiting.is_none();
+        let has_signals = world.has_idempotency_table() || snapshot.rates.value().is_some();
         if area.width >= MIN_WIDTH_FOR_SIDE_CHARTS && rest.height > 8 {
             let signals = if has_signals { METRICS_TABLE_WIDTH } else { 0 };
             let (left, right) = split_left(rest, rest.width.saturating_sub(signals));
@@ -231,10 +228,7 @@ impl OverviewScreenState {
                 item: None,
             });
         }
-        let (first, hint) = (
-            rows.iter().position(is_on),
-            Line::new(StyleRole::Key, " Enter").append_styled(StyleRole::Dim, " shows them "),
-        );
+        let first = rows.iter().position(is_on);
         for (at, (place, row)) in area.rows().zip(rows.iter().enumerate()) {
             if is_on(row) {
                 canvas.restyle_area(at, StyleRole::Selected);
@@ -243,35 +237,45 @@ impl OverviewScreenState {
                 at,
                 &table::selection_marker(first == Some(place)).append_line(row.line.clone()),
             );
-            if first == Some(place)
-                && matches!(
-                    row.item,
-                    Some(
-                        OverviewLinkTarget::Payments(_)
-                            | OverviewLinkTarget::Rule(_)
-                            | OverviewLinkTarget::Screen(_)
-                    )
-                )
-                && !row.line.plain_text().contains("Enter")
-                && row.line.width(canvas.charset()) + 22 < usize::from(area.width)
-            {
-                canvas.draw_right_aligned(at, &hint);
-            }
         }
         u16::try_from(rows.len()).unwrap_or(area.height)
     }
 }
 
-/// Returns the screen, Stuck or Unknown, that lists the selected payments.
-fn screen_for_selection(world: &ConsoleData, selection: &OverviewPaymentGroup) -> ScreenId {
-    let selected = world.records_in_overview_group(selection);
+/// Opens the purchases of a line of the checklist: their refund list, the page of the only one, or the tab that lists them.
+fn open_line(world: &ConsoleData, key: LineKey) -> UiRequests {
+    let all = world.checklist().lines.remove(&key).unwrap_or_default();
+    match (all.ids.as_slice(), all.rule, key.subject) {
+        _ if key.exit == Exit::Refund => DialogToOpen::Refunds(RefundScope {
+            ids: all.ids,
+            cause: None,
+        })
+        .into(),
+        ([only], ..) if all.count == 1 => {
+            UiRequests::navigate_to(ConsolePage::Purchase(only.clone(), ScreenId::OVERVIEW))
+        }
+        (_, Some(rule), _) => {
+            NavigationRequest::Into(ScreenId::RULES, ScreenFocusTarget::Rule(rule.to_owned()))
+                .into()
+        }
+        (_, None, Subject::Payment(state)) => {
+            list_payments(world, OverviewPaymentGroup::State(state))
+        }
+        (_, None, _) => list_payments(world, OverviewPaymentGroup::Unasked),
+    }
+}
+
+/// Opens the tab, Stuck or Unknown, that lists these payments.
+fn list_payments(world: &ConsoleData, selection: OverviewPaymentGroup) -> UiRequests {
+    let selected = world.records_in_overview_group(&selection);
     let stuck = world.snapshot().and_then(|snapshot| snapshot.stuck.value());
     let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| selected.contains(&record)));
-    if is_stuck {
+    let screen = if is_stuck {
         ScreenId::STUCK_PAYMENTS
     } else {
         ScreenId::UNKNOWN_OUTCOME
-    }
+    };
+    NavigationRequest::Into(screen, ScreenFocusTarget::Payments(selection)).into()
 }
 
 /// Returns the Overview's summary as text, for copying.

@@ -137,7 +137,7 @@ impl RecordsScreenState {
     /// of being stuck instead.
     fn counts_by_state_or_cause(&self, world: &ConsoleData) -> Vec<(OverviewPaymentGroup, usize)> {
         let here: HashSet<&RecordId> = self.records(world).iter().map(|one| &one.id).collect();
-        let states = world.group_payments_by_state().shares.into_keys();
+        let states = world.states_of_open_payments().into_iter();
         let mut all: Vec<OverviewPaymentGroup> = states.map(OverviewPaymentGroup::State).collect();
         if all.is_empty() {
             let causes = world.payments_grouped_by_cause().iter();

@@ -171,7 +171,7 @@ impl TicketScreenState {
         );
         let out = record_to_open_directly(&found, &self.asked)
             .map_or_else(UiRequests::none, |id| {
-                UiRequests::navigate_to(ConsolePage::Ticket(id.clone(), TICKET_SCREEN_INFO.id))
+                UiRequests::navigate_to(ConsolePage::Purchase(id.clone(), TICKET_SCREEN_INFO.id))
             });
         self.finding = SearchProgress::Found(found);
         out
@@ -253,7 +253,7 @@ impl Screen for TicketScreenState {
     ) -> Option<UiRequests> {
         let opened = self.target(world).map_or_else(
             || DialogToOpen::FindBox.into(),
-            |id| UiRequests::navigate_to(ConsolePage::Ticket(id, TICKET_SCREEN_INFO.id)),
+            |id| UiRequests::navigate_to(ConsolePage::Purchase(id, TICKET_SCREEN_INFO.id)),
         );
         (command == RowCommand::Enter).then_some(opened)
     }

@@ -8,6 +8,7 @@ use crate::dialog::no_delete::DeleteRefusalDialog;
 use crate::dialog::one::SingleRecordDialog;
 use crate::dialog::plan::{PlanDialog, SingleOrBulkDialog};
 use crate::dialog::reader::ReadOnlyPage;
+use crate::dialog::refunds::RefundDialog;
 use crate::dialog::steps::DialogWizardState;
 use crate::drill::Drill;
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
@@ -144,7 +145,7 @@ impl Model {
                     return UiRequests::info_notice("There are no more records in this list.", now);
                 };
                 self.set_screen_focus(from, ScreenFocusTarget::Record(next.clone()));
-                self.show_screen_or_record(ConsolePage::Record(next, from))
+                self.show_screen_or_record(ConsolePage::Purchase(next, from))
             }
         }
     }
@@ -155,12 +156,7 @@ impl Model {
         // are sorted.
         let returns = self.place.id_of_open_record().is_some()
             && self.place.underlying_screen_id() == place.underlying_screen_id();
-        (
-            self.place,
-            self.dialog,
-            self.world.trouble,
-            self.screens.record.from,
-        ) = (place, None, None, 0);
+        (self.place, self.dialog, self.world.trouble) = (place, None, None);
         let Some(id) = self.place.id_of_open_record().cloned() else {
             self.refresh_visible_screen(if returns {
                 KeepRowsInPlace::Yes
@@ -175,17 +171,14 @@ impl Model {
             .filter(|_| self.place.underlying_screen_id() == ScreenId::SUPPORT_TICKET)
             .map(|find| find.search_match_details(&id));
         self.screens
-            .answer
+            .purchase
             .reset_for_record(&id, search.unwrap_or_default());
         let out = UiRequests::none().with_effects(self.load_support_case_effect());
         let out = out.with_effects([Effect::Open(id.clone())]);
-        if matches!(self.place, ConsolePage::Ticket(..)) {
-            self.drill
-                .iter_mut()
-                .for_each(Drill::mark_support_verdict_viewed);
-            return out.with_effects(self.screens.answer.start_provider_lookup(&self.world, id));
-        }
-        out
+        self.drill
+            .iter_mut()
+            .for_each(Drill::mark_support_verdict_viewed);
+        out.with_effects(self.screens.purchase.start_provider_lookup(&self.world, id))
     }
 
     fn open_requested_dialog(&mut self, open: DialogToOpen, now: Now) -> UiRequests {
@@ -211,7 +204,7 @@ impl Model {
                 let is_open = self.place.id_of_open_record() == Some(&id) && self.reading.is_none();
                 let of_order = self
                     .screens
-                    .answer
+                    .purchase
                     .record_ids_if_case_has_several(&self.world)
                     .filter(|_| is_open);
                 return DialogToOpen::LookUp(of_order.unwrap_or_else(|| vec![id])).into();
@@ -229,6 +222,11 @@ impl Model {
                 );
             }
             DialogToOpen::LookUp(ids) => return self.start_provider_look_up(ids, now),
+            DialogToOpen::Refunds(scope) => {
+                let (dialog, read) = RefundDialog::open(scope, self.place.underlying_screen_id());
+                self.dialog = Some(Dialog::Refunds(Box::new(dialog)));
+                return read.into();
+            }
             DialogToOpen::Report => {
                 return overview::request_incident_report(&self.world, now)
                     .with_close_dialog_request();

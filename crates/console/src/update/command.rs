@@ -72,9 +72,9 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
         return UiRequests::navigate_to(ConsolePage::Screen(name.id));
     }
     match (word, rest.trim()) {
-        _ if let Some(id) = parse_open_command(text) => {
-            UiRequests::navigate_to(ConsolePage::Record(id, model.place.underlying_screen_id()))
-        }
+        _ if let Some(id) = parse_open_command(text) => UiRequests::navigate_to(
+            ConsolePage::Purchase(id, model.place.underlying_screen_id()),
+        ),
         ("open", "") => UiRequests::info_notice(
             "Type :open SCOPE KEY. A key is unique only within its scope.",
             now,

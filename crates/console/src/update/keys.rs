@@ -92,16 +92,9 @@ fn dispatch_command_to_screen(
         ..
     } = model;
     match place {
-        ConsolePage::Record(id, _) => screens.record.on_command(
-            record::RecordPageData {
-                world,
-                id,
-                answer: screens.answer.case_verdict(),
-                now,
-            },
-            asked,
-        ),
-        ConsolePage::Ticket(id, from) => screens.answer.on_command(world, (id, *from), asked, now),
+        ConsolePage::Purchase(id, from) => {
+            screens.purchase.on_command(world, (id, *from), asked, now)
+        }
         ConsolePage::Screen(id) => {
             let screen = screens.get_mut(*id)?;
             let own = screen.on_command(world, asked, now);
@@ -204,7 +197,7 @@ fn handle_support_ticket_command(
     match (asked, &model.place) {
         (SupportCaseCommand::Verdict, place) => match model.selected_record_id() {
             Some(id) => {
-                UiRequests::navigate_to(ConsolePage::Ticket(id, place.underlying_screen_id()))
+                UiRequests::navigate_to(ConsolePage::Purchase(id, place.underlying_screen_id()))
             }
             None => UiRequests::info_notice(
                 "No record is selected. Use tab 7 to search by the customer's details.",
@@ -228,7 +221,7 @@ fn handle_support_ticket_command(
         }
         _ => model
             .screens
-            .answer
+            .purchase
             .on_ticket_command(&model.world, asked, now),
     }
 }
@@ -277,8 +270,8 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
                 })
         }
         AppCommand::Copy
-            if matches!(model.place, ConsolePage::Ticket(..))
-                && let Some(why) = model.screens.answer.why_no_customer_reply() =>
+            if matches!(model.place, ConsolePage::Purchase(..))
+                && let Some(why) = model.screens.purchase.why_no_customer_reply() =>
         {
             UiRequests::show_caution_notice(why, now)
         }
@@ -295,10 +288,9 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
                 (ConsolePage::Screen(_), Some(screen)) => {
                     (screen.name().titles[0], screen.name().queries)
                 }
-                (ConsolePage::Ticket(..), _) => ("the answer", &["get_case", "get_evidence"]),
                 _ => (
-                    "the record",
-                    &["get_record", "get_evidence", "get_timeline"],
+                    "the purchase",
+                    &["get_case", "get_record", "get_evidence", "get_timeline"],
                 ),
             };
             model.open_text_dialog(reader::sql_queries_page(&model.world, title, queries))
@@ -349,12 +341,20 @@ fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
 fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
     let of_record = |id| crate::dashboard::record_dashboard_links(&model.world, &id);
     let links = match &model.place {
-        ConsolePage::Ticket(..) => model.screens.answer.dashboard_links(),
-        ConsolePage::Record(..) | ConsolePage::Screen(_) => model
+        ConsolePage::Purchase(..) => model.screens.purchase.dashboard_links(),
+        ConsolePage::Screen(_) => model
             .selected_record_id()
             .map(of_record)
             .unwrap_or_default(),
     };
+    let own: Vec<String> = (model.place.id_of_open_record().into_iter())
+        .flat_map(|id| record::configured_links_for_record(&model.world, id))
+        .map(|(name, link)| format!("{name} {link}"))
+        .collect();
+    let links: Vec<&str> = links
+        .into_iter()
+        .chain(own.iter().map(String::as_str))
+        .collect();
     let none = "There is no link to copy. A charge gets one when it is looked up, if its adapter has \
         a `dashboard` address.";
     crate::dashboard::links_clipboard_text(&links).map_or_else(
@@ -382,8 +382,7 @@ fn text_to_copy(
         )
     };
     match place {
-        ConsolePage::Record(id, _) => Some(record::record_clipboard_text(world, id)),
-        ConsolePage::Ticket(..) => screens.answer.clipboard_text(world),
+        ConsolePage::Purchase(..) => screens.purchase.clipboard_text(world),
         ConsolePage::Screen(id) => screens
             .get(*id)?
             .copied(world)

@@ -86,7 +86,7 @@ pub fn apply_poll_result(
         model.update_plan_dialog(|plan, world| plan.on_poll(world, now)),
         report_retry_progress(model, now),
     );
-    let is_old = model.screens.answer.case_read_time().is_some_and(|at| {
+    let is_old = model.screens.purchase.case_read_time().is_some_and(|at| {
         age(at, model.world.database_time_for_ages(now)) > SUPPORT_CASE_REFRESH_INTERVAL
     });
     let mut behind = stale_visible_records(model, now);

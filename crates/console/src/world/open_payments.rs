@@ -1,11 +1,13 @@
 //! What the console knows about each open payment: its state, its name, and whether it needs a person.
 
+use std::collections::BTreeSet;
+
 use super::ConsoleData;
 use guard::action::CORRECTION_STEP_NAME;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::{Signal, Snapshot};
-use monitor::survey::{PaymentLookupSummary, PaymentStateBreakdown};
+use monitor::survey::PaymentLookupSummary;
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
@@ -79,22 +81,33 @@ impl ConsoleData {
             .map(|one| one.state)
     }
 
-    /// Groups the open payments by their state at the provider.
-    pub fn group_payments_by_state(&self) -> PaymentStateBreakdown {
-        let mut split = PaymentStateBreakdown::default();
-        for record in self.unresolved_records() {
-            split.add(
-                record,
-                self.payment_state_and_recovery_step(record).as_ref(),
-            );
-        }
-        for record in self.risk_free_open_payments() {
-            if let Some(surveyed) = self.payment_state_and_recovery_step(record) {
-                split.add(record, Some(&surveyed));
-                split.without_risk += 1;
-            }
-        }
-        split
+    /// Returns the states that the listed open payments have.
+    pub fn states_of_open_payments(&self) -> BTreeSet<PaymentState> {
+        let open = [self.unresolved_records(), self.risk_free_open_payments()].concat();
+        (open.into_iter())
+            .filter_map(|record| self.payment_state_at_provider(record))
+            .collect()
+    }
+
+    /// Whether the console asks the provider about open payments by itself.
+    pub fn asks_in_background(&self) -> bool {
+        !self.setup.context.terms.is_empty()
+            && self.snapshot().is_some_and(|all| all.survey.is_some())
+    }
+
+    pub fn allows_corrections(&self) -> bool {
+        (self.facts.as_ref()).is_some_and(|server| server.allows_corrections)
+    }
+
+    /// Whether each of these payments is on a refund sheet that this console has written.
+    pub fn is_on_written_sheet(&self, ids: &[RecordId]) -> bool {
+        ids.iter().all(|id| self.on_sheets.contains(id))
+    }
+
+    /// Whether a stored decision or retry request for a payment waits for the team's service.
+    pub fn is_left_to_service(&self, id: &RecordId) -> bool {
+        let decisions = self.snapshot().and_then(|all| all.resumes.value());
+        (decisions.into_iter().flatten()).any(|one| one.id == *id && one.state.is_open())
     }
 
     pub fn records_in_overview_group(&self, selection: &OverviewPaymentGroup) -> Vec<&Record> {
@@ -143,11 +156,7 @@ impl ConsoleData {
 
     /// Returns the payments that may need a correction and that nobody is handling, if corrections are on.
     pub fn correction_candidates(&self) -> Vec<RecordId> {
-        let is_on = self
-            .facts
-            .as_ref()
-            .is_some_and(|server| server.allows_corrections);
-        let snapshot = self.snapshot().filter(|_| is_on);
+        let snapshot = self.snapshot().filter(|_| self.allows_corrections());
         let candidates = snapshot
             .into_iter()
             .flat_map(Snapshot::correction_candidates);
@@ -192,10 +201,9 @@ impl ConsoleData {
             return false;
         };
         let mut requests = snapshot.approvals.value().into_iter().flatten();
-        let mut decisions = snapshot.resumes.value().into_iter().flatten();
         self.is_escalated(id)
             || requests.any(|one| one.id == *id && one.state == ApprovalState::Waiting)
-            || decisions.any(|one| one.id == *id && one.state.is_open())
+            || self.is_left_to_service(id)
     }
 
     fn order_and_customer_labels(&self, order: Option<&OrderId>) -> Option<&PaymentDisplayInfo> {
@@ -228,7 +236,14 @@ impl ConsoleData {
         let record = self
             .newest_known_record(id)
             .filter(|_| !self.has_idempotency_table());
-        let number = record.and_then(|record| self.order_number_of_record(record));
+        let of_finding = || {
+            let mut findings = self.snapshot()?.live.iter().flat_map(|one| &one.findings);
+            let finding = findings.find(|one| one.record.as_ref() == Some(id))?;
+            self.order_number(finding.order.as_ref())
+                .filter(|_| !self.has_idempotency_table())
+        };
+        let number =
+            (record.and_then(|record| self.order_number_of_record(record))).or_else(of_finding);
         number.map_or_else(|| id.to_string(), |number| format!("order {number}"))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::keys::keymap::{AppCommand, Command, SupportCaseCommand};
+use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::keys::own::CustomKeyBinding;
 use guard::action::RequestedAction;
 use payments::record::Record;
@@ -48,6 +48,7 @@ impl ConsoleUserRole {
             || !matches!(
                 command,
                 Command::Go
+                    | Command::Row(RowCommand::FinishAll)
                     | Command::App(AppCommand::CommandLine | AppCommand::Sql)
                     | Command::Ticket(SupportCaseCommand::Export | SupportCaseCommand::Refunds)
                     | Command::Ask(_)

@@ -7,8 +7,9 @@ use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use monitor::report::is_resume_attempt;
 use monitor::snapshot::Snapshot;
-use payments::ids::RecordId;
+use payments::ids::{LogId, RecordId};
 use store::postgres::PgStore;
 
 use super::ReconciliationFeed;
@@ -18,12 +19,22 @@ use crate::clock;
 /// a limit.
 const MAX_RECHECK_WAIT: Duration = Duration::from_secs(1);
 
-/// The payments that had a finding in the previous snapshot, and were listed there as stuck or unknown.
 #[derive(Debug, Default)]
-pub(crate) struct OpenPaymentsWithFindings(Mutex<HashSet<RecordId>>);
+pub(crate) struct OpenPaymentsWithFindings(Mutex<Remembered>);
+
+/// What the previous snapshot showed.
+#[derive(Debug, Default)]
+struct Remembered {
+    /// The payments that had a finding, and were listed as stuck or unknown.
+    listed: HashSet<RecordId>,
+    /// The other payments that had a finding. Only the audit log shows that one of them was corrected.
+    unlisted: HashSet<RecordId>,
+    newest_entry: Option<LogId>,
+}
 
 impl OpenPaymentsWithFindings {
-    /// Has the findings compared with the payment rows again, if one of the remembered payments is no longer listed.
+    /// Has the findings compared with the payment rows again, if one of the remembered payments is no longer listed or
+    /// has been corrected.
     pub async fn recheck_if_any_closed(
         &self,
         polled: &Snapshot,
@@ -31,26 +42,34 @@ impl OpenPaymentsWithFindings {
         feed: &ReconciliationFeed,
     ) {
         let listed = stuck_and_unknown_ids(polled);
-        let mut closed = std::mem::take(&mut *self.locked_ids());
+        let before = std::mem::take(&mut *self.locked_ids());
+        let mut closed = before.listed;
         closed.retain(|id| !listed.contains(id));
+        let log = polled.log.value().into_iter().flatten();
+        let resumed =
+            log.filter(|one| Some(one.id) > before.newest_entry && is_resume_attempt(one));
+        let resumed = resumed.filter_map(|one| one.target.clone());
+        closed.extend(resumed.filter(|id| before.unlisted.contains(id)));
         if !closed.is_empty() {
             store.report_write_by_others();
             clock::with_timeout(MAX_RECHECK_WAIT, feed.wait_until_no_finding_for(&closed)).await;
         }
     }
 
-    /// Remembers the stuck and unknown payments of this snapshot that have a finding.
+    /// Remembers the payments of this snapshot that have a finding.
     pub fn remember_from_snapshot(&self, snapshot: &Snapshot) {
         let listed = stuck_and_unknown_ids(snapshot);
         let findings = snapshot.live.iter().flat_map(|one| &one.findings);
-        *self.locked_ids() = findings
-            .filter_map(|finding| finding.record.as_ref())
-            .filter(|id| listed.contains(id))
-            .cloned()
-            .collect();
+        let ids = findings.filter_map(|finding| finding.record.clone());
+        let (listed, unlisted) = ids.partition(|id| listed.contains(id));
+        *self.locked_ids() = Remembered {
+            listed,
+            unlisted,
+            newest_entry: (snapshot.log.value().and_then(|log| log.first())).map(|one| one.id),
+        };
     }
 
-    fn locked_ids(&self) -> MutexGuard<'_, HashSet<RecordId>> {
+    fn locked_ids(&self) -> MutexGuard<'_, Remembered> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

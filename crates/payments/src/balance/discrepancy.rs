@@ -65,6 +65,14 @@ impl FindingKind {
         }
     }
 
+    /// Whether a correction may end a finding of this kind. Only the recovery table knows whether it does.
+    pub fn may_be_corrected(self) -> bool {
+        matches!(
+            self,
+            Self::NotRecorded | Self::NoOrder | Self::RefundedStillOpen
+        )
+    }
+
     /// Returns the id of the rule that reports this kind of finding.
     pub fn rule_id(self) -> &'static str {
         match self {

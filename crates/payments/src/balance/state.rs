@@ -74,7 +74,7 @@ impl State {
     }
 
     /// Ranks the states, the most urgent first.
-    pub(super) fn urgency(self) -> u8 {
+    pub fn urgency(self) -> u8 {
         match self {
             Self::NotKnown => 0,
             Self::Disputed => 1,

@@ -9,8 +9,8 @@ use super::next::{SupportFollowUpAction, next};
 use super::remark::Remark;
 use super::to_refund::charges_to_refund;
 use super::{
-    Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
-    payer, unattributed,
+    Confidence, DoubleChargeVerdict, OrderBalance, OrderVerdict, SupportCaseVerdict,
+    SupportNextStep, nearby, payer, unattributed,
 };
 use crate::case::{LoggedApiRequest, money_if_known};
 use payments::calibration::LookUpCalibrationResult;
@@ -172,6 +172,12 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
             Vec::new()
         },
         confidence: judged.confidence(),
+        balance: OrderBalance {
+            state: purchase.balance.state,
+            due: purchase.balance.due.clone(),
+            booked: purchase.balance.booked.clone(),
+            keep: (purchase.balance.charge_to_keep()).map(|one| one.charge.id_for_refund().clone()),
+        },
     }
 }
 

@@ -32,7 +32,7 @@ pub enum RowCommand {
     Next,
     /// Go to the previous record of the list.
     Previous,
-    /// Switch the record's history between the sequence diagram, the table and the raw values.
+    /// Switch the page of a purchase between its summary, its details and the raw values.
     Raw,
     /// Mark or unmark the record under the cursor.
     Mark,
@@ -120,7 +120,7 @@ pub enum ReplayCommand {
 /// A command for a support case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum SupportCaseCommand {
-    /// Shows the verdict on whether the customer of the payment was charged twice.
+    /// Opens the page of the selected payment's purchase.
     Verdict,
     /// Copy a summary of the support case for engineering.
     Facts,
@@ -130,7 +130,7 @@ pub enum SupportCaseCommand {
     Others,
     /// Exports what the screen shows, such as a support case or a list, to files.
     Export,
-    /// Write the list of charges to refund to a file.
+    /// Opens the refund list.
     Refunds,
 }
 

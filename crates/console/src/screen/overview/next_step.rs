@@ -1,17 +1,19 @@
-//! The one next step of the Overview. The coach of a drill repeats it.
+//! The one next step of the Overview, which is the first exit of the checklist that is up to this operator. The coach of
+//! a drill repeats it.
+
+use std::collections::BTreeMap;
 
 use super::OverviewLinkTarget;
-use super::story::link_target_for_alarm;
+use super::story::{beyond_checklist, link_target_for_alarm};
+use crate::msg::ReportStatus;
 use crate::ui::{Line, StyleRole};
-use crate::world::open_payments::OverviewPaymentGroup;
+use crate::world::checklist::{Checklist, Exit, LineKey, Mark};
 use crate::world::{ConsoleData, WriteMode};
-use guard::action::recovery_step_label;
-use guard::approval::{ApprovalRequest, ApprovalState};
-use guard::payment_state::PaymentState;
-use monitor::approvals;
-use monitor::survey::PaymentStateBreakdown;
-use payments::money::ExactOrCappedCount;
-use payments::record::Record;
+use guard::approval::ApprovalRequest;
+use monitor::alarm::Alarm;
+use monitor::approvals::{describe_requested_action, group_plan_id};
+use monitor::plans::{OpenPlan, open_plans};
+use monitor::snapshot::Snapshot;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuggestedAction {
@@ -24,7 +26,7 @@ pub struct SuggestedAction {
 }
 
 impl SuggestedAction {
-    fn with_shortcut_key(key: &'static str, what: String, note: &'static str) -> Self {
+    fn press(key: &'static str, what: String, note: &'static str) -> Self {
         Self {
             key: Some(key),
             what,
@@ -33,17 +35,17 @@ impl SuggestedAction {
         }
     }
 
-    fn with_link_target(item: OverviewLinkTarget, what: String) -> Self {
+    fn open(item: OverviewLinkTarget, what: String) -> Self {
         Self {
             item: Some(item),
-            ..Self::with_shortcut_key("Enter", what, "")
+            ..Self::press("Enter", what, "")
         }
     }
 
-    fn without_shortcut_key(what: String) -> Self {
+    fn elsewhere(what: String) -> Self {
         Self {
             key: None,
-            ..Self::with_shortcut_key("", what, "")
+            ..Self::press("", what, "")
         }
     }
 
@@ -56,184 +58,255 @@ impl SuggestedAction {
 }
 
 /// Returns the action that the Overview suggests to the operator, or `None` if there is nothing to do.
-pub fn suggest_next_action(
-    world: &ConsoleData,
-    split: &PaymentStateBreakdown,
-) -> Option<SuggestedAction> {
+pub fn suggest_next_action(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let (snapshot, assessment) = world.snapshot_with_alarms()?;
-    let requests = approvals::requests_awaiting_approval(snapshot).unwrap_or_default();
-    let is_own =
-        |request: &&&ApprovalRequest| request.is_from_current_operator(&world.setup.context);
-    if let Some(request) = requests.iter().find(|request| !is_own(request)) {
-        return Some(suggest_reviewing_approval(world, request));
-    }
-    let Some(first) = assessment.alarms_to_show().first().copied() else {
-        return suggest_resuming_payments(world, split);
+    let alarms = assessment.alarms_to_show();
+    let other_alarm = || {
+        let mut others = alarms
+            .iter()
+            .skip(usize::from(assessment.waiting.is_some()));
+        let alarm = others.find_map(|alarm| beyond_checklist(alarm, snapshot, list))?;
+        Some(answer_alarm(&alarm, snapshot))
     };
-    let can_ask = !world.unresolved_records().is_empty() && !world.setup.context.terms.is_empty();
-    if !can_ask && let Some(correcting) = suggest_corrections(world) {
-        return Some(correcting);
-    }
-    if assessment.waiting.is_none() || !can_ask {
-        return Some(SuggestedAction {
-            item: link_target_for_alarm(first).filter(|_| assessment.waiting.is_none()),
-            ..SuggestedAction::without_shortcut_key(first.next.clone())
-        });
-    }
-    if requests
-        .iter()
-        .any(|one| approvals::group_plan_id(one).is_some())
-    {
-        let what = "wait for the approver of your plan, and then press F to run it";
-        return Some(SuggestedAction::without_shortcut_key(what.to_owned()));
-    }
-    let is_running = |request: &&ApprovalRequest| {
-        request.state == ApprovalState::Approved
-            && approvals::group_plan_id(request).is_some()
-            && !request.is_from_current_operator(&world.setup.context)
-    };
-    let mut recent = snapshot.approvals.value().into_iter().flatten();
-    if let Some(request) = recent.find(is_running) {
-        let what = format!("wait while {} runs the approved plan", request.operator);
-        return Some(SuggestedAction::without_shortcut_key(what));
-    }
-    let step = suggest_resuming_payments(world, split)
-        .or_else(|| suggest_manual_decision(world))
-        .or_else(|| suggest_provider_lookup(world, split));
-    Some(step.unwrap_or_else(|| {
-        let what = "write the incident report; the stuck ones are escalated or waiting";
-        SuggestedAction::with_shortcut_key("e", what.to_owned(), "")
-    }))
+    // Without a provider, or without a list, the checklist has no exit to offer.
+    let cannot_ask = world.setup.context.terms.is_empty() || world.unresolved_records().is_empty();
+    let own_advice = assessment.waiting.as_ref().filter(|_| cannot_ask);
+    follow_plans(world, snapshot, list)
+        .or_else(|| own_advice.map(|alarm| SuggestedAction::elsewhere(alarm.next.clone())))
+        .or_else(|| take_exit(world, list))
+        .or_else(|| write_report(world, snapshot, list))
+        .or_else(other_alarm)
+        .or_else(|| wait(list))
 }
 
-fn suggest_reviewing_approval(world: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
+fn follow_plans(
+    world: &ConsoleData,
+    snapshot: &Snapshot,
+    list: &Checklist,
+) -> Option<SuggestedAction> {
+    let is_own = |request: &ApprovalRequest| request.is_from_current_operator(&world.setup.context);
+    let plans = open_plans(snapshot);
+    let to_review = plans.iter().find_map(|plan| match plan {
+        OpenPlan::Waiting(request) if !is_own(request) => Some(review(world, request)),
+        OpenPlan::Waiting(_) | OpenPlan::Approved(_) | OpenPlan::Running(_) => None,
+    });
+    // A plan whose payments are done, or need something else by now, holds nobody up.
+    let is_pending = list.count(|exit| matches!(exit, Exit::Resume(_) | Exit::Correct(_))) > 0;
+    let follow = |plan: &OpenPlan<'_>| match plan {
+        OpenPlan::Approved(request) if is_own(request) && group_plan_id(request).is_none() => {
+            let what = format!(
+                "run your approved plan: {}",
+                describe_requested_action(request)
+            );
+            Some(SuggestedAction::open(
+                OverviewLinkTarget::Payment(request.id.clone()),
+                what,
+            ))
+        }
+        _ if !is_pending => None,
+        OpenPlan::Waiting(request) => group_plan_id(request)
+            .map(|_| SuggestedAction::elsewhere("wait for the approver of your plan".to_owned())),
+        OpenPlan::Approved(request) if is_own(request) => {
+            let what = format!(
+                "run your approved plan: {}",
+                describe_requested_action(request)
+            );
+            Some(SuggestedAction::press("F", what, ""))
+        }
+        OpenPlan::Approved(request) => group_plan_id(request).map(|_| {
+            SuggestedAction::elsewhere(format!(
+                "ask {} to run the plan: it is approved, and not running",
+                request.operator
+            ))
+        }),
+        OpenPlan::Running(work) => {
+            (work.operator != world.setup.context.operator.as_str()).then(|| {
+                SuggestedAction::elsewhere(format!(
+                    "wait: the plan of {} is running",
+                    work.operator
+                ))
+            })
+        }
+    };
+    to_review.or_else(|| plans.iter().find_map(follow))
+}
+
+fn review(world: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
     let what = format!(
         "review the plan of {}: {}",
         request.operator,
-        approvals::describe_requested_action(request)
+        describe_requested_action(request)
     );
     SuggestedAction {
         note: match world.setup.acting {
             WriteMode::On => "",
             WriteMode::Off => " (approving needs --act)",
         },
-        ..SuggestedAction::with_link_target(
+        ..SuggestedAction::open(
             OverviewLinkTarget::Approval(request.id.clone(), request.number),
             what,
         )
     }
 }
 
-fn suggest_resuming_payments(
-    world: &ConsoleData,
-    split: &PaymentStateBreakdown,
-) -> Option<SuggestedAction> {
-    let count: usize = split.finishable.values().sum();
-    let steps: Vec<String> = split
-        .finishable
-        .iter()
-        .map(|(step, some)| {
-            let label = recovery_step_label(step);
-            match label.strip_prefix("mark ") {
-                Some(result) if *some < count => format!("{some} {result}"),
-                Some(result) => result.to_owned(),
-                None => label.to_owned(),
-            }
-        })
-        .collect();
-    let what = format!("resume {count}: mark {}", steps.join(", "));
-    (count > 0).then(|| SuggestedAction::with_shortcut_key("F", what, resume_note(world)))
-}
-
-fn suggest_corrections(world: &ConsoleData) -> Option<SuggestedAction> {
-    let what = match world.correction_candidates().len() {
-        0 => return None,
-        1 => "check 1 payment for a correction".to_owned(),
-        count => format!("check {count} payments for a correction"),
+/// Returns the first exit that needs the operator. Corrections wait for the refunds of a written sheet, because those
+/// payments then need one too, and one plan with one approval can do both.
+fn take_exit(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+    let doubles = list.to_refund();
+    let refund = list.with_exit(|exit| exit == Exit::Refund).next();
+    let refund = refund.map(|(key, _)| OverviewLinkTarget::Line(*key));
+    let provider = provider_name_of_open_payments(world);
+    let count = doubles.len();
+    let (refunds, charges) = if count == 1 {
+        ("refund", "charge")
+    } else {
+        ("refunds", "charges")
     };
-    Some(SuggestedAction::with_shortcut_key(
-        "F",
-        what,
-        resume_note(world),
-    ))
+    let list_refunds = || {
+        let item = refund
+            .clone()
+            .filter(|_| !world.is_on_written_sheet(&doubles))?;
+        Some(SuggestedAction::open(
+            item,
+            format!("list the {refunds} of {count} double {charges}"),
+        ))
+    };
+    let make_refunds = || {
+        Some(SuggestedAction {
+            item: Some(refund.clone()?),
+            ..SuggestedAction::elsewhere(format!("make the {refunds} of the sheet at {provider}"))
+        })
+    };
+    resume(world, list, |exit| matches!(exit, Exit::Resume(_)))
+        .or_else(list_refunds)
+        .or_else(|| decide(world, list))
+        .or_else(make_refunds)
+        .or_else(|| resume(world, list, |exit| matches!(exit, Exit::Correct(_))))
+        .or_else(|| ask(world, list))
 }
 
-fn resume_note(world: &ConsoleData) -> &'static str {
-    match world.setup.acting {
+fn resume(
+    world: &ConsoleData,
+    list: &Checklist,
+    is_wanted: fn(Exit) -> bool,
+) -> Option<SuggestedAction> {
+    let mut marks: BTreeMap<Mark, usize> = BTreeMap::new();
+    for (LineKey { exit, .. }, all) in list.with_exit(is_wanted) {
+        if let Exit::Resume(mark) | Exit::Correct(mark) = exit {
+            *marks.entry(*mark).or_default() += all.count;
+        }
+    }
+    let count: usize = marks.values().sum();
+    let steps = marks
+        .iter()
+        .map(|(mark, some)| match mark.label().strip_prefix("mark ") {
+            _ if marks.len() == 1 => mark.label().to_owned(),
+            Some(result) => format!("{some} {result}"),
+            None => format!("{some} with their order"),
+        });
+    let what = format!("resume {count}: {}", Vec::from_iter(steps).join(", "));
+    let note = match world.setup.acting {
         WriteMode::On => " (shows the plan first)",
         WriteMode::Off => " (restart with --act first)",
-    }
+    };
+    (count > 0).then(|| SuggestedAction::press("F", what, note))
 }
 
-fn suggest_manual_decision(world: &ConsoleData) -> Option<SuggestedAction> {
-    let mut left: Vec<&Record> = world.unresolved_records();
-    left.retain(|record| world.needs_manual_attention(record));
-    let first = left
-        .iter()
-        .min_by_key(|record| world.payment_state_at_provider(record))?;
-    let state = world
-        .payment_state_at_provider(first)
-        .map_or("", PaymentState::label);
-    let more = match left.len() - 1 {
+fn decide(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+    let (key, all) = list.with_exit(|exit| exit == Exit::Decide).next()?;
+    let more = match list.count(|exit| exit == Exit::Decide) - 1 {
         0 => String::new(),
         more => format!(" ({more} more after it)"),
     };
-    let what = format!(
-        "decide on {}: {state}{more}",
-        world.payment_display_label(&first.id)
-    );
-    Some(SuggestedAction::with_link_target(
-        OverviewLinkTarget::Payment(first.id.clone()),
-        what,
-    ))
+    let state = key.subject.label();
+    Some(match all.ids.first() {
+        Some(id) => SuggestedAction::open(
+            OverviewLinkTarget::Payment(id.clone()),
+            format!(
+                "decide on {}: {state}{more}",
+                world.payment_display_label(id)
+            ),
+        ),
+        None => SuggestedAction::open(
+            OverviewLinkTarget::Line(*key),
+            format!("decide on a charge without a payment row{more}"),
+        ),
+    })
 }
 
-fn suggest_provider_lookup(
-    world: &ConsoleData,
-    split: &PaymentStateBreakdown,
-) -> Option<SuggestedAction> {
+fn ask(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let provider = provider_name_of_open_payments(world);
-    let snapshot = world.snapshot()?;
-    if split.unasked.count > 0 && snapshot.survey.is_some() {
-        let what = format!("list the payments while unstuck asks {provider}");
-        return Some(SuggestedAction::with_link_target(
-            OverviewLinkTarget::Payments(OverviewPaymentGroup::Unasked),
-            what,
-        ));
-    }
-    let waiting = world.unresolved_records();
-    let counted = snapshot.at_risk.as_ref().and_then(|all| all.count);
-    let counted =
-        usize::try_from(counted.map_or(0, ExactOrCappedCount::lower_bound)).unwrap_or(usize::MAX);
-    let about = match waiting.len() {
-        _ if waiting
-            .iter()
-            .all(|record| world.is_escalated_or_awaiting_action(&record.id)) =>
-        {
-            return None;
+    let about = match list.count(|exit| exit == Exit::Ask) {
+        0 => return None,
+        _ if world.asks_in_background() => {
+            return Some(SuggestedAction::elsewhere(format!(
+                "wait while unstuck asks {provider}"
+            )));
         }
-        _ if split.unasked.count == 0 => "the payments that are not final, in a while".to_owned(),
-        listed if counted > listed => format!("the {listed} oldest payments"),
         1 => "this payment".to_owned(),
-        all => format!("all {all}"),
+        count if list.count(|exit| exit == Exit::Later) > 0 => {
+            format!("the {count} oldest payments")
+        }
+        count => format!("{count} payments"),
     };
-    let what = format!("ask {provider} about {about}");
-    Some(SuggestedAction::with_shortcut_key(
+    Some(SuggestedAction::press(
         "L",
-        what,
+        format!("ask {provider} about {about}"),
         " (read-only)",
     ))
 }
 
-/// Returns the provider's name if all open payments have the same provider, and otherwise the words "the providers".
+/// Suggests the report to an operator who has done something since her last one, once nothing is left to do or await.
+fn write_report(
+    world: &ConsoleData,
+    snapshot: &Snapshot,
+    list: &Checklist,
+) -> Option<SuggestedAction> {
+    let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
+    let written = world
+        .report
+        .filter(|(status, _)| *status != ReportStatus::Failed);
+    let has_news = work.any(|work| {
+        work.operator == world.setup.context.operator.as_str()
+            && written.is_none_or(|(_, at)| at < work.last_at)
+    });
+    (has_news && list.count(|exit| exit != Exit::Escalated) == 0)
+        .then(|| SuggestedAction::press("e", "write the incident report".to_owned(), ""))
+}
+
+/// Returns the advice of an alarm that the checklist does not cover. Enter opens its rows, so it names no rule.
+fn answer_alarm(alarm: &Alarm, snapshot: &Snapshot) -> SuggestedAction {
+    let mut rules = snapshot.rules.iter().map(|report| &report.rule);
+    let rule = rules.find(|rule| Some(&rule.id) == alarm.rule.as_ref());
+    SuggestedAction {
+        item: link_target_for_alarm(alarm),
+        ..SuggestedAction::elsewhere(rule.map_or(&alarm.next, |rule| &rule.next).clone())
+    }
+}
+
+fn wait(list: &Checklist) -> Option<SuggestedAction> {
+    let what = if list.count(|exit| exit == Exit::Wait) > 0 {
+        "wait: unstuck keeps checking the payments that are not final"
+    } else {
+        "nothing here: the rest is escalated"
+    };
+    (!list.lines.is_empty()).then(|| SuggestedAction::elsewhere(what.to_owned()))
+}
+
+/// Returns the provider's name if there is only one or all open payments have the same, and otherwise "the providers".
 pub(super) fn provider_name_of_open_payments(world: &ConsoleData) -> &str {
     let open = world
         .unresolved_records()
         .into_iter()
         .chain(world.risk_free_open_payments());
-    let mut names = open.filter_map(|record| Some(record.provider.as_ref()?.as_str()));
-    match names.next() {
-        Some(first) if names.all(|other| other == first) => first,
+    let mut names: Vec<&str> = open
+        .filter_map(|record| Some(record.provider.as_ref()?.as_str()))
+        .collect();
+    if names.is_empty() {
+        names.extend(world.setup.context.terms.keys().map(|name| name.as_str()));
+    }
+    match names.split_first() {
+        Some((first, others)) if others.iter().all(|other| other == first) => first,
         Some(_) | None => "the providers",
     }
 }

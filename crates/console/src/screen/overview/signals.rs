@@ -1,11 +1,9 @@
-//! The table of signals with their normal values and recent history, the providers, and this
-//! console's database load.
+//! The table of signals with their normal values and recent history, and the providers.
 
 use ratatui::layout::Rect;
 
 use super::axis::TimeAxis;
 use super::style_for_alarm_level;
-use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::widgets::spark::sparkline_text;
 use crate::ui::{Canvas, Line, StyleRole};
 use crate::world::ConsoleData;
@@ -79,14 +77,7 @@ pub fn draw_metrics_table(
         lines.push(Line::empty());
         lines.extend(providers);
     }
-    let cost = own_database_load_lines(world, snapshot);
-    let (upper, last) = split_bottom(area, u16::try_from(cost.len()).unwrap_or(1));
-    if lines.len() < usize::from(upper.height) {
-        canvas.draw_lines(last, &cost);
-        canvas.draw_lines(upper, &lines);
-    } else {
-        canvas.draw_lines(split_top(area, area.height).0, &lines);
-    }
+    canvas.draw_lines(area, &lines);
 }
 
 struct MetricTableRow {
@@ -316,7 +307,7 @@ fn provider_table_lines(snapshot: &Snapshot) -> Vec<Line> {
     let Some(providers) = snapshot
         .providers
         .value()
-        .filter(|providers| !providers.is_empty())
+        .filter(|all| all.len() > 1 || all.iter().any(|one| one.timeouts > 0))
     else {
         return vec![];
     };
@@ -347,30 +338,5 @@ fn provider_table_lines(snapshot: &Snapshot) -> Vec<Line> {
             .append_styled(late, format!("  {:>7}", provider.timeouts))
             .append_plain(format!("   {p95}"))
     }));
-    lines
-}
-
-/// Describes this console's load on the database, and any excess privileges.
-fn own_database_load_lines(world: &ConsoleData, snapshot: &Snapshot) -> Vec<Line> {
-    let cost = snapshot.cost;
-    let poll = format!(
-        "   this console: {} queries, {} ms every {} s",
-        cost.queries, cost.millis, world.setup.poll_every.0
-    );
-    let mut lines = vec![Line::new(StyleRole::Dim, poll)];
-    let excess = world
-        .facts
-        .as_ref()
-        .and_then(|facts| facts.excess_rights.value())
-        .filter(|excess| !excess.is_empty());
-    if let Some(excess) = excess {
-        lines.push(Line::new(
-            StyleRole::Caution,
-            format!(
-                " ! the role has more privileges than it needs: {}",
-                excess.join(", ")
-            ),
-        ));
-    }
     lines
 }

@@ -1,13 +1,15 @@
-//! The Overview's summary: what is wrong, why, what to do, and the result of live reconciliation.
+//! The Overview's summary: the headline, the checklist, what to do, what was done, and why.
 
-use super::next_step::suggest_next_action;
+use super::next_step::{provider_name_of_open_payments, suggest_next_action};
 use super::{OverviewLinkTarget, OverviewRow, style_for_alarm_level};
 use crate::place::ScreenId;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
+use crate::world::checklist::{Checklist, Exit};
 use crate::world::latest_poll::DataFreshness;
 use crate::world::open_payments::OverviewPaymentGroup;
+use guard::payment_state::PaymentState;
 use monitor::alarm::{
     self, Alarm, AlarmAssessment, Level, MAY_BE_CHARGED_WARNING, UNKNOWN_OUTCOME_SUFFIX,
 };
@@ -15,7 +17,6 @@ use monitor::approvals::pending_approvals_sentence;
 use monitor::cause::{self, RecordsWithSameCause};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::survey::PaymentStateBreakdown;
 use monitor::trend::SignalCountHistory;
 use payments::rule::RuleReport;
 use payments::text::glyphs::Charset;
@@ -23,8 +24,10 @@ use payments::time::{
     self, Instant, Now, Seconds, age, format_duration_for_prose, format_time_of_day,
 };
 
+mod checklist;
 mod others;
-mod states;
+
+pub(super) use others::beyond_checklist;
 
 /// The maximum number of causes of stuck payments that the Overview shows.
 const MAX_CAUSES_SHOWN: usize = 3;
@@ -85,48 +88,53 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
     };
     let at = world.database_time_for_ages(now);
     let old = stale_data_advice(world, snapshot, now);
-    let split = world.group_payments_by_state();
+    let list = world.checklist();
     let mut story = OverviewSummaryBuilder {
         rows: Vec::new(),
         width,
     };
-    match assessment.alarms_to_show().first() {
-        None => {
-            story.add_all_clear_line(world, assessment, old);
-            story.add_payment_state_table(world, snapshot, &split);
-        }
+    let alarms = assessment.alarms_to_show();
+    match alarms.first() {
+        None => story.add_all_clear_line(world, assessment, old),
         Some(first) => {
-            story.add_headline(&reword_alarm_after_look_ups(
-                world, assessment, first, &split,
-            ));
+            if old.is_none() && assessment.waiting.is_some() && is_asking_first(world, &list) {
+                story.add_asking_headline(world, first);
+            } else {
+                story.add_headline(&reword_alarm_after_look_ups(
+                    world, assessment, first, &list,
+                ));
+            }
             story.add_amount_start_and_trend(
                 assessment,
                 first,
                 at,
                 describe_trend(world, first, at).filter(|_| old.is_none()),
             );
-            if assessment.waiting.is_some() {
-                story.add_payment_state_table(world, snapshot, &split);
-                story.add_causes_section(world, snapshot, at);
-            } else if !first.is_waiting_for_service() {
-                story.add_change_events_before_alarm(first, snapshot);
-            }
         }
     }
-    let step = suggest_next_action(world, &split).filter(|_| old.is_none());
+    story.add_checklist(world, &list);
+    story.add_row_with_link_target(Line::empty(), None);
+    let step = suggest_next_action(world, &list).filter(|_| old.is_none());
     if let Some(old) = old {
         story.add_labelled_line("DO", Line::plain(old), None);
     } else if let Some(step) = &step {
-        story.add_labelled_line("DO", step.to_styled_line(), step.item.as_ref());
-        if let Some(off) =
-            cause::recovery_worker_off_event(snapshot).filter(|_| assessment.waiting.is_some())
-        {
-            let who = off.who.as_deref().unwrap_or("its owner");
-            let then = format!("then ask {who} whether the recoverer can run again");
-            story.add_labelled_line("", Line::plain(then), None);
-        }
+        // A line of the checklist has the cursor itself.
+        let item = (step.item.as_ref()).filter(|item| !matches!(item, OverviewLinkTarget::Line(_)));
+        story.add_labelled_line("DO", step.to_styled_line(), item);
     }
     story.add_runbook_lines(world, assessment);
+    if let Some(done) = snapshot.details.work.sentence(at) {
+        let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
+        story.add_labelled_line("DONE", Line::plain(done), Some(&item));
+    }
+    match alarms.first() {
+        Some(_) if assessment.waiting.is_some() => story.add_causes_section(world, snapshot, at),
+        Some(first) if !first.is_waiting_for_service() => {
+            story.add_change_events_before_alarm(first, snapshot, &list);
+        }
+        Some(_) | None => {}
+    }
+    story.add_other_alarms(snapshot, assessment, &list);
     let is_another_alarm = assessment.alarms.iter().any(Alarm::is_waiting_for_service);
     if let Some(remark) = alarm::decided::waiting_for_service_remark(snapshot, assessment)
         .filter(|_| !is_another_alarm)
@@ -135,29 +143,39 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
             .append_styled(StyleRole::Key, "8");
         story.add_wrapped_line(&line, 3, None);
     }
-    story.add_other_alarms(world, snapshot, assessment);
     // A clean reconciliation is hidden when stale, and goes last so that it pushes no alarm off a
     // small screen.
     if old.is_none() {
-        story.add_reconciliation_all_clear(world, snapshot, &split, at);
+        story.add_reconciliation_all_clear(world, snapshot, &list, at);
     }
-    story.add_payments_not_at_risk(snapshot, &split);
+    story.add_payments_not_at_risk(snapshot, &list);
     for remark in &snapshot.remarks {
         story.add_wrapped_line(&Line::new(StyleRole::Info, format!(" i {remark}")), 3, None);
     }
     let is_next =
         step.is_some_and(|step| matches!(step.item, Some(OverviewLinkTarget::Approval(..))));
     if let Some(waits) = pending_approvals_sentence(snapshot, at).filter(|_| !is_next) {
+        let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
         story.add_row_with_link_target(
-            Line::new(StyleRole::Info, format!(" i {waits}. See tab "))
-                .append_styled(StyleRole::Key, "8"),
-            None,
+            Line::new(StyleRole::Info, format!(" i {waits}.")),
+            Some(item),
         );
     }
     if let Some(line) = retry_text::open_retries_summary_line(world, snapshot, now) {
         story.add_row_with_link_target(line, None);
     }
+    if let Some(line) = excess_privilege_line(world) {
+        story.add_wrapped_line(&line, 3, None);
+    }
+    story.rows.pop_if(|last| last.line.plain_text().is_empty());
     story.rows
+}
+
+/// Whether the provider is being asked, and has not answered about any payment yet.
+fn is_asking_first(world: &ConsoleData, list: &Checklist) -> bool {
+    world.asks_in_background()
+        && list.count(|exit| exit == Exit::Ask) > 0
+        && list.count(|exit| !matches!(exit, Exit::Ask | Exit::Later)) == 0
 }
 
 /// Brings the alarm about stuck payments up to date with what the provider has said about them.
@@ -165,19 +183,19 @@ fn reword_alarm_after_look_ups(
     world: &ConsoleData,
     assessment: &AlarmAssessment,
     alarm: &Alarm,
-    split: &PaymentStateBreakdown,
+    list: &Checklist,
 ) -> Alarm {
     let mut alarm = alarm.clone();
     if assessment.waiting.is_none() {
         return alarm;
     }
-    if !split.shares.is_empty() || !world.has_idempotency_table() {
+    if list.has_state(|_| true) || !world.has_idempotency_table() {
         alarm.what = alarm
             .what
             .replace(&format!(" or {UNKNOWN_OUTCOME_SUFFIX}"), "");
         alarm.what = alarm.what.replace(UNKNOWN_OUTCOME_SUFFIX, "stuck");
     }
-    if split.shares.keys().any(|state| state.is_charged()) {
+    if list.has_state(PaymentState::is_charged) {
         alarm.consequence = alarm
             .consequence
             .replace(MAY_BE_CHARGED_WARNING, "Customers were charged.");
@@ -248,13 +266,12 @@ impl OverviewSummaryBuilder {
         );
     }
 
-    fn add_heading(&mut self, words: &str, more: &str) {
-        self.add_row_with_link_target(Line::empty(), None);
-        self.add_row_with_link_target(
-            Line::new(StyleRole::Heading, words)
-                .append_styled(StyleRole::Dim, format!("   {more}")),
-            None,
-        );
+    fn add_asking_headline(&mut self, world: &ConsoleData, first: &Alarm) {
+        let provider = provider_name_of_open_payments(world).to_uppercase();
+        let line = Line::new(StyleRole::BadgeUnknown, format!(" ? ASKING {provider} "))
+            .append_plain("   ")
+            .append_styled(StyleRole::Heading, format!("{}.", first.what));
+        self.add_wrapped_line(&line, 4, None);
     }
 
     fn add_headline(&mut self, first: &Alarm) {
@@ -350,79 +367,78 @@ impl OverviewSummaryBuilder {
     fn add_causes_section(&mut self, world: &ConsoleData, snapshot: &Snapshot, at: Instant) {
         let groups = world.payments_grouped_by_cause();
         let Some(first) = groups.first() else { return };
-        self.add_heading("WHY", "");
-        let digits = first.count_label().len().max(2);
-        for (place, group) in groups.iter().take(MAX_CAUSES_SHOWN).enumerate() {
-            self.add_cause_line(group, digits);
+        let changes = cause::change_events_before_incident(first.since, snapshot);
+        let off = cause::recovery_worker_off_event(snapshot);
+        let has_cause = groups.len() > 1 || first.why != cause::NO_COMMON_CAUSE_TEXT;
+        if !has_cause && changes.is_empty() && off.is_none() {
+            return;
+        }
+        let digits = first.count_label().len();
+        let (shown, rest) = groups.split_at(groups.len().min(MAX_CAUSES_SHOWN));
+        for (place, group) in shown.iter().enumerate() {
+            self.add_cause_line(if place == 0 { "WHY" } else { "" }, group, digits);
             if place == 0 {
-                self.add_recent_service_change_lines(
-                    &cause::change_events_before_incident(group.since, snapshot),
-                    Some(group.since),
-                );
+                self.add_recent_service_change_lines(&changes, Some(group.since));
             }
         }
-        if groups.len() > MAX_CAUSES_SHOWN {
-            let rest: usize = groups
-                .iter()
-                .skip(MAX_CAUSES_SHOWN)
-                .map(|group| group.records.len())
-                .sum();
-            self.add_row_with_link_target(
-                Line::new(
-                    StyleRole::Dim,
-                    format!(
-                        "{rest:>digits$} more with {} other causes",
-                        groups.len() - MAX_CAUSES_SHOWN
-                    ),
-                ),
-                None,
-            );
+        if !rest.is_empty() {
+            let count: usize = rest.iter().map(|group| group.records.len()).sum();
+            let text = format!("{count:>digits$} more with {} other causes", rest.len());
+            self.add_labelled_line("", Line::new(StyleRole::Dim, text), None);
         }
-        if let Some(off) = cause::recovery_worker_off_event(snapshot) {
-            self.add_detail_line(
-                "no recovery",
-                &format!(
-                    "{} ({})",
-                    off.what,
-                    time::format_hh_mm_dated_unless_today(off.at, at)
-                ),
-            );
+        if let Some(off) = off {
+            let when = time::format_hh_mm_dated_unless_today(off.at, at);
+            let who = off
+                .who
+                .as_ref()
+                .map(|who| format!("{who}, "))
+                .unwrap_or_default();
+            self.add_detail_line("no recovery", &format!("{} ({who}{when})", off.what));
         }
     }
 
-    fn add_cause_line(&mut self, group: &RecordsWithSameCause, digits: usize) {
+    fn add_cause_line(&mut self, label: &str, group: &RecordsWithSameCause, digits: usize) {
         let count = group.count_label();
         let noun = if count == "1" { "payment " } else { "payments" };
-        let line = Line::new(StyleRole::Heading, format!("{count:>digits$} {noun}   "))
-            .append_plain(truncate_database_text(&group.why));
+        let line = Line::new(
+            StyleRole::Heading,
+            format!("{label:<5}{count:>digits$} {noun}   "),
+        )
+        .append_plain(truncate_database_text(&group.why));
         let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::Cause(group.why.clone()));
-        self.add_wrapped_line(&line, digits + 12, Some(&item));
+        self.add_wrapped_line(&line, digits + 17, Some(&item));
     }
 
     /// Adds the changes, such as deploys, that preceded an alarm without stuck payments. The start of an HTTP error
     /// spike is known to the minute, and a charge's time to the second.
-    fn add_change_events_before_alarm(&mut self, first: &Alarm, snapshot: &Snapshot) {
+    fn add_change_events_before_alarm(
+        &mut self,
+        first: &Alarm,
+        snapshot: &Snapshot,
+        list: &Checklist,
+    ) {
         let Some(since) = first.since else { return };
         let changes = cause::change_events_before_incident(
             Seconds(if first.is_http_error_spike() { 60 } else { 1 }).after(since),
             snapshot,
         );
-        self.add_heading(
-            "WHY",
-            if changes.is_empty() {
-                cause::NO_COMMON_CAUSE_TEXT
-            } else {
-                "no proven cause; these are the known facts:"
-            },
-        );
         let broken = snapshot
             .rules
             .iter()
             .filter(|report| Some(&report.rule.id) == first.rule.as_ref());
-        if let Some(oldest) = broken
+        let oldest = broken
             .flat_map(RuleReport::violations)
             .min_by_key(|breach| breach.at)
-        {
+            .filter(|_| beyond_checklist(first, snapshot, list).is_some());
+        if oldest.is_none() && changes.is_empty() {
+            return;
+        }
+        let facts = Line::new(
+            StyleRole::Dim,
+            "no proven cause; these are the known facts:",
+        );
+        self.add_labelled_line("WHY", facts, None);
+        if let Some(oldest) = oldest {
             self.add_detail_line("oldest case", &oldest.detail);
         }
         self.add_recent_service_change_lines(
@@ -547,4 +563,18 @@ fn describe_trend(world: &ConsoleData, first: &Alarm, at: Instant) -> Option<Str
     } else {
         format!("{new} of them in the last {words}")
     })
+}
+
+/// Names the privileges that the console's role has and does not need.
+fn excess_privilege_line(world: &ConsoleData) -> Option<Line> {
+    let excess = world
+        .facts
+        .as_ref()
+        .and_then(|facts| facts.excess_rights.value())
+        .filter(|excess| !excess.is_empty())?;
+    let text = format!(
+        " ! the role has more privileges than it needs: {}",
+        excess.join(", ")
+    );
+    Some(Line::new(StyleRole::Caution, text))
 }

@@ -1,8 +1,8 @@
-//! The facts of a record: ids, lease, version; and everything raw, for `t`.
+//! The facts of a record: ids, lease, version; and everything raw.
 
 use std::cmp::Ordering;
 
-use super::summary::{describe_lease, provider_key_time_left_text, state_from_background_check};
+use super::summary::{describe_lease, provider_key_time_left_text};
 use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::cause;
@@ -11,13 +11,11 @@ use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_truncated_text;
 use payments::time::Now;
 use payments::time::{format_time_dated_unless_today, format_time_of_day};
-use triage::verdict::SupportCaseVerdict;
 
-/// Returns the lines of the record page that show the payment's progress and its main ids, such as the order number.
+/// Returns the lines that show the payment's progress and its main ids, such as the order number.
 pub fn progress_and_id_lines(
     world: &ConsoleData,
     id: &RecordId,
-    answer: Option<&SupportCaseVerdict>,
     width: usize,
     now: Now,
 ) -> Vec<Line> {
@@ -78,18 +76,6 @@ pub fn progress_and_id_lines(
         configured_links_for_record(world, id)
             .map(|(name, link)| Line::plain("   ").append_line(fact(name, link))),
     );
-    lines.extend(crate::dashboard::dashboard_link_lines(
-        &crate::dashboard::record_dashboard_links(world, id),
-    ));
-    // The verdict does not know what the background has found out.
-    let answer = answer.filter(|_| state_from_background_check(world, record).is_none());
-    lines.extend(answer.map(|is| {
-        Line::new(StyleRole::Dim, "   for the customer: ").append_plain(format!(
-            "{}, confidence {}",
-            is.verdict.as_str(),
-            is.confidence.as_str()
-        ))
-    }));
     lines
 }
 

@@ -5,13 +5,14 @@ use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
-use payments::time::format_time_of_day;
 use triage::sequence::SequenceDiagram;
+use triage::zone::ShopTimeZone;
 
 /// Returns the sequence diagram with its heading, or `None` if there is nothing to draw or no room.
 pub fn sequence_diagram_lines(
     world: &ConsoleData,
     id: &RecordId,
+    zone: Option<&ShopTimeZone>,
     width: usize,
 ) -> Option<Vec<Line>> {
     let facts = world.records.get(id)?;
@@ -27,7 +28,8 @@ pub fn sequence_diagram_lines(
         .map(cause::worker_exit_times_and_reasons)
         .unwrap_or_default();
     let sequence = SequenceDiagram::from_timeline(entries, provider, &deaths);
-    let mut lines = lanes::sequence_diagram_lines(&sequence, width, world.setup.look.charset())?;
+    let mut lines =
+        lanes::sequence_diagram_lines(&sequence, zone, width, world.setup.look.charset())?;
     if let Some(off) = cause::recovery_worker_off_event(world.snapshot()?) {
         let who = off
             .who
@@ -37,7 +39,7 @@ pub fn sequence_diagram_lines(
             Line::new(StyleRole::Dim, "   no recovery   ").append_plain(format!(
                 "{} ({who}{})",
                 off.what,
-                format_time_of_day(off.at)
+                lanes::time_of_day(zone, off.at)
             )),
         );
     }

@@ -7,13 +7,12 @@ use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
-use payments::evidence::{ChargeOwner, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::RecoveryStep;
 use payments::rule::RuleViolation;
-use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
+use payments::terms::OperatorHoldKind;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{
     Instant, Now, age, format_duration, format_time_dated_unless_today, format_time_of_day,
@@ -21,15 +20,12 @@ use payments::time::{
 };
 
 const RESPONSE_REPLAYED_TEXT: &str = "Retries receive the stored response.";
+const HOLD_ENDS_TEXT: &str = "The hold expires by itself. To release it, press a, then u.";
 const NO_MANUAL_CHARGE_WARNING: &str = "Do not charge again by hand.";
 
 /// Describes the record's state in one sentence, and returns it with the sentences that say what follows from that
 /// state.
-pub fn describe_record_state(
-    world: &ConsoleData,
-    record: &Record,
-    now: Now,
-) -> (String, Vec<String>) {
+fn describe_record_state(world: &ConsoleData, record: &Record, now: Now) -> (String, Vec<String>) {
     // Truncate long names, which would push the next step off the page. The facts show them in
     // full.
     let named = |name: String| {
@@ -85,122 +81,10 @@ pub fn describe_record_state(
             )],
         );
     }
-    if let Some(sentences) = describe_operator_hold(world, record).filter(|_| is_held) {
+    if let Some(sentences) = describe_holder(world, record, now) {
         return sentences;
     }
-    if record.lease.is_live(at)
-        && record.lease.holder.as_ref() == Some(&world.setup.context.operator_as_lease_holder())
-    {
-        let until = record
-            .lease
-            .until
-            .map_or_else(|| "an unknown time".to_owned(), format_time_of_day);
-        return (
-            format!("You hold this record until {until}, which blocks sweepers and retries."),
-            vec![format!(
-                "{NO_MANUAL_CHARGE_WARNING} The hold expires by itself. To release it, press a, then u."
-            )],
-        );
-    }
-    if record.lease.is_live(at) {
-        let holder = record
-            .lease
-            .holder
-            .as_ref()
-            .map_or_else(|| "Another worker".to_owned(), ToString::to_string);
-        let until = record
-            .lease
-            .until
-            .map_or_else(|| "an unknown time".to_owned(), format_time_of_day);
-        return (
-            format!("{holder} holds the lease until {until} and may be working on it."),
-            vec![NO_MANUAL_CHARGE_WARNING.into()],
-        );
-    }
-    if let Some(state) = state_from_background_check(world, record) {
-        return describe_payment_state(state, &here, &money, &provider);
-    }
-    let hits = newest_lookup_charges(world, &record.id);
-    let moved: Vec<&ObservedCharge> = hits
-        .iter()
-        .filter(|hit| hit.class.has_ever_moved_money())
-        .copied()
-        .collect();
-    match (moved.as_slice(), hits.as_slice()) {
-        ([one], _) | ([], [one, ..])
-            if is_conclusive_charge_for_payment(world, one, &record.id) =>
-        {
-            match one.class {
-                ChargeStatusClass::Succeeded => {
-                    let money = one.money();
-                    return (
-                        format!(
-                            "{here} in our database, CAPTURED at {provider}. {money} was charged \
-                         once, but that is not recorded yet."
-                        ),
-                        vec![format!(
-                            "{NO_MANUAL_CHARGE_WARNING} Do not refund before it is resumed, or the \
-                         refund would have no payment to refer to."
-                        )],
-                    );
-                }
-                ChargeStatusClass::Failed => {
-                    let money = record.money.clone().unwrap_or_else(|| one.money());
-                    return (
-                        format!(
-                            "{here} in our database, DECLINED at {provider}. {money} was not charged."
-                        ),
-                        vec![
-                            "Resume marks the payment as failed, and the client gets the decline \
-                         as its final response."
-                                .into(),
-                        ],
-                    );
-                }
-                ChargeStatusClass::Authorised
-                | ChargeStatusClass::Pending
-                | ChargeStatusClass::Open
-                | ChargeStatusClass::Reversed
-                | ChargeStatusClass::Refunding
-                | ChargeStatusClass::Disputed
-                | ChargeStatusClass::ChargedBack
-                | ChargeStatusClass::Settled
-                | ChargeStatusClass::Unrecognised => {}
-            }
-        }
-        ([one], _) => {
-            return (
-                format!(
-                    "{here} in our database, for {money}. {provider} has {} {} for {}, which \
-                     does not settle the outcome.",
-                    one.provider_ref,
-                    one.class.display_label(),
-                    one.money()
-                ),
-                vec![format!(
-                    "That charge does not match this payment in its current state. \
-                     {NO_MANUAL_CHARGE_WARNING}"
-                )],
-            );
-        }
-        ([], _) => {}
-        (several, _) => {
-            return (
-                format!(
-                    "{here} in our database, for {money}. {provider} has {} charges that \
-                     moved money.",
-                    several.len()
-                ),
-                vec![format!(
-                    "The customer may have been charged more than once. {NO_MANUAL_CHARGE_WARNING}"
-                )],
-            );
-        }
-    }
-    if let Some(state) = world
-        .payment_state_at_provider(record)
-        .filter(|one| *one != PaymentState::NotKnown)
-    {
+    if let Some(state) = world.payment_state_at_provider(record) {
         return describe_payment_state(state, &here, &money, &provider);
     }
     match (&record.recovery_point, &record.payment_status) {
@@ -247,8 +131,7 @@ pub fn describe_record_state(
     }
 }
 
-/// Explains a payment's state at the provider when no single charge accounts for that state. The argument `here` is the
-/// status of our own payment row.
+/// Explains a payment's state at the provider. The argument `here` is the status of our own payment row.
 fn describe_payment_state(
     state: PaymentState,
     here: &str,
@@ -275,14 +158,34 @@ fn describe_payment_state(
     )
 }
 
-/// Returns the payment's state if it is known only from the background check at the provider, and the record has no
-/// provider look-up yet.
-pub fn state_from_background_check(world: &ConsoleData, record: &Record) -> Option<PaymentState> {
-    let facts = world.records.get(&record.id);
-    let has_look_up = facts.is_some_and(|facts| !facts.evidence.is_empty());
-    world
-        .payment_state_at_provider(record)
-        .filter(|_| !has_look_up)
+/// Says who holds the record's lease, while it is live.
+pub fn describe_holder(
+    world: &ConsoleData,
+    record: &Record,
+    now: Now,
+) -> Option<(String, Vec<String>)> {
+    if record.status == RecordStatus::Done
+        || !record.lease.is_live(world.database_time_for_ages(now))
+    {
+        return None;
+    }
+    let until = format_time_of_day(record.lease.until?);
+    describe_operator_hold(world, record).or_else(|| {
+        Some(match &record.lease.holder {
+            Some(holder) if *holder == world.setup.context.operator_as_lease_holder() => (
+                format!("You hold this record until {until}, which blocks sweepers and retries."),
+                vec![format!("{NO_MANUAL_CHARGE_WARNING} {HOLD_ENDS_TEXT}")],
+            ),
+            holder => {
+                let holder = (holder.as_ref())
+                    .map_or_else(|| "Another worker".to_owned(), ToString::to_string);
+                (
+                    format!("{holder} holds the lease until {until} and may be working on it."),
+                    vec![NO_MANUAL_CHARGE_WARNING.into()],
+                )
+            }
+        })
+    })
 }
 
 /// Describes the hold that an operator has put on the idempotency record. Returns `None` if there is none, or if the
@@ -299,9 +202,7 @@ fn describe_operator_hold(world: &ConsoleData, record: &Record) -> Option<(Strin
     } else {
         format!("{holder} holds this record until {until}")
     };
-    let release = format!(
-        "{NO_MANUAL_CHARGE_WARNING} The hold expires by itself. To release it, press a, then u."
-    );
+    let release = format!("{NO_MANUAL_CHARGE_WARNING} {HOLD_ENDS_TEXT}");
     let kind = world
         .records
         .get(&record.id)
@@ -344,8 +245,7 @@ fn completed_record_warning<'m>(
     if has_open_payment(record) {
         return Some(RecordWarning {
             message: "That payment has no final status in our database.".to_owned(),
-            more: "The customer may have been charged. Press l to look it up, or v for the \
-             customer's case.",
+            more: "The customer may have been charged. Its page asks the provider.",
         });
     }
     let named = |breach: &&RuleViolation| {
@@ -368,51 +268,6 @@ fn payment_status_label(record: &Record) -> String {
         .payment_status
         .as_ref()
         .map_or_else(|| "NOT KNOWN".to_owned(), ToString::to_string)
-}
-
-/// Returns the charges that the record's newest provider look-up found.
-fn newest_lookup_charges<'m>(world: &'m ConsoleData, id: &RecordId) -> Vec<&'m ObservedCharge> {
-    let evidence = world
-        .records
-        .get(id)
-        .map(|facts| facts.evidence.as_slice())
-        .unwrap_or_default();
-    match evidence
-        .iter()
-        .max_by_key(|e| (e.started_at, e.id))
-        .map(|latest| &latest.outcome)
-    {
-        Some(LookupOutcome::Found { observed, .. }) => observed.iter().collect(),
-        Some(LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) | None => {
-            Vec::new()
-        }
-    }
-}
-
-/// Whether a charge belongs to this payment and covers it in full, so that it decides the payment's
-/// outcome. This is false for another record's charge, another amount, a refunded charge, or a
-/// charge in the other mode (test or live).
-fn is_conclusive_charge_for_payment(
-    world: &ConsoleData,
-    charge: &ObservedCharge,
-    id: &RecordId,
-) -> bool {
-    let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else {
-        return false;
-    };
-    let own = charge.determine_charge_owner(detail) == ChargeOwner::ThisPayment;
-    let mode = world.setup.context.policy.mode;
-    // Where the rows store no amount, the operation's own charge supplies it.
-    let whole = detail.record.money.as_ref().map_or(
-        detail.terms.payment_row == PaymentRowInsertTiming::LastOrNever,
-        |money| *money == charge.money(),
-    ) && charge
-        .money
-        .captured
-        .is_none_or(|captured| captured == charge.money.amount)
-        && charge.money.refunded.unwrap_or(0) == 0;
-    own && (mode.is_none() || mode == charge.mode)
-        && (whole || charge.class == ChargeStatusClass::Failed)
 }
 
 /// Returns the heading of a record: its state, the explanation and the advice.
@@ -505,11 +360,7 @@ pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) ->
                 .newest_known_record(id)
                 .is_some_and(|record| completed_record_warning(world, record).is_some()) =>
         {
-            vec![lead(
-                "nothing to resume. Press l to ask the provider, or v for the customer's \
-                 case."
-                    .to_owned(),
-            )]
+            vec![lead("nothing to resume.".to_owned())]
         }
         None if let Some(next) = unconfirmed_recovery_step_text(world, id, &step) => {
             vec![lead(next)]
@@ -529,22 +380,18 @@ pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) ->
     lines
 }
 
-/// Describes the recovery step that the background check suggests, which the operator's own provider look-up has to
-/// confirm.
+/// Describes the step that an earlier look-up has shown. A plan reads the charge again by itself.
 fn unconfirmed_recovery_step_text(
     world: &ConsoleData,
     id: &RecordId,
     step: &RecoveryStep,
 ) -> Option<String> {
-    let record = world.newest_known_record(id)?;
-    state_from_background_check(world, record)
-        .filter(|_| matches!(step, RecoveryStep::LookUpFirst { .. }))?;
-    let surveyed = world.payment_state_and_recovery_step(record)?;
-    Some(if surveyed.is_finishable {
-        let step = recovery_step_label(&surveyed.next);
-        format!("press l to read the charge again. You can then resume it: {step}.")
-    } else {
-        "press l to read its charges, and to see what can be done.".to_owned()
+    let known = world.payment_state_and_recovery_step(world.newest_known_record(id)?)?;
+    (known.is_finishable && matches!(step, RecoveryStep::LookUpFirst { .. })).then(|| {
+        format!(
+            "resume (press a, then r) to {}. No new charge.",
+            recovery_step_label(&known.next)
+        )
     })
 }
 
@@ -635,8 +482,8 @@ fn recovery_step_instruction_lines(
                 ""
             };
             vec![
-                lead(format!("not possible here: {}", refusal.why)),
-                Line::plain(format!("         {}{keys}", refusal.way_out)),
+                lead(format!("{}{keys}", refusal.way_out)),
+                Line::plain(format!("         {}", refusal.why)),
             ]
         }
     }

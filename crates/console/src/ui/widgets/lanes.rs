@@ -6,10 +6,11 @@
 use crate::ui::{Line, StyleRole};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
-use payments::time::format_time_of_day;
+use payments::time::{Instant, format_time_of_day};
 use triage::lanes::{CaseTimeline, CaseTimelineEntry, EmptyLaneReason, TimelineLane};
-use triage::page::{MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_time_of_day};
+use triage::page::{MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_time_in_zone};
 use triage::sequence::{DiagramColourRole, SequenceDiagram};
+use triage::zone::{ShopTimeZone, shop_local_time};
 
 /// The minimum width of the sequence diagram. Below it, the timeline is more readable as a table.
 const MIN_DIAGRAM_WIDTH: usize = 100;
@@ -22,6 +23,7 @@ const EVENT_SOURCE_COLUMN_WIDTH: usize = 11;
 /// Renders the timeline as a sequence diagram with a heading. Returns `None` if there is nothing to draw or no room.
 pub fn sequence_diagram_lines(
     sequence: &SequenceDiagram,
+    zone: Option<&ShopTimeZone>,
     width: usize,
     charset: Charset,
 ) -> Option<Vec<Line>> {
@@ -38,7 +40,7 @@ pub fn sequence_diagram_lines(
     };
     let head = Line::new(StyleRole::Heading, " WHAT HAPPENED").append_styled(
         StyleRole::Dim,
-        format!("   seconds since {}", format_time_of_day(start)),
+        format!("   seconds since {}", time_of_day(zone, start)),
     );
     let rows = sequence.draw(width, charset).into_iter();
     let rows = rows.map(|row| {
@@ -49,15 +51,31 @@ pub fn sequence_diagram_lines(
     Some([head, Line::empty()].into_iter().chain(rows).collect())
 }
 
+/// Formats a time of day in the shop's zone, or else in UTC.
+pub fn time_of_day(zone: Option<&ShopTimeZone>, at: Instant) -> String {
+    match (zone, shop_local_time(zone, at)) {
+        (Some(_), (local, name)) => format!("{} ({name})", local.format("%H:%M:%S")),
+        (None, _) => format_time_of_day(at),
+    }
+}
+
 /// Renders the timeline as table rows of at most `width` columns.
-pub fn timeline_table_lines(lanes: &CaseTimeline, width: usize, charset: Charset) -> Vec<Line> {
-    let mut lines = vec![Line::new(StyleRole::Heading, " TIMELINE (UTC)")];
+pub fn timeline_table_lines(
+    lanes: &CaseTimeline,
+    zone: Option<&ShopTimeZone>,
+    width: usize,
+    charset: Charset,
+) -> Vec<Line> {
+    let mut lines = vec![Line::new(
+        StyleRole::Heading,
+        format!(" TIMELINE ({})", zone.map_or("UTC", |zone| &zone.name)),
+    )];
     for entry in lanes.entries.iter().take(MAX_SHOWN_TIMELINE_ENTRIES) {
         let what = match &entry.reference {
             Some(reference) => format!("{} {reference}", entry.what),
             None => entry.what.clone(),
         };
-        let lead = timestamp_and_elapsed_cells(entry, lanes, charset);
+        let lead = timestamp_and_elapsed_cells(entry, lanes, zone, charset);
         let room = width
             .saturating_sub(
                 TIME_COLUMN_WIDTH + ELAPSED_TIME_COLUMN_WIDTH + EVENT_SOURCE_COLUMN_WIDTH + 4,
@@ -97,6 +115,7 @@ pub fn timeline_table_lines(lanes: &CaseTimeline, width: usize, charset: Charset
 fn timestamp_and_elapsed_cells(
     entry: &CaseTimelineEntry,
     lanes: &CaseTimeline,
+    zone: Option<&ShopTimeZone>,
     charset: Charset,
 ) -> Line {
     let after = lanes.format_time_since_start(entry).unwrap_or_default();
@@ -104,7 +123,7 @@ fn timestamp_and_elapsed_cells(
         .append_styled(
             StyleRole::Dim,
             left_aligned_cell(
-                &format_timeline_time_of_day(entry),
+                &format_timeline_time_in_zone(entry, zone),
                 TIME_COLUMN_WIDTH,
                 charset,
             ),

@@ -75,8 +75,7 @@ impl SupportCaseWithVerdict {
     }
 }
 
-/// Returns the provider look-ups of one idempotency key, newest first. The look-ups that the ticket screen makes are
-/// not shared with plans, which need stored look-ups.
+/// Returns the provider look-ups of one idempotency key, newest first.
 fn lookups_for_record(
     world: &ConsoleData,
     id: &RecordId,
@@ -88,5 +87,6 @@ fn lookups_for_record(
     let own = own.filter(|(of, _)| of == id).map(|(_, evidence)| evidence);
     let mut all: Vec<Evidence> = own.chain(known).flatten().cloned().collect();
     all.sort_by_key(|one| std::cmp::Reverse(one.started_at));
+    all.dedup();
     all
 }

@@ -1,17 +1,25 @@
-//! The answer page of a support case: whether the customer was charged twice, the confidence, and
-//! the reply.
+//! The page of a purchase, which every screen opens for a payment. It asks the provider when it opens.
+//!
+//! ```text
+//!  !! CHARGED TWICE   2 charges, EUR 218.42 too much.
+//!    due EUR 218.42   booked nothing   kept EUR 436.84
+//!
+//!     KEEP  pi_A  EUR 218.42  03-02 09:00  charged
+//!   REFUND  pi_B  EUR 218.42  03-02 09:01  charged
+//!
+//!    NEXT  Refund pi_B (EUR 218.42) at the provider.
+//! ```
 
 use ratatui::layout::Rect;
 
 use super::ticket::SearchMatchDetails;
-use crate::effect::{Effect, SupportScreenRequest};
+use crate::effect::{Effect, RefundScope, SupportScreenRequest};
 use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::list::{Cursor as _, position_after_motion};
-use crate::out::UiRequests;
+use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::place::{ConsolePage, ScreenId};
+use crate::ui::Canvas;
 use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
-use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Canvas, Line};
 use crate::world::team::ConsoleUserRole;
 use crate::world::{ConsoleData, WriteMode};
 use monitor::store_error::StoreError;
@@ -28,7 +36,7 @@ mod charges;
 mod customer;
 mod files;
 mod judge;
-mod labels;
+mod next;
 mod others;
 mod view;
 
@@ -56,11 +64,21 @@ impl SupportLookUpState {
     }
 }
 
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum View {
+    #[default]
+    Summary,
+    /// The payment's stored values and look-ups, and the evidence for the answer.
+    Details,
+    Raw,
+}
+
 #[derive(Debug, Default)]
-pub struct SupportVerdictPageState {
+pub struct PurchasePage {
+    view: View,
     /// The details of the search match, if the idempotency record was found by a search.
     search: SearchMatchDetails,
-    /// The state of the provider look-up that was started when the support ticket opened.
+    /// The state of the provider look-up that was started when the page opened.
     look_up: SupportLookUpState,
     /// The payments of the same customer, once they were read.
     customer: Option<Result<Vec<PaymentSearchMatch>, String>>,
@@ -76,7 +94,7 @@ pub struct SupportVerdictPageState {
     others: Option<SimilarCaseList>,
 }
 
-impl SupportVerdictPageState {
+impl PurchasePage {
     /// Resets the page for a record that was opened.
     pub fn reset_for_record(&mut self, id: &RecordId, search: SearchMatchDetails) {
         let answered = self.answered.take().filter(|answered| answered.id == *id);
@@ -88,7 +106,7 @@ impl SupportVerdictPageState {
         };
     }
 
-    /// Starts the provider look-up for a newly opened support ticket, and also the search for that customer's payments.
+    /// Starts the provider look-up for a newly opened page, and also the search for that customer's payments.
     pub fn start_provider_lookup(&mut self, world: &ConsoleData, id: RecordId) -> [Effect; 2] {
         self.look_up = SupportLookUpState::Running;
         self.recompute_verdict(world);
@@ -115,6 +133,10 @@ impl SupportVerdictPageState {
         self.customer = Some(payments.map_err(|why| why.to_string()));
     }
 
+    pub fn is_asking(&self) -> bool {
+        matches!(self.look_up, SupportLookUpState::Running)
+    }
+
     /// Returns the reason why there is no customer reply to copy.
     pub fn why_no_customer_reply(&self) -> Option<&'static str> {
         if self.others.is_some() {
@@ -124,16 +146,22 @@ impl SupportVerdictPageState {
                 "There is no reply, because this may be another customer. Ask for the order number.",
             )
         } else {
-            matches!(self.look_up, SupportLookUpState::Running)
+            self.is_asking()
                 .then_some("There is no reply until the provider has responded.")
         }
     }
 
-    /// Whether the footer of the verdict page shows the key for `command`.
+    /// Whether the footer of the page shows the key for `command`.
     pub fn shows_command_in_footer(&self, world: &ConsoleData, command: Command) -> bool {
         if command == Command::App(AppCommand::Actions) {
             return world.setup.team.seat == ConsoleUserRole::OnCall
                 || world.setup.acting == WriteMode::On;
+        }
+        if command == Command::Ticket(SupportCaseCommand::Facts) {
+            return world.setup.team.seat == ConsoleUserRole::Support;
+        }
+        if command == Command::Ticket(SupportCaseCommand::Others) {
+            return self.case_verdict().is_some_and(|one| one.cause.is_some());
         }
         let is_about_reply = command == Command::App(AppCommand::Copy)
             || command == Command::Ticket(SupportCaseCommand::Language);
@@ -141,13 +169,16 @@ impl SupportVerdictPageState {
     }
 
     /// Returns the page's title, which is the order number if there is one, and otherwise the idempotency record's id.
-    pub fn title(&self, id: &RecordId) -> String {
+    pub fn title(&self, world: &ConsoleData, id: &RecordId) -> String {
         let mut orders = self
             .case_verdict()
             .into_iter()
             .flat_map(|triage| &triage.orders);
         let code = orders.find_map(|order| order.order_code.as_ref());
-        code.map_or_else(|| id.to_string(), |code| format!("order {code}"))
+        code.map_or_else(
+            || world.payment_display_label(id),
+            |code| format!("order {code}"),
+        )
     }
 
     /// Returns the id of the record under the cursor while the list of support cases with the same cause is shown, and
@@ -293,7 +324,8 @@ impl SupportVerdictPageState {
                 others.list.go(motion, world.rows_per_page());
             }
             (RowCommand::Move(motion), _, None) => {
-                let last = max_scroll_offset(&self.lines(world, world.size.0), world.size);
+                let lines = view::page_lines(world, self, id, world.size.0.into(), now);
+                let last = max_scroll_offset(&lines, world.size);
                 self.from = position_after_motion(self.from, motion, world.rows_per_page(), last);
             }
             (RowCommand::Enter, None, _) => {
@@ -302,11 +334,28 @@ impl SupportVerdictPageState {
                     now,
                 ));
             }
-            (RowCommand::Enter, Some(id), None) => {
-                return Some(UiRequests::navigate_to(ConsolePage::Record(id, from)));
+            (RowCommand::Enter | RowCommand::Raw, _, None) => {
+                let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
+                self.from = 0;
+                self.view = match self.view {
+                    View::Summary => View::Details,
+                    View::Details if is_on_call => View::Raw,
+                    View::Details | View::Raw => View::Summary,
+                };
+            }
+            (RowCommand::Back, _, None) if self.view != View::Summary => {
+                (self.view, self.from) = (View::Summary, 0);
+            }
+            (RowCommand::Next, _, None) => return Some(NavigationRequest::Neighbour(1).into()),
+            (RowCommand::Previous, _, None) => {
+                return Some(NavigationRequest::Neighbour(-1).into());
+            }
+            (RowCommand::FinishAll, _, None) => {
+                let ids = self.record_ids_if_case_has_several(world);
+                return Some(DialogToOpen::Group(ids.unwrap_or_else(|| vec![id.clone()])).into());
             }
             (RowCommand::Enter, Some(other), _) if other != *id => {
-                return Some(UiRequests::navigate_to(ConsolePage::Ticket(other, from)));
+                return Some(UiRequests::navigate_to(ConsolePage::Purchase(other, from)));
             }
             (RowCommand::Enter | RowCommand::Back, _, Some(_)) => self.others = None,
             _ => return None,
@@ -346,10 +395,12 @@ impl SupportVerdictPageState {
             (SupportCaseCommand::Export, None, _) => {
                 Effect::Export(files::support_case_export_files(answered, language, now)).into()
             }
-            (SupportCaseCommand::Refunds, Some(others), _) => {
-                others.request_refund_sheet(&answered.id, now)
-            }
-            (SupportCaseCommand::Others | SupportCaseCommand::Refunds, before, Some(cause)) => {
+            (SupportCaseCommand::Refunds, others, _) => DialogToOpen::Refunds(RefundScope {
+                ids: vec![answered.id.clone()],
+                cause: others.as_ref().map(SimilarCaseList::cause_and_start),
+            })
+            .into(),
+            (SupportCaseCommand::Others, before, Some(cause)) => {
                 let others = SimilarCaseList::with_next_time_window(
                     before.as_ref(),
                     cause,
@@ -360,12 +411,10 @@ impl SupportVerdictPageState {
                     .search_similar_cases_effect()
                     .into()
             }
-            (SupportCaseCommand::Others | SupportCaseCommand::Refunds, _, None) => {
-                UiRequests::info_notice(
-                    "No cause was identified, so similar cases cannot be searched for.",
-                    now,
-                )
-            }
+            (SupportCaseCommand::Others, _, None) => UiRequests::info_notice(
+                "No cause was identified, so similar cases cannot be searched for.",
+                now,
+            ),
             (SupportCaseCommand::Language, ..) => {
                 self.language += 1;
                 UiRequests::none()
@@ -374,20 +423,20 @@ impl SupportVerdictPageState {
         }
     }
 
-    fn lines(&self, world: &ConsoleData, width: u16) -> Vec<Line> {
-        match &self.answered {
-            Some(answered) => view::support_verdict_page_lines(world, self, answered, width.into()),
-            None => vec![data_unavailable_line(
-                "the answer",
-                self.trouble.as_deref().unwrap_or("loading"),
-            )],
-        }
-    }
-
-    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(
+        &self,
+        world: &ConsoleData,
+        id: &RecordId,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        now: Now,
+    ) {
         match &self.others {
             Some(others) => others.draw_case_list(world, canvas, area),
-            None => draw_scrolled_lines(canvas, area, &self.lines(world, area.width), self.from),
+            None => {
+                let lines = view::page_lines(world, self, id, area.width.into(), now);
+                draw_scrolled_lines(canvas, area, &lines, self.from);
+            }
         }
     }
 }

@@ -7,7 +7,6 @@ use ratatui::layout::Rect;
 
 use crate::effect::{Effect, SupportScreenRequest};
 use crate::list::{KeepRowsInPlace, ListState};
-use crate::out::UiRequests;
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
@@ -20,7 +19,7 @@ use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
 use payments::text::safe_truncated_text;
 use payments::time::format_timestamp;
-use payments::time::{Instant, Now, Seconds};
+use payments::time::{Instant, Seconds};
 use triage::case::is_keyless_payment_id;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::verdict::DoubleChargeCause;
@@ -79,17 +78,8 @@ impl SimilarCaseList {
         Effect::Ticket(SupportScreenRequest::Others(self.cause, self.since))
     }
 
-    /// Requests the export of the charges to refund. It covers the listed support cases and `asked`, the payment record
-    /// that the operator opened.
-    pub fn request_refund_sheet(&self, asked: &RecordId, now: Now) -> UiRequests {
-        let message = format!(
-            "Looking up every case of the last {}. Keep the console open until a notice \
-             shows where the list of refunds was saved.",
-            self.windows[0].1
-        );
-        UiRequests::info_notice(message, now).with_effects([Effect::Ticket(
-            SupportScreenRequest::Refunds(self.cause, self.since, asked.clone()),
-        )])
+    pub fn cause_and_start(&self) -> (DoubleChargeCause, Instant) {
+        (self.cause, self.since)
     }
 
     /// Stores the affected purchases that a search found, unless the list has since switched to another cause or start
@@ -233,7 +223,7 @@ impl SimilarCaseList {
         }
         let mut keys = vec![("w", self.windows[1].1), ("Enter", "open"), ("Esc", "back")];
         if world.setup.team.seat == ConsoleUserRole::OnCall {
-            keys.extend([("e", "export"), ("E", "refund sheet")]);
+            keys.extend([("e", "export"), ("E", "refund list")]);
         }
         lines.push(
             keys.into_iter()

@@ -1,0 +1,118 @@
+//! Draws the checklist: one line for each state, with its count, its money and the key of its exit.
+
+use super::super::OverviewLinkTarget;
+use super::OverviewSummaryBuilder;
+use crate::ui::{Line, StyleRole};
+use crate::world::ConsoleData;
+use crate::world::checklist::{Checklist, Exit, LineKey, Purchases, Subject};
+use crate::world::open_payments::OverviewPaymentGroup;
+use guard::payment_state::PaymentState;
+use monitor::snapshot::Snapshot;
+
+/// The columns that a line needs besides its count, its state and its money.
+const OTHER_COLUMNS_WIDTH: usize = 35;
+
+impl OverviewSummaryBuilder {
+    pub(super) fn add_checklist(&mut self, world: &ConsoleData, list: &Checklist) {
+        if list.lines.is_empty() {
+            return;
+        }
+        self.add_row_with_link_target(Line::empty(), None);
+        let widest = |width_of: &dyn Fn(&LineKey, &Purchases) -> usize| {
+            let widths = list.lines.iter().map(|(key, all)| width_of(key, all));
+            widths.max().unwrap_or(0)
+        };
+        let digits = widest(&|_, all| all.count.to_string().len()).max(3);
+        let labels = widest(&|key, _| key.subject.label().len());
+        let room = self
+            .width
+            .saturating_sub(digits + labels + OTHER_COLUMNS_WIDTH);
+        let sums = widest(&|_, all| {
+            let rows = money_rows(all, room).into_iter();
+            rows.map(|row| row.chars().count()).max().unwrap_or(0)
+        });
+        for (key, all) in &list.lines {
+            let mut money = money_rows(all, room).into_iter();
+            let (press, does) = exit_words(world, list, *key, all);
+            let line = Line::new(StyleRole::Heading, format!("{:>digits$} ", all.count))
+                .append_styled(
+                    style(key.subject),
+                    format!("{:<labels$}", key.subject.label()),
+                )
+                .append_plain(format!("  {:>sums$}   ", money.next().unwrap_or_default()))
+                .append_styled(StyleRole::Key, format!("{press:<6}"))
+                .append_styled(StyleRole::Dim, does);
+            let item = Some(OverviewLinkTarget::Line(*key));
+            self.add_row_with_link_target(line, item.clone());
+            for row in money {
+                let end = digits + 1 + labels + 2 + sums;
+                self.add_row_with_link_target(Line::plain(format!("{row:>end$}")), item.clone());
+            }
+        }
+    }
+
+    /// Adds the open payments that put no money at risk, apart from those that the checklist counts.
+    pub(super) fn add_payments_not_at_risk(&mut self, snapshot: &Snapshot, list: &Checklist) {
+        let Some(set_aside) = &snapshot.set_aside else {
+            return;
+        };
+        let counts = set_aside.nonzero_counts_with_labels();
+        let counted: u64 = counts.map(|(count, _)| count).sum();
+        let shown = u64::try_from(list.without_risk).unwrap_or(u64::MAX);
+        let sentence = match counted.saturating_sub(shown) {
+            0 => None,
+            _ if shown == 0 => set_aside.describe_nonzero_counts(),
+            rest => Some(format!("Open and not at risk: {rest} others")),
+        };
+        if let Some(sentence) = sentence {
+            let line = Line::new(StyleRole::Info, format!(" i {sentence}"));
+            let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::SetAside);
+            self.add_wrapped_line(&line, 3, Some(&item));
+        }
+    }
+}
+
+/// Returns the sums of a line in one row, or one currency in each row if they do not fit.
+fn money_rows(all: &Purchases, room: usize) -> Vec<String> {
+    let sums: Vec<String> = all.money.iter().map(|sum| sum.to_string()).collect();
+    let row = sums.join(" · ");
+    if row.chars().count() <= room {
+        vec![row]
+    } else {
+        sums
+    }
+}
+
+/// Returns the key of a line's exit, if it has one, and what it does.
+fn exit_words(
+    world: &ConsoleData,
+    list: &Checklist,
+    key: LineKey,
+    all: &Purchases,
+) -> (&'static str, &'static str) {
+    let has_ordinary_steps = list.count(|exit| matches!(exit, Exit::Resume(_))) > 0;
+    match key.exit {
+        Exit::Correct(_) if has_ordinary_steps => ("F", "in a second plan"),
+        Exit::Resume(mark) | Exit::Correct(mark) => ("F", mark.label()),
+        Exit::Refund if world.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
+        Exit::Refund => ("Enter", "refund list"),
+        Exit::Decide => ("Enter", "open and decide"),
+        Exit::Ask if world.asks_in_background() => ("", "asking"),
+        Exit::Ask if world.setup.context.terms.is_empty() => ("", "no provider is set up"),
+        Exit::Ask => ("L", "ask the provider"),
+        Exit::Wait => ("", "wait"),
+        Exit::Escalated => ("", "escalated"),
+        Exit::Later => ("", "after the others"),
+    }
+}
+
+fn style(subject: Subject) -> StyleRole {
+    match subject {
+        Subject::Payment(state) if state.is_charged() => StyleRole::Critical,
+        Subject::Payment(PaymentState::NotKnown) | Subject::Unasked | Subject::Unlisted => {
+            StyleRole::Unknown
+        }
+        Subject::Finding(_) => StyleRole::Caution,
+        Subject::Payment(_) => StyleRole::Normal,
+    }
+}

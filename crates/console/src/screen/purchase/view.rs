@@ -1,0 +1,293 @@
+//! Draws the page of a purchase: its state, its amounts, its charges, one next step, the reply and the timeline.
+
+use super::judge::SupportCaseWithVerdict;
+use super::{PurchasePage, SupportLookUpState, View, charges, customer, next};
+use crate::screen::record;
+use crate::screen::ticket::weak_match_warning;
+use crate::ui::widgets::lanes;
+use crate::ui::widgets::rows::data_unavailable_line;
+use crate::ui::{Line, StyleRole};
+use crate::world::ConsoleData;
+use crate::world::team::ConsoleUserRole;
+use payments::ids::RecordId;
+use payments::time::Now;
+use triage::case::SupportCase;
+use triage::page::summary::{Amounts, PurchaseSummary, Tone};
+use triage::reply;
+use triage::sequence::SequenceDiagram;
+use triage::verdict::Confidence;
+
+/// Returns the lines of the page, top to bottom. Everything down to the reply fits on 80x24.
+pub fn page_lines(
+    world: &ConsoleData,
+    page: &PurchasePage,
+    id: &RecordId,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
+    let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
+    let answered = page.answered.as_deref();
+    let details = || {
+        record::detail_lines(world, id, width, now)
+            .into_iter()
+            .filter(|_| is_on_call)
+    };
+    match (page.view, answered, &page.trouble) {
+        (View::Raw, ..) => {
+            let heading = " RAW  as stored, with unsafe characters escaped";
+            [
+                vec![Line::new(StyleRole::Heading, heading)],
+                record::raw_json_lines(world, id),
+            ]
+            .concat()
+        }
+        (View::Details, ..) => {
+            let evidence = answered.into_iter().flat_map(verdict_evidence_lines);
+            details().chain(evidence).collect()
+        }
+        (View::Summary, None, Some(why)) => {
+            let mut lines = vec![data_unavailable_line("the purchase", why)];
+            if is_on_call {
+                lines.extend(record::heading_lines(world, id, now));
+                lines.extend(record::in_progress_lines(world, id, width, now));
+                lines.push(Line::empty());
+            }
+            lines.extend(details());
+            lines
+        }
+        (View::Summary, Some(answered), _) if !page.is_asking() => {
+            summary_lines(world, page, answered, width, now)
+        }
+        (View::Summary, ..) => {
+            let asking = Line::new(StyleRole::BadgeUnknown, " ? ASKING THE PROVIDER ");
+            let order = answered.and_then(|answered| order_line(page, answered));
+            search_warnings(page).chain([asking]).chain(order).collect()
+        }
+    }
+}
+
+pub(super) fn style(tone: Tone) -> StyleRole {
+    match tone {
+        Tone::Good => StyleRole::Good,
+        Tone::Plain => StyleRole::Normal,
+        Tone::Faint => StyleRole::Dim,
+        Tone::Caution => StyleRole::Caution,
+        Tone::Critical => StyleRole::Critical,
+        Tone::Unknown => StyleRole::Unknown,
+    }
+}
+
+fn summary_lines(
+    world: &ConsoleData,
+    page: &PurchasePage,
+    answered: &SupportCaseWithVerdict,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
+    let SupportCaseWithVerdict {
+        id, case, triage, ..
+    } = answered;
+    let (summary, charset) = (
+        PurchaseSummary::new(case, triage),
+        world.setup.look.charset(),
+    );
+    let mut lines: Vec<Line> = search_warnings(page).collect();
+    lines.push(headline(&summary, page));
+    lines.extend(order_line(page, answered));
+    lines.extend(summary.amounts.as_ref().map(amounts_line));
+    lines.extend(
+        summary
+            .doubt
+            .map(|doubt| Line::new(StyleRole::Unknown, format!(" ? {doubt}"))),
+    );
+    if let SupportLookUpState::Failed(why) = &page.look_up {
+        lines.push(data_unavailable_line("what the provider says now", why));
+    }
+    let trouble = page.trouble.iter();
+    lines.extend(trouble.map(|why| data_unavailable_line("whether this is still current", why)));
+    lines.push(Line::empty());
+    lines.extend(charges::charge_table_lines(
+        summary.charges.as_deref(),
+        width,
+        charset,
+    ));
+    lines.push(Line::empty());
+    lines.extend(next::next_step_lines(world, page, (id, triage), now));
+    lines.extend(summary.why.iter().map(|why| {
+        Line::new(StyleRole::Heading, "   WHY   ").append_plain(strip_payment_row_ids(why, case))
+    }));
+    if world.setup.team.seat == ConsoleUserRole::OnCall {
+        lines.extend(record::in_progress_lines(world, id, width, now));
+    }
+    if page.why_no_customer_reply().is_none() {
+        lines.extend(customer_reply_lines(world, page, answered));
+    }
+    lines.extend(customer::customer_payment_lines(
+        page.customer.as_ref(),
+        case,
+        charset,
+    ));
+    lines.push(Line::empty());
+    lines.extend(timeline_lines(world, answered, width));
+    lines.extend(crate::dashboard::dashboard_link_lines(
+        &case.dashboard_links(),
+    ));
+    lines
+}
+
+fn search_warnings(page: &PurchasePage) -> impl Iterator<Item = Line> {
+    let unused = page.search.unused.iter();
+    let unused = unused.map(|sentence| Line::new(StyleRole::Caution, format!(" ! {sentence}")));
+    page.search
+        .weakness
+        .map(weak_match_warning)
+        .into_iter()
+        .chain(unused)
+}
+
+fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
+    // A weak match must not look like an all-clear.
+    let tone = match summary.tone {
+        Tone::Good if page.search.weakness.is_some() => Tone::Unknown,
+        tone @ (Tone::Good
+        | Tone::Plain
+        | Tone::Faint
+        | Tone::Caution
+        | Tone::Critical
+        | Tone::Unknown) => tone,
+    };
+    let sign = match tone {
+        Tone::Critical => "!!",
+        Tone::Caution => "!",
+        Tone::Unknown => "?",
+        Tone::Good | Tone::Plain | Tone::Faint => "ok",
+    };
+    let badge = format!(" {sign} {} ", summary.state.to_uppercase());
+    Line::new(style(tone).badge_variant(), badge)
+        .append_styled(StyleRole::Heading, format!("  {}", summary.meaning))
+}
+
+fn amounts_line(amounts: &Amounts) -> Line {
+    let named = amounts.named().into_iter();
+    named.fold(Line::empty(), |line, (name, sum)| {
+        line.append_styled(StyleRole::Dim, format!("   {name} "))
+            .append_plain(sum)
+    })
+}
+
+/// Returns the line that names the order and its customer, and says how many other payments that customer has.
+fn order_line(page: &PurchasePage, answered: &SupportCaseWithVerdict) -> Option<Line> {
+    let mut line = Line::new(StyleRole::Dim, "   order ")
+        .append_plain(answered.triage.format_order_numbers()?);
+    let Some(Ok(payments)) = &page.customer else {
+        return Some(line);
+    };
+    if let Some(name) = payments
+        .first()
+        .and_then(|one| one.names.customer_email_or_id())
+    {
+        line.push(StyleRole::Normal, format!(" of {name}"));
+    }
+    match customer::count_other_customer_payments(payments, &answered.case) {
+        0 => {}
+        1 => line.push(StyleRole::Caution, ", who has 1 other payment (below)"),
+        count => line.push(
+            StyleRole::Caution,
+            format!(", who has {count} other payments (below)"),
+        ),
+    }
+    Some(line)
+}
+
+/// Returns the timeline in the zone of the charges and the reply. A purchase with one record gets that record's diagram,
+/// which also shows its workers and operators.
+fn timeline_lines(
+    world: &ConsoleData,
+    answered: &SupportCaseWithVerdict,
+    width: usize,
+) -> Vec<Line> {
+    let (case, charset) = (&answered.case, world.setup.look.charset());
+    let zone = case.zone.as_ref();
+    let has_one_record = world.has_idempotency_table() && case.keys_to_look_up().len() <= 1;
+    if has_one_record
+        && world.setup.team.seat == ConsoleUserRole::OnCall
+        && let Some(lines) = record::sequence_diagram_lines(world, &answered.id, zone, width)
+    {
+        return lines;
+    }
+    let mut timeline = answered.lanes.clone();
+    for entry in &mut timeline.entries {
+        entry
+            .reference
+            .take_if(|id| payment_row_ids(case).any(|own| own == id));
+    }
+    let diagram = SequenceDiagram::from_case_timeline(&timeline);
+    lanes::sequence_diagram_lines(&diagram, zone, width, charset)
+        .unwrap_or_else(|| lanes::timeline_table_lines(&timeline, zone, width, charset))
+}
+
+fn customer_reply_lines(
+    world: &ConsoleData,
+    page: &PurchasePage,
+    answered: &SupportCaseWithVerdict,
+) -> [Line; 3] {
+    let languages = &world.setup.team.languages;
+    let (language, other) = (
+        languages.language_at_wrapped_index(page.language),
+        languages.language_at_wrapped_index(page.language + 1),
+    );
+    let reply = reply::customer_reply_text(&answered.case, &answered.triage, language);
+    [
+        Line::empty(),
+        Line::new(StyleRole::Heading, " REPLY")
+            .append_styled(StyleRole::Dim, format!(" in {}   ", language.name))
+            .append_styled(StyleRole::Key, "t")
+            .append_styled(StyleRole::Dim, format!(" {}", other.name)),
+        Line::plain(format!("   {reply}")),
+    ]
+}
+
+fn verdict_evidence_lines(
+    SupportCaseWithVerdict { case, triage, .. }: &SupportCaseWithVerdict,
+) -> Vec<Line> {
+    let mut lines = vec![Line::empty(), Line::new(StyleRole::Heading, " EVIDENCE")];
+    let sentences = triage.story.iter().chain(&triage.because);
+    lines.extend(
+        sentences.map(|text| Line::plain(format!("   {}", strip_payment_row_ids(text, case)))),
+    );
+    if triage.because.is_empty() && triage.story.is_none() {
+        lines.push(Line::new(StyleRole::Dim, "   none"));
+    }
+    // Sources that a certain answer did not need are no news.
+    if triage.confidence != Confidence::High && !triage.missing.is_empty() {
+        lines.push(Line::new(StyleRole::Heading, " MISSING INFORMATION"));
+        let missing = triage.missing.iter();
+        lines.extend(missing.map(|text| {
+            Line::new(StyleRole::Unknown, " ? ").append_plain(strip_payment_row_ids(text, case))
+        }));
+    }
+    lines
+}
+
+/// The ids of the payment rows whose order has a number.
+fn payment_row_ids(case: &SupportCase) -> impl Iterator<Item = &str> {
+    let nearby = case.nearby.iter().map(|nearby| &nearby.payment);
+    let rows = case.payments.iter().flatten().chain(nearby);
+    rows.filter(|row| row.order_code.is_some())
+        .filter_map(|row| Some(row.id.as_ref()?.as_str()))
+}
+
+/// Removes the [`payment_row_ids`] from a sentence of the support verdict. The message to the on-call engineer keeps
+/// these ids.
+fn strip_payment_row_ids(text: &str, case: &SupportCase) -> String {
+    let mut ids: Vec<&str> = payment_row_ids(case).collect();
+    // One id may begin with another.
+    ids.sort_by_key(|id| std::cmp::Reverse(id.len()));
+    ids.into_iter().fold(text.to_owned(), |text, id| {
+        text.replace(&format!(", as payment {id}"), "")
+            .replace(&format!("(payment {id}; "), "(")
+            .replace(&format!("payment/{id}"), "the payment")
+            .replace(&format!("payment {id}"), "the payment")
+            .replace(&format!("Payment {id}"), "The payment")
+    })
+}

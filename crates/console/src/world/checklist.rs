@@ -1,0 +1,284 @@
+//! The checklist of an incident: every purchase that is not over, counted once under its state and its exit.
+//!
+//! The Overview draws it, and its next step, the coach and the debrief read it.
+
+use std::collections::{BTreeMap, HashSet};
+
+use super::ConsoleData;
+use guard::action::{CORRECTION_STEP_NAME, recovery_step_label};
+use guard::payment_state::PaymentState;
+use monitor::snapshot::Snapshot;
+use monitor::survey::PaymentLookupSummary;
+use payments::balance::{FindingKind, State};
+use payments::ids::{OrderId, RecordId};
+use payments::live::ReconciliationFinding;
+use payments::money::{Money, Totals};
+use payments::record::Record;
+
+/// What ends the state of a line's purchases. The lines are worked through in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Exit {
+    Resume(Mark),
+    Refund,
+    /// A plan of corrections, which is made only when no other step can be planned.
+    Correct(Mark),
+    /// A person opens the purchase, and takes the step that its page names.
+    Decide,
+    /// The provider has to be asked.
+    Ask,
+    /// The provider, a worker, an approver or the service has the next move.
+    Wait,
+    Escalated,
+    /// The lists are full, and these payments follow when others are done.
+    Later,
+}
+
+/// What a resume does to a payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Mark {
+    Paid,
+    Failed,
+    Reversed,
+    OrderPaid,
+}
+
+impl Mark {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Paid => recovery_step_label("adopt"),
+            Self::Failed => recovery_step_label("fail"),
+            Self::Reversed => recovery_step_label("reverse"),
+            Self::OrderPaid => "pay the order",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subject {
+    Payment(PaymentState),
+    /// A state that only finished payments have.
+    Finding(FindingKind),
+    Unasked,
+    Unlisted,
+}
+
+impl Subject {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Payment(state) => state.label(),
+            Self::Finding(kind) if matches!(kind.state(), State::NotKnown | State::NotFinal) => {
+                kind.label()
+            }
+            Self::Finding(kind) => kind.state().label(),
+            Self::Unasked => "not asked yet",
+            Self::Unlisted => "more, not listed yet",
+        }
+    }
+
+    fn correction(self) -> Mark {
+        match self {
+            Self::Payment(PaymentState::Refunded) => Mark::Reversed,
+            Self::Finding(FindingKind::NoOrder) => Mark::OrderPaid,
+            Self::Payment(_) | Self::Finding(_) | Self::Unasked | Self::Unlisted => Mark::Paid,
+        }
+    }
+}
+
+/// Identifies a line of the checklist.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LineKey {
+    pub exit: Exit,
+    pub subject: Subject,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Purchases {
+    pub count: usize,
+    /// For a double charge, the amount too much.
+    pub money: Totals,
+    /// One payment of each purchase. A charge without a payment row has none.
+    pub ids: Vec<RecordId>,
+    /// The rule that lists the purchases, if some of them are in no list of open payments.
+    pub rule: Option<&'static str>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Checklist {
+    pub lines: BTreeMap<LineKey, Purchases>,
+    /// How many of the payments put no money at risk, and are here only because a plan can finish them.
+    pub without_risk: usize,
+    records: HashSet<RecordId>,
+    orders: HashSet<OrderId>,
+}
+
+impl Checklist {
+    /// Returns the lines with this kind of exit.
+    pub fn with_exit(
+        &self,
+        is_wanted: impl Fn(Exit) -> bool,
+    ) -> impl Iterator<Item = (&LineKey, &Purchases)> {
+        self.lines
+            .iter()
+            .filter(move |(key, _)| is_wanted(key.exit))
+    }
+
+    pub fn count(&self, is_wanted: impl Fn(Exit) -> bool) -> usize {
+        self.with_exit(is_wanted).map(|(_, all)| all.count).sum()
+    }
+
+    /// Whether a line counts this payment, or another one of this order.
+    pub fn covers(&self, id: Option<&RecordId>, order: Option<&OrderId>) -> bool {
+        id.is_some_and(|id| self.records.contains(id))
+            || order.is_some_and(|order| self.orders.contains(order))
+    }
+
+    pub fn has_state(&self, is_wanted: impl Fn(PaymentState) -> bool) -> bool {
+        let mut subjects = self.lines.keys().map(|key| key.subject);
+        subjects.any(|subject| matches!(subject, Subject::Payment(state) if is_wanted(state)))
+    }
+
+    /// Returns the payments of the purchases that owe a refund.
+    pub fn to_refund(&self) -> Vec<RecordId> {
+        let lines = self.with_exit(|exit| exit == Exit::Refund);
+        lines.flat_map(|(_, all)| all.ids.clone()).collect()
+    }
+
+    fn add<'m>(
+        &mut self,
+        key: LineKey,
+        (id, order): (Option<&RecordId>, Option<&OrderId>),
+        money: impl IntoIterator<Item = &'m Money>,
+    ) -> &mut Purchases {
+        self.records.extend(id.cloned());
+        self.orders.extend(order.cloned());
+        let line = self.lines.entry(key).or_default();
+        line.count += 1;
+        line.ids.extend(id.cloned());
+        money.into_iter().for_each(|sum| line.money.add(sum));
+        line
+    }
+}
+
+impl ConsoleData {
+    pub fn checklist(&self) -> Checklist {
+        let mut list = Checklist::default();
+        let Some(snapshot) = self.snapshot() else {
+            return list;
+        };
+        let listed = self.unresolved_records();
+        let mut doubled: HashSet<&OrderId> = HashSet::new();
+        for record in &listed {
+            let known = self.payment_state_and_recovery_step(record);
+            let is_twice = known.as_ref().map(|one| one.state) == Some(PaymentState::ChargedTwice);
+            // Two open payments of one order are one double charge.
+            if is_twice
+                && record
+                    .order
+                    .as_ref()
+                    .is_some_and(|order| !doubled.insert(order))
+            {
+                list.records.insert(record.id.clone());
+            } else {
+                self.add_open_payment(&mut list, record, known.as_ref());
+            }
+        }
+        for record in self.risk_free_open_payments() {
+            let known = self.payment_state_and_recovery_step(record);
+            if known.as_ref().is_some_and(|one| one.is_finishable) {
+                self.add_open_payment(&mut list, record, known.as_ref());
+                list.without_risk += 1;
+            }
+        }
+        let counted = snapshot.at_risk.as_ref().and_then(|all| all.count);
+        let counted = counted.and_then(|count| usize::try_from(count.lower_bound()).ok());
+        let unlisted = counted.unwrap_or(0).saturating_sub(listed.len());
+        if unlisted > 0 {
+            let key = LineKey {
+                exit: Exit::Later,
+                subject: Subject::Unlisted,
+            };
+            list.lines.entry(key).or_default().count = unlisted;
+        }
+        for findings in findings_by_purchase(snapshot) {
+            // While the lists are cut off, such a finding is most likely one of the payments that do not fit.
+            let is_unlisted = |one: &&ReconciliationFinding| {
+                unlisted > 0 && one.kind == FindingKind::NotRecorded && one.record.is_some()
+            };
+            if !findings.iter().any(is_unlisted) {
+                self.add_findings(&mut list, &findings);
+            }
+        }
+        list
+    }
+
+    fn add_open_payment(
+        &self,
+        list: &mut Checklist,
+        record: &Record,
+        known: Option<&PaymentLookupSummary>,
+    ) {
+        let subject = known.map_or(Subject::Unasked, |one| Subject::Payment(one.state));
+        let exit = match known {
+            _ if self.is_left_to_service(&record.id) => Exit::Wait,
+            Some(one) if one.is_finishable => finishing_exit(one, subject),
+            _ if self.is_escalated(&record.id) => Exit::Escalated,
+            None => Exit::Ask,
+            Some(one) if one.state == PaymentState::ChargedTwice => Exit::Refund,
+            Some(_) if self.needs_manual_attention(record) => Exit::Decide,
+            Some(_) => Exit::Wait,
+        };
+        let is_twice = subject == Subject::Payment(PaymentState::ChargedTwice);
+        let too_much = known.and_then(|one| one.too_much.as_ref());
+        let money = too_much.filter(|_| is_twice).or(record.money.as_ref());
+        let purchase = (Some(&record.id), record.order.as_ref());
+        list.add(LineKey { exit, subject }, purchase, money);
+    }
+
+    /// Adds the findings of one purchase under the most urgent of them, unless an open payment stands for the purchase.
+    fn add_findings(&self, list: &mut Checklist, findings: &[&ReconciliationFinding]) {
+        let Some(first) = findings.iter().min_by_key(|one| one.kind.state().urgency()) else {
+            return;
+        };
+        let purchase = (first.record.as_ref(), first.order.as_ref());
+        if (findings.iter()).any(|one| list.covers(one.record.as_ref(), one.order.as_ref())) {
+            return;
+        }
+        let subject = PaymentState::from_finding_kind(first.kind)
+            .map_or(Subject::Finding(first.kind), Subject::Payment);
+        let mut ids = findings.iter().filter_map(|one| one.record.as_ref());
+        let survey = self.snapshot().and_then(|all| all.survey.as_ref());
+        let known = (survey.zip(first.record.as_ref())).and_then(|(all, id)| all.newest_result(id));
+        let exit = match (known, &first.record) {
+            _ if ids.any(|id| self.is_escalated(id)) => Exit::Escalated,
+            (_, Some(_)) if first.kind == FindingKind::ChargedTwice => Exit::Refund,
+            (_, Some(id)) if self.is_left_to_service(id) => Exit::Wait,
+            (Some(one), _) if one.is_finishable => finishing_exit(one, subject),
+            (None, Some(_)) if first.kind.may_be_corrected() && self.allows_corrections() => {
+                Exit::Correct(subject.correction())
+            }
+            _ => Exit::Decide,
+        };
+        let same = findings.iter().filter(|one| one.kind == first.kind);
+        let money = same.filter_map(|one| one.money.as_ref());
+        list.add(LineKey { exit, subject }, purchase, money).rule = Some(first.kind.rule_id());
+    }
+}
+
+fn finishing_exit(known: &PaymentLookupSummary, subject: Subject) -> Exit {
+    match known.next.as_str() {
+        CORRECTION_STEP_NAME => Exit::Correct(subject.correction()),
+        "adopt" => Exit::Resume(Mark::Paid),
+        "fail" => Exit::Resume(Mark::Failed),
+        _ => Exit::Resume(Mark::Reversed),
+    }
+}
+
+fn findings_by_purchase(snapshot: &Snapshot) -> impl Iterator<Item = Vec<&ReconciliationFinding>> {
+    let mut purchases: BTreeMap<Result<&OrderId, RecordId>, Vec<&ReconciliationFinding>> =
+        BTreeMap::new();
+    for finding in snapshot.live.iter().flat_map(|one| &one.findings) {
+        let purchase = finding.order.as_ref().ok_or_else(|| finding.record_id());
+        purchases.entry(purchase).or_default().push(finding);
+    }
+    purchases.into_values()
+}

@@ -1,0 +1,182 @@
+//! What operators have done in the last day, summed up from the audit log for the Overview.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::report::is_resume_attempt;
+use guard::log::LogEntry;
+use guard::saved_plan::PlanId;
+use payments::ids::LogId;
+use payments::time::{Instant, Seconds, format_hh_mm_dated_unless_today};
+
+/// How long the Overview says what was done.
+pub const WORK_REMEMBERED_FOR: Seconds = Seconds(86_400);
+
+/// The actions of one kind that one operator has completed under one ticket and plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Work {
+    pub operator: String,
+    pub action: String,
+    pub ticket: Option<String>,
+    pub plan: Option<String>,
+    pub count: usize,
+    pub last_at: Instant,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecentWork {
+    done: Vec<Work>,
+    /// The id and time of the newest entry that was counted.
+    counted: Option<(LogId, Instant)>,
+}
+
+impl RecentWork {
+    /// Returns the time from which the audit log has entries that are not counted yet.
+    pub fn uncounted_since(&self, now: Instant) -> Instant {
+        // An entry has the time of its transaction, which may have begun before that of an earlier entry.
+        const OVERLAP: Seconds = Seconds(10);
+        let oldest = WORK_REMEMBERED_FOR.before(now);
+        (self.counted).map_or(oldest, |(_, at)| OVERLAP.before(at).max(oldest))
+    }
+
+    /// Counts the outcomes, oldest first, that were not counted before, and forgets what is over a day old.
+    pub fn add(&mut self, outcomes: &[LogEntry], now: Instant) {
+        for entry in outcomes {
+            if self.counted.is_some_and(|(id, _)| entry.id <= id) {
+                continue;
+            }
+            self.counted = Some((entry.id, entry.at));
+            if entry.result.as_deref() == Some("done")
+                && describe(entry.action.as_str(), 0).is_some()
+            {
+                self.count(entry);
+            }
+        }
+        (self.done).retain(|work| WORK_REMEMBERED_FOR.after(work.last_at) > now);
+    }
+
+    fn count(&mut self, entry: &LogEntry) {
+        let plan = entry.reason.as_deref().and_then(PlanId::parse_from_reason);
+        let new = Work {
+            operator: (entry.operator.as_ref())
+                .map_or_else(|| entry.session_user.clone(), ToString::to_string),
+            action: entry.action.clone(),
+            ticket: entry.ticket.clone().filter(|ticket| !ticket.is_empty()),
+            plan: plan
+                .filter(|_| is_resume_attempt(entry))
+                .map(|id| id.to_string()),
+            count: 1,
+            last_at: entry.at,
+        };
+        let is_same = |work: &&mut Work| {
+            (&work.operator, &work.action, &work.ticket, &work.plan)
+                == (&new.operator, &new.action, &new.ticket, &new.plan)
+        };
+        match self.done.iter_mut().find(is_same) {
+            Some(work) => (work.count, work.last_at) = (work.count + 1, new.last_at),
+            None => self.done.push(new),
+        }
+    }
+
+    /// Returns the work of the day before `now`.
+    pub fn of_last_day(&self, now: Instant) -> impl Iterator<Item = &Work> {
+        (self.done.iter()).filter(move |work| WORK_REMEMBERED_FOR.after(work.last_at) > now)
+    }
+
+    /// Says who did what under which tickets, or returns `None` if nothing was done.
+    pub fn sentence(&self, now: Instant) -> Option<String> {
+        let all = || self.of_last_day(now);
+        let last = all().map(|work| work.last_at).max()?;
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for work in all() {
+            *counts.entry(&work.action).or_default() += work.count;
+        }
+        let mut counts = Vec::from_iter(counts);
+        counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        let what: Vec<String> = (counts.into_iter())
+            .filter_map(|(action, count)| describe(action, count))
+            .collect();
+        let tickets = match list_names(all().filter_map(|work| work.ticket.as_deref())) {
+            tickets if tickets.is_empty() => tickets,
+            tickets => format!(" under {tickets}"),
+        };
+        Some(format!(
+            "{}, by {}{tickets}, until {}",
+            what.join(", "),
+            list_names(all().map(|work| work.operator.as_str())),
+            format_hh_mm_dated_unless_today(last, now)
+        ))
+    }
+}
+
+/// Words the actions that end something. Notes, holds and approvals do not.
+fn describe(action: &str, count: usize) -> Option<String> {
+    let what = match action {
+        "adopt" => "marked as paid",
+        "fail" => "marked as failed",
+        "reverse" => "marked as reversed",
+        "not_charged" => "marked as not charged",
+        "hand_back" => "left to the service's retry",
+        "hand_over" => "escalated",
+        "acknowledge" => "acknowledged",
+        _ => return None,
+    };
+    Some(format!("{count} {what}"))
+}
+
+fn list_names<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    const MAX_LISTED: usize = 3;
+    let names: BTreeSet<&str> = names.collect();
+    let listed = Vec::from_iter(names.iter().copied().take(MAX_LISTED)).join(", ");
+    match names.len().saturating_sub(MAX_LISTED) {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use payments::ids::Operator;
+
+    use super::*;
+
+    fn outcome(id: i64, action: &str, result: &str) -> LogEntry {
+        LogEntry {
+            id: LogId(id),
+            at: Seconds(3_600 + id.unsigned_abs()).after(Instant::UNIX_EPOCH),
+            entry: "outcome".to_owned(),
+            action: action.to_owned(),
+            target: None,
+            operator: Some(Operator::new("kim")),
+            session_user: "kim_login".to_owned(),
+            environment: "production".to_owned(),
+            plan_hash: None,
+            reason: Some("the webhook was down [plan 0123456789abcdef]".to_owned()),
+            ticket: Some("INC-7".to_owned()),
+            result: Some(result.to_owned()),
+            detail: None,
+            intent: None,
+        }
+    }
+
+    #[test]
+    fn each_completed_action_is_counted_once_and_told_for_a_day() {
+        let log = [
+            outcome(1, "adopt", "done"),
+            outcome(2, "adopt", "refused"),
+            outcome(3, "note", "done"),
+            outcome(4, "adopt", "done"),
+            outcome(5, "reverse", "done"),
+        ];
+        let now = Seconds(60).after(log[4].at);
+        let mut work = RecentWork::default();
+        work.add(&log[..4], now);
+        work.add(&log[2..], now);
+        assert_eq!(
+            work.sentence(now).unwrap(),
+            "2 marked as paid, 1 marked as reversed, by kim under INC-7, until 01:00Z"
+        );
+        assert_eq!(work.sentence(WORK_REMEMBERED_FOR.after(now)), None);
+    }
+}

@@ -1,0 +1,149 @@
+//! The charges of a purchase as the customer sees them, each with what is to be done about it.
+
+use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
+use payments::ids::{PaymentId, ProviderRef};
+
+use super::summary::Tone;
+use crate::case::{Charge, PaymentRow, SupportCase, money_if_known};
+use crate::verdict::SupportCaseVerdict;
+use crate::zone::{ShopTimeZone, shop_local_time};
+
+const NOT_KNOWN: &str = "NOT KNOWN";
+
+/// What is to be done about one charge of a purchase that was charged twice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Advice {
+    Keep,
+    Refund,
+}
+
+impl Advice {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Keep => "KEEP",
+            Self::Refund => "REFUND",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChargeRow {
+    /// Absent unless a refund is owed, and the balance names the charge.
+    pub advice: Option<Advice>,
+    pub tone: Tone,
+    pub amount: String,
+    /// The day and time in the shop's zone.
+    pub when: String,
+    pub status: String,
+    /// The status of the payment row that the charge belongs to.
+    pub ours: String,
+    pub id: String,
+}
+
+/// Returns the case's own charges, and then those that no id ties to anybody.
+pub(super) fn charge_rows(
+    case: &SupportCase,
+    verdict: &SupportCaseVerdict,
+) -> Option<Vec<ChargeRow>> {
+    let own = case.charges.as_ref()?.iter();
+    let own = own.map(|charge| (charge, charge_status_in_our_database(case, charge)));
+    let possible = (case.unattributed.iter()).map(|charge| (charge, "unattributed".to_owned()));
+    let zone = case.zone.as_ref();
+    let row = |(charge, ours): (&Charge, String)| {
+        let (tone, status) = describe_charge_state(charge, zone);
+        let minor = charge.captured.filter(|sum| *sum > 0).or(charge.amount);
+        let amount = money_if_known(minor, charge.currency.as_ref());
+        let when = (charge.created_at).map(|at| shop_local_time(zone, at).0.format("%m-%d %H:%M"));
+        ChargeRow {
+            advice: advice(charge, verdict),
+            tone,
+            amount: amount.map_or_else(|| NOT_KNOWN.to_owned(), |money| money.to_string()),
+            when: when.map_or_else(|| NOT_KNOWN.to_owned(), |when| when.to_string()),
+            status,
+            ours,
+            id: (charge.provider_ref.as_ref())
+                .map_or_else(|| "-".to_owned(), ProviderRef::to_string),
+        }
+    };
+    Some(own.chain(possible).map(row).collect())
+}
+
+fn advice(charge: &Charge, verdict: &SupportCaseVerdict) -> Option<Advice> {
+    let mut owing = verdict
+        .orders
+        .iter()
+        .filter(|one| !one.to_refund.is_empty());
+    if (verdict.charges_to_refund()).any(|owed| charge.has_id(&owed.charge)) {
+        Some(Advice::Refund)
+    } else {
+        let is_kept = owing.any(|one| one.charges.iter().any(|id| charge.has_id(id)));
+        is_kept.then_some(Advice::Keep)
+    }
+}
+
+/// Describes the state of a charge from the customer's point of view.
+fn describe_charge_state(charge: &Charge, zone: Option<&ShopTimeZone>) -> (Tone, String) {
+    let refunded = charge.refunded.unwrap_or(0) > 0;
+    let has_failed_refund = charge
+        .refunds
+        .iter()
+        .any(|refund| refund.state == RefundState::Failed);
+    if let (Some(ChargeStatusClass::Authorised), Some(expiry)) =
+        (charge.class, charge.hold_expires_at)
+    {
+        return (
+            Tone::Caution,
+            shop_local_time(zone, expiry)
+                .0
+                .format("hold to %m-%d %H:%M")
+                .to_string(),
+        );
+    }
+    let (tone, word) = match charge.class {
+        Some(ChargeStatusClass::Succeeded) if refunded => (Tone::Caution, "charged, part refunded"),
+        Some(ChargeStatusClass::Succeeded) if has_failed_refund => {
+            (Tone::Caution, "charged, refund failed")
+        }
+        Some(ChargeStatusClass::Succeeded) if charge.dispute == Some(DisputeState::Won) => {
+            (Tone::Plain, "charged, dispute won")
+        }
+        Some(ChargeStatusClass::Open) if charge.declined_because.is_some() => {
+            (Tone::Faint, "declined, still open")
+        }
+        Some(ChargeStatusClass::Succeeded) => (Tone::Plain, "charged"),
+        Some(ChargeStatusClass::Authorised) => (Tone::Faint, "authorised, not charged"),
+        Some(ChargeStatusClass::Pending) => (Tone::Caution, "not final yet"),
+        Some(ChargeStatusClass::Open) => (Tone::Faint, "waiting for customer"),
+        Some(ChargeStatusClass::Failed) => (Tone::Faint, "declined, not charged"),
+        Some(ChargeStatusClass::Settled) => (Tone::Faint, "settled, not charged"),
+        Some(ChargeStatusClass::Reversed) => (Tone::Faint, "refunded"),
+        Some(ChargeStatusClass::Refunding) => (Tone::Caution, "being refunded"),
+        Some(ChargeStatusClass::Disputed) => (Tone::Caution, "disputed with the bank"),
+        Some(ChargeStatusClass::ChargedBack) => (Tone::Faint, "charged back"),
+        Some(ChargeStatusClass::Unrecognised) | None => (Tone::Unknown, "NOT KNOWN"),
+    };
+    (tone, word.to_owned())
+}
+
+fn charge_status_in_our_database(case: &SupportCase, charge: &Charge) -> String {
+    let Some(payments) = &case.payments else {
+        return NOT_KNOWN.to_owned();
+    };
+    let same = |payment: &&PaymentRow| {
+        let by_ref = payment
+            .provider_ref
+            .as_ref()
+            .is_some_and(|stored| charge.has_id(stored));
+        let by_name = |ours: Option<&str>| ours.is_some() && ours == charge.reference.as_deref();
+        // Our provider keys end with our own.
+        let by_key = payment.provider_ref.is_none()
+            && matches!((&charge.provider_key, &payment.key), (Some(theirs), Some(ours))
+                if !ours.as_str().is_empty() && theirs.as_str().ends_with(ours.as_str()));
+        by_ref || by_name(payment.id.as_ref().map(PaymentId::as_str)) || by_key
+    };
+    let ours = payments
+        .iter()
+        .find(same)
+        .and_then(|payment| payment.status.as_ref());
+    ours.map_or_else(|| "no payment".to_owned(), ToString::to_string)
+}

@@ -1,0 +1,219 @@
+//! What the page of a purchase says: its state, its three amounts, its charges and its one next step.
+//!
+//! The console draws it and `unstuck show` prints it.
+
+use payments::balance::State;
+use payments::money::Totals;
+use payments::recovery::RecoveryStep;
+
+use super::charges::{ChargeRow, charge_rows};
+use crate::case::SupportCase;
+use crate::verdict::{
+    ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict,
+    SupportCaseVerdict, SupportNextStep,
+};
+
+/// How much attention something on the page needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    Good,
+    Plain,
+    /// It holds no money.
+    Faint,
+    Caution,
+    Critical,
+    Unknown,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PurchaseSummary {
+    pub tone: Tone,
+    /// The state, in the words of the Overview.
+    pub state: &'static str,
+    /// One sentence that says what the state means.
+    pub meaning: String,
+    /// Absent while the provider's charges are not known, because nothing that is not known is shown as 0.
+    pub amounts: Option<Amounts>,
+    /// Absent if the provider's charges are not known.
+    pub charges: Option<Vec<ChargeRow>>,
+    /// The cause, or else the reason why a person is needed.
+    pub why: Option<String>,
+    /// What the answer lacks, unless its confidence is high.
+    pub doubt: Option<&'static str>,
+}
+
+/// The three amounts of the balance, summed over the orders of the case.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Amounts {
+    pub due: Totals,
+    pub booked: Totals,
+    pub kept: Totals,
+}
+
+/// The one next step of a purchase.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NextStep<'a> {
+    Refund(Vec<&'a ChargeToRefund>),
+    /// The step of the recovery table for the payment that was opened.
+    Recover(&'a RecoveryStep),
+    /// That payment needs nothing, so the answer to the ticket decides.
+    Answer(SupportNextStep),
+}
+
+impl<'a> NextStep<'a> {
+    /// Chooses the step. The recovery table refuses a payment that was charged twice, so the refund comes first.
+    pub fn choose(verdict: &'a SupportCaseVerdict, step: Option<&'a RecoveryStep>) -> Self {
+        let refunds: Vec<&ChargeToRefund> = verdict.charges_to_refund().collect();
+        match step {
+            _ if verdict.next == SupportNextStep::RefundOne && !refunds.is_empty() => {
+                Self::Refund(refunds)
+            }
+            None | Some(RecoveryStep::NothingToDo) => Self::Answer(verdict.next),
+            Some(step) => Self::Recover(step),
+        }
+    }
+}
+
+impl PurchaseSummary {
+    pub fn new(case: &SupportCase, verdict: &SupportCaseVerdict) -> Self {
+        let (tone, state, meaning) = headline(verdict);
+        let cause = (verdict.cause).filter(|cause| *cause != DoubleChargeCause::Unknown);
+        let needs_person = verdict.next == SupportNextStep::Escalate;
+        let reason = verdict.because.first().filter(|_| needs_person);
+        Self {
+            tone,
+            state,
+            meaning,
+            amounts: amounts(case, verdict),
+            charges: charge_rows(case, verdict),
+            why: (cause.map(|cause| format!("{}.", cause.description())))
+                .or_else(|| reason.cloned()),
+            doubt: match verdict.confidence {
+                _ if verdict.verdict == DoubleChargeVerdict::NotKnown => None,
+                Confidence::High => None,
+                Confidence::Medium => Some("Nothing contradicts this, but it is not confirmed."),
+                Confidence::Low => Some("There is too little evidence to promise anything."),
+            },
+        }
+    }
+}
+
+impl Amounts {
+    /// Returns each amount with its name. An amount of nothing is written as such.
+    pub fn named(&self) -> [(&'static str, String); 3] {
+        let text = |totals: &Totals| {
+            if totals.iter().all(|sum| sum.minor == 0) {
+                "nothing".to_owned()
+            } else {
+                totals.to_string()
+            }
+        };
+        [
+            ("due", text(&self.due)),
+            ("booked", text(&self.booked)),
+            ("kept", text(&self.kept)),
+        ]
+    }
+}
+
+fn amounts(case: &SupportCase, verdict: &SupportCaseVerdict) -> Option<Amounts> {
+    let orders = || verdict.orders.iter();
+    let is_known = case.charges.is_some()
+        && case.payments.is_some()
+        && verdict.verdict != DoubleChargeVerdict::NotKnown
+        && !verdict.orders.is_empty();
+    is_known.then(|| Amounts {
+        due: orders().flat_map(|one| one.balance.due.iter()).collect(),
+        booked: orders().flat_map(|one| one.balance.booked.iter()).collect(),
+        kept: orders().flat_map(|one| one.taken.iter()).collect(),
+    })
+}
+
+fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
+    let state = verdict.orders.first().map(|order| order.balance.state);
+    let problem = state.and_then(|state| Some((state, problem_meaning(state)?)));
+    let (tone, label, meaning) = match (verdict.verdict, problem) {
+        (DoubleChargeVerdict::ChargedTwice, _) => {
+            let charges = verdict.charges.len().max(2);
+            let meaning = if verdict.too_much.is_empty() {
+                format!("The provider has {charges} charges for one purchase.")
+            } else {
+                format!("{charges} charges, {} too much.", verdict.too_much)
+            };
+            return (Tone::Critical, State::ChargedTwice.label(), meaning);
+        }
+        (DoubleChargeVerdict::NotKnown, _) => (
+            Tone::Unknown,
+            State::NotKnown.label(),
+            "The available data is not enough to tell.",
+        ),
+        (DoubleChargeVerdict::LatentDouble, _) => (
+            Tone::Caution,
+            verdict.verdict.as_str(),
+            "It was paid once, and another attempt has no final outcome yet.",
+        ),
+        (_, Some((state, meaning))) => (Tone::Caution, state.label(), meaning),
+        (DoubleChargeVerdict::PaidNotRecorded, None) => (
+            Tone::Caution,
+            State::NotRecorded.label(),
+            NOT_RECORDED_MEANING,
+        ),
+        (DoubleChargeVerdict::InDoubt, None) => (
+            Tone::Unknown,
+            verdict.verdict.as_str(),
+            "The payment is open, and no charge is confirmed so far.",
+        ),
+        (DoubleChargeVerdict::TwoOrders, None) => (
+            Tone::Good,
+            "two purchases",
+            "Each was paid once. Nothing was charged twice.",
+        ),
+        (DoubleChargeVerdict::NotCharged, None) => (
+            Tone::Good,
+            verdict.verdict.as_str(),
+            "Nothing was charged, or all of it was refunded.",
+        ),
+        (DoubleChargeVerdict::ChargedOnce, None) => (
+            Tone::Good,
+            verdict.verdict.as_str(),
+            verdict.note.map_or("One charge succeeded.", note_sentence),
+        ),
+    };
+    (tone, label, meaning.to_owned())
+}
+
+const NOT_RECORDED_MEANING: &str = "Our database does not show the charge.";
+
+/// Explains a state in which the rows and the charges differ.
+fn problem_meaning(state: State) -> Option<&'static str> {
+    Some(match state {
+        State::Disputed => "The customer has disputed the charge.",
+        State::NotCollected => "The payment is booked, and the provider has no money for it.",
+        State::OtherAmount => "The charge and the payment have different amounts.",
+        State::RefundNotSent => "A refund is booked, and the provider has not made it.",
+        State::NotRecorded => NOT_RECORDED_MEANING,
+        State::NoOrder => "The payment is booked, and its order is not paid.",
+        State::RefundedStillOpen => "All of the money went back to the customer.",
+        State::RefundNotBooked => "Our database does not show the provider's refund.",
+        State::HoldLeftBehind => "An amount is still reserved on the customer's card.",
+        State::NotKnown
+        | State::ChargedTwice
+        | State::NotFinal
+        | State::Stuck
+        | State::Clear(_) => return None,
+    })
+}
+
+fn note_sentence(note: ChargedOnceNote) -> &'static str {
+    match note {
+        ChargedOnceNote::Replayed => "A retry received the stored response and charged nothing.",
+        ChargedOnceNote::HoldOnly => {
+            "The other statement line is an authorisation hold that was never captured."
+        }
+        ChargedOnceNote::DeclinedBefore => "An earlier attempt was declined.",
+        ChargedOnceNote::Refunded => "Another charge was made and then refunded.",
+        ChargedOnceNote::EventAppliedTwice => {
+            "Our database applied one provider event more than once. The customer paid once."
+        }
+    }
+}
