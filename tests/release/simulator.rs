@@ -1,9 +1,11 @@
-//! Hundreds of seeded shops with a known truth.
+//! Hundreds of seeded shops with a known truth. `UNSTUCK_SEED` is the first seed, and `UNSTUCK_SEED_COUNT` their number.
 
 use crate::support::simulator::judge_shops;
 use crate::support::simulator::shop::Shop;
+use crate::support::team::setting;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_answer_about_hundreds_of_simulated_shops_is_false() {
-    judge_shops((1_000..1_200).map(Shop::draw)).await;
+    let first = setting("UNSTUCK_SEED", 1_000);
+    judge_shops((first..first + setting("UNSTUCK_SEED_COUNT", 200)).map(Shop::draw)).await;
 }

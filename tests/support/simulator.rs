@@ -15,7 +15,7 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use super::command::Place;
 use super::store::{Ground, Tables};
 use gateway::Gateway;
-use shop::{Order, Shop, Story, Weather};
+use shop::{Order, Records, Shop, Story, Weather};
 
 /// NOT KNOWN is never false, so a share of the answers has to be the right one.
 const LEAST_RIGHT_PERCENT: usize = 95;
@@ -125,7 +125,11 @@ fn judge_check(shop: &Shop, place: &Place, score: &mut Score) {
     let worst = shop
         .orders
         .iter()
-        .map(|order| order.story.exit_code())
+        .map(|order| match (order.story, shop.records) {
+            // Its record still blocks the client.
+            (Story::RefundedWhileOpen, Records::IdempotencyKeys) => 2,
+            (story, _) => story.exit_code(),
+        })
         .max();
     let said = format!("{}: check: {}{}", shop.name(), ran.output, ran.complained);
     match (shop.weather, ran.code) {
@@ -151,6 +155,10 @@ fn judge_ticket(shop: &Shop, order: &Order, answer: &Value, score: &mut Score) {
     let is_false = match verdict {
         "charged_once" => order.kept() == 0 || order.extra_charge().is_some(),
         "not_charged" => order.kept() != 0 && order.story != Story::Disputed,
+        // Two paid rows are all that is known while the provider is down, and the next step is to ask it.
+        "charged_twice" if shop.weather == Weather::Outage && answer["next"] == "lookup" => {
+            order.extra_charge().is_none() && order.story != Story::OldDoubleRefunded
+        }
         "charged_twice" => order.extra_charge().is_none(),
         "paid_not_recorded" => order.kept() == 0,
         _ => false,

@@ -50,21 +50,15 @@ pub fn disagreements(shop: &Shop, place: &Place, tickets: &[(&Order, Value)]) ->
     }
     if too_much > 0 && faults.is_empty() {
         let mut console = place.console().size(200, 70).start();
-        // The extra charges of open payments are in the table of states, and the others stand below it.
-        let amounts =
-            regex::Regex::new(r"(?i)(?:charged twice +|extra charge(?s:.*?))EUR (\d+)\.00")
-                .unwrap();
+        let amounts = regex::Regex::new(r"charged twice +EUR (\d+)\.00").unwrap();
         let shown = |screen: &str| -> i64 {
             amounts
                 .captures_iter(screen)
                 .map(|one| one[1].parse::<i64>().unwrap() * 100)
                 .sum()
         };
-        let whole =
-            regex::Regex::new(&format!("(?is)extra charge.*EUR {}.00", too_much / 100)).unwrap();
         let agrees = console.wait_until(std::time::Duration::from_secs(90), |view| {
-            let screen = view.text();
-            (whole.is_match(&screen) || shown(&screen) == too_much).then_some(())
+            (shown(&view.text()) == too_much).then_some(())
         });
         faults.extend(
             agrees

@@ -216,7 +216,12 @@ impl Order {
     fn draw(number: usize, story: Story, rng: &mut Rng) -> Self {
         use ChargeState::{Cancelled, ChargedBack, Disputed, Held, Paid, Refunded};
         use Trace::{NoRow, RowWithoutId, Stored};
-        let ago = rng.i64(12 * HOUR..60 * HOUR);
+        // Razorpay states no expiry, and its holds last three days.
+        let ago = rng.i64(match story {
+            Story::Held => 12 * HOUR..44 * HOUR,
+            Story::HoldExpiring => 50 * HOUR..60 * HOUR,
+            _ => 12 * HOUR..60 * HOUR,
+        });
         let later = ago - rng.i64(2 * HOUR..11 * HOUR);
         let paid = (ago, Paid, Stored("paid"));
         let declined = (ago, Cancelled, Stored("failed"));
