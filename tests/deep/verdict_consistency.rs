@@ -252,7 +252,7 @@ async fn on_screen(console: &mut Console, settings: &Settings, place: ConsolePag
         let read = console.answer(effect).await;
         wished.extend(update(&mut model, read, clock::now()));
     }
-    let is = model.screens.answer.case_verdict().expect("an answer");
+    let is = model.screens.purchase.case_verdict().expect("an answer");
     json!({"verdict": is.verdict, "next": is.next, "confidence": is.confidence})
 }
 
@@ -309,7 +309,7 @@ async fn five_places_give_one_answer() {
                 on_screen(
                     &mut console,
                     &settings,
-                    ConsolePage::Record(first.id.clone(), ScreenId::STUCK_PAYMENTS),
+                    ConsolePage::Purchase(first.id.clone(), ScreenId::STUCK_PAYMENTS),
                 )
                 .await,
             ),
@@ -318,7 +318,7 @@ async fn five_places_give_one_answer() {
                 on_screen(
                     &mut console,
                     &settings,
-                    ConsolePage::Ticket(first.id.clone(), ScreenId::SUPPORT_TICKET),
+                    ConsolePage::Purchase(first.id.clone(), ScreenId::SUPPORT_TICKET),
                 )
                 .await,
             ),

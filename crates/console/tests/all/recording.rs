@@ -185,7 +185,7 @@ fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
     console.keys(&format!("5:open {} {}<Enter>", id.scope, id.key));
     assert_eq!(
         console.model.place,
-        ConsolePage::Record(id.clone(), ScreenId::RULES)
+        ConsolePage::Purchase(id.clone(), ScreenId::RULES)
     );
     let recording = recording(console);
     let (shown, recorded) = recording.screenshots.last().expect("a picture");

@@ -28,7 +28,7 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     console.keys("<Enter>");
     shows(&console, "ord-88252-4QPE63");
     assert!(
-        matches!(console.model.place, ConsolePage::Record(..)),
+        matches!(console.model.place, ConsolePage::Purchase(..)),
         "{:?}",
         console.model.place
     );

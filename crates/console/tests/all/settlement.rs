@@ -203,7 +203,7 @@ fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
     console.keys("G<Enter>");
     assert_eq!(
         console.model.place,
-        ConsolePage::Record(id, ScreenId::SETTLEMENT)
+        ConsolePage::Purchase(id, ScreenId::SETTLEMENT)
     );
     console.keys("<Esc>");
     assert_eq!(
@@ -293,7 +293,7 @@ fn v_judges_the_customer_of_a_break() {
     match console.model.selected_record_id() {
         Some(id) => assert_eq!(
             console.model.place,
-            ConsolePage::Ticket(id, ScreenId::SETTLEMENT)
+            ConsolePage::Purchase(id, ScreenId::SETTLEMENT)
         ),
         None => shows(&console, "No record is selected."),
     }
@@ -308,7 +308,7 @@ fn v_judges_the_customer_of_a_break() {
             console.keys("v");
             assert_eq!(
                 console.model.place,
-                ConsolePage::Ticket(id, ScreenId::SETTLEMENT)
+                ConsolePage::Purchase(id, ScreenId::SETTLEMENT)
             );
             return;
         }

@@ -236,7 +236,7 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
     for keys in ["2v", "2<Enter>v", "3gv"] {
         let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
         console.keys(keys);
-        let ConsolePage::Ticket(id, _) = console.model.place.clone() else {
+        let ConsolePage::Purchase(id, _) = console.model.place.clone() else {
             panic!("{keys}: {:?}", console.model.place)
         };
         console.store.cases.insert(id, case("twice"));
@@ -246,7 +246,7 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
         assert!(
             !matches!(
                 console.model.place,
-                ConsolePage::Ticket(..) | ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
+                ConsolePage::Purchase(..) | ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
             ),
             "{keys}"
         );
@@ -355,7 +355,7 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
             console.store.cases.insert(oldest(), case("twice"));
         }
         console.keys("<Esc>R");
-        assert!(matches!(console.model.place, ConsolePage::Ticket(..)));
+        assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
         assert_eq!(
             verdict(&console),
             DoubleChargeVerdict::ChargedTwice,
@@ -547,7 +547,7 @@ fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
     let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
     console.keys("7ord_88213").shows("FIND  ord_88213");
     console.keys("<Enter>");
-    assert!(matches!(console.model.place, ConsolePage::Ticket(..)));
+    assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
 }
 
 #[test]
@@ -588,7 +588,7 @@ fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     }];
     let mut console = with("dark", store, WriteMode::Off);
     console.keys("7/card ending 3652, 128.40 EUR<Enter><Enter>");
-    assert!(matches!(console.model.place, ConsolePage::Ticket(..)));
+    assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
     shows(&console, "this may be another customer");
     shows(&console, "Not used to find this: 3652.");
     shows_not(&console, "TELL THE CUSTOMER");
@@ -619,7 +619,7 @@ fn a_ticket_asks_the_provider_when_it_opens_and_has_no_reply_until_then() {
         1
     );
     assert!(console.model.dialog.is_none());
-    assert_eq!(console.model.screens.answer.why_no_customer_reply(), None);
+    assert_eq!(console.model.screens.purchase.why_no_customer_reply(), None);
 }
 
 #[test]

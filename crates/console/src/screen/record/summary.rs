@@ -25,7 +25,7 @@ const NO_MANUAL_CHARGE_WARNING: &str = "Do not charge again by hand.";
 
 /// Describes the record's state in one sentence, and returns it with the sentences that say what follows from that
 /// state.
-fn describe_record_state(world: &ConsoleData, record: &Record, now: Now) -> (String, Vec<String>) {
+pub fn describe_record_state(world: &ConsoleData, record: &Record, now: Now) -> (String, Vec<String>) {
     // Truncate long names, which would push the next step off the page. The facts show them in
     // full.
     let named = |name: String| {
