@@ -7,7 +7,7 @@
 //!     KEEP  pi_A  EUR 218.42  03-02 09:00  charged
 //!   REFUND  pi_B  EUR 218.42  03-02 09:01  charged
 //!
-//!    NEXT  Refund pi_B (EUR 218.42) at the provider.
+//!    NEXT  refund pi_B (EUR 218.42) at the provider.
 //! ```
 
 use ratatui::layout::Rect;

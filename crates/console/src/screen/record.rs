@@ -19,8 +19,8 @@ mod summary;
 pub use facts::{configured_links_for_record, raw_json_lines};
 pub use sequence::sequence_diagram_lines;
 pub use summary::{
-    describe_record_state, next_recovery_step_lines, provider_key_time_left_text, record_preview_lines,
-    record_severity_marker,
+    describe_record_state, next_recovery_step_lines, provider_key_time_left_text,
+    record_preview_lines, record_severity_marker,
 };
 
 /// Returns the record's own state and next step, for a purchase whose case cannot be read.

@@ -267,11 +267,8 @@ fn on_the_overview_the_coach_repeats_its_next_step() {
     let mut console = finishing();
     console.each = Some(crate::bulk::captured);
     console.keys("L");
-    let step = suggest_next_action(
-        &console.model.world,
-        &console.model.world.group_payments_by_state(),
-    )
-    .expect("a step");
+    let step = suggest_next_action(&console.model.world, &console.model.world.checklist())
+        .expect("a step");
     assert_eq!(step.key, Some("F"));
     says(&console, &format!("Press F to {}.", step.what));
 }

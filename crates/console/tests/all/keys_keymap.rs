@@ -35,9 +35,8 @@ fn scopes_that_are_in_force_together_do_not_hide_each_other() {
     // Screens add List, Record or Lost to Global; nothing in them may take a key of Global.
     for inner in [
         KeyBindingScope::List,
-        KeyBindingScope::Record,
         KeyBindingScope::Find,
-        KeyBindingScope::Ticket,
+        KeyBindingScope::Purchase,
         KeyBindingScope::Lost,
         KeyBindingScope::Moving,
     ] {

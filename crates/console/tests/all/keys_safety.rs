@@ -125,9 +125,13 @@ fn d_twice_describes_and_backspace_does_nothing_in_lists() {
 fn a_paste_outside_a_field_is_one_notice_and_nothing_else() {
     for place in PLACES
         .iter()
-        .filter(|p| !matches!(**p, "2/" | ":" | "7" | "7/" | "2v"))
+        .filter(|p| !matches!(**p, "2/" | ":" | "7" | "7/"))
     {
         let mut console = Console::at(place);
+        // On the page of a purchase, a paste searches for the next customer.
+        if console.model.place.has_support_search_box() && console.model.dialog.is_none() {
+            continue;
+        }
         let (at, effects) = (console.model.place.clone(), console.effects.len());
         console.send(Msg::Paste("al\n".chars().cycle().take(2000).collect()));
         assert_eq!(

@@ -3,23 +3,25 @@
 use std::sync::Arc;
 
 use console::WriteMode;
+use guard::log::LogEntry;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
 use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
-use payments::ids::{OrderId, ProviderName, ProviderRef};
+use payments::ids::{LogId, Operator, OrderId, ProviderName, ProviderRef};
 use payments::live::{
     LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
     PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
-use payments::money::{ExactOrCappedCount, MoneyAtRisk};
+use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
 
 use crate::support::console::Console;
+use crate::support::mock_store::{MockStore, oldest};
 use crate::support::rendered::{draw, words};
 use crate::support::samples::{ago, healthy, noon, record, record_facts};
 
@@ -77,6 +79,7 @@ fn details() -> ConsoleOnlySnapshotData {
     };
     let orders = (1..10).map(|number| (OrderId::new(format!("ord{number}")), name(number)));
     ConsoleOnlySnapshotData {
+        work: monitor::work::RecentWork::default(),
         set_aside: vec![payment(5), payment(6)],
         orders: orders.collect(),
     }
@@ -170,11 +173,14 @@ fn a_list_names_orders_and_has_no_scope_or_key() {
 }
 
 #[test]
-fn the_line_of_declined_payments_opens_them() {
+fn a_line_of_the_checklist_opens_its_payments_or_the_page_of_the_only_one() {
     console()
-        .keys("jj<Enter>")
+        .keys("<Enter>")
+        .shows("R101")
+        .shows_not("R105")
+        .keys("1j<Enter>")
+        .shows("Overview >")
         .shows("R105")
-        .shows("mark as failed")
         .shows_not("R101");
 }
 
@@ -190,4 +196,157 @@ fn a_payment_is_found_by_its_order_number() {
         .keys("3/r103<Enter>")
         .shows("R103")
         .shows_not("R101");
+}
+
+/// Returns the lines of the checklist and the next step, with single spaces.
+fn checklist_of(console: &Console) -> Vec<String> {
+    let screen = words(&draw(&console.model, 80, 24, console.now));
+    let lines = screen
+        .lines()
+        .skip(5)
+        .map(|line| line.trim_start_matches(['>', '▌']));
+    let lines = lines.map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+    lines
+        .filter(|line| {
+            line.starts_with(|first: char| first.is_ascii_digit()) || line.starts_with("DO")
+        })
+        .collect()
+}
+
+/// Payments 1 to 3 and 5 are done. What is left of payments 4 and 9 is in `left`.
+fn after_the_resume(left: &[(u64, FindingKind)]) -> Snapshot {
+    let mut snapshot = bad_night();
+    let findings = left
+        .iter()
+        .map(|(number, kind)| finding(*kind, &payment(*number)));
+    snapshot.live[0].findings = findings.collect();
+    snapshot.rules = reconciliation_rule_reports(
+        &snapshot.live,
+        PartialReconciliationPolicy::HoldsSoFar,
+        noon(),
+    );
+    snapshot.unknown = DatabaseQueryOutcome::known(Vec::new(), noon()).into();
+    let none = SignalCount {
+        signal: Signal::Unknown,
+        count: ExactOrCappedCount::Exactly(0),
+        money: Totals::default(),
+        oldest: None,
+    };
+    snapshot.signals = DatabaseQueryOutcome::known(vec![none], noon());
+    (snapshot.at_risk, snapshot.set_aside) = (None, None);
+    snapshot.details = Arc::default();
+    snapshot
+}
+
+#[test]
+fn the_checklist_stays_until_the_last_purchase_has_left_it() {
+    let mut console = console();
+    assert_eq!(
+        checklist_of(&console),
+        [
+            "3 charged but not recorded EUR 30.00 F mark as paid",
+            "1 declined EUR 10.00 F mark as failed",
+            "2 charged twice EUR 20.00 Enter refund list",
+            "DO F resume 4: 3 as paid, 1 as failed (shows the plan first)",
+        ]
+    );
+    console
+        .model
+        .world
+        .facts
+        .as_mut()
+        .unwrap()
+        .allows_corrections = true;
+    let refunded = (9, FindingKind::RefundedStillOpen);
+    console.poll(after_the_resume(&[
+        (4, FindingKind::ChargedTwice),
+        refunded,
+    ]));
+    assert_eq!(
+        checklist_of(&console),
+        [
+            "1 charged twice EUR 10.00 Enter refund list",
+            "1 refunded, still open EUR 10.00 F mark as reversed",
+            "DO Enter list the refund of 1 double charge",
+        ]
+    );
+    console.poll(after_the_resume(&[(4, FindingKind::NotRecorded), refunded]));
+    assert_eq!(
+        checklist_of(&console)[2],
+        "DO F resume 2: 1 as paid, 1 as reversed (shows the plan first)"
+    );
+    console.poll(after_the_resume(&[]));
+    assert!(checklist_of(&console).is_empty());
+}
+
+#[test]
+fn the_refund_list_names_the_charge_to_refund_and_the_one_to_keep_and_one_key_writes_the_sheet() {
+    let mut console = Console::with(
+        after_the_resume(&[(4, FindingKind::ChargedTwice)]),
+        "dark",
+        WriteMode::On,
+    );
+    console.store = MockStore::telling("twice");
+    let mut case = console.store.cases.remove(&oldest()).unwrap();
+    case.found = vec![payment(4).id];
+    for row in case.payments.iter_mut().flatten() {
+        row.provider = Some(ProviderName::new("acme-psp"));
+    }
+    console.store.cases.insert(payment(4).id, case);
+    console
+        .keys("<Enter>")
+        .shows("Refund list")
+        .shows("REFUND")
+        .shows("KEEP");
+    let writes = |console: &Console| {
+        console
+            .effects
+            .iter()
+            .filter(|one| one.contains("WriteSheet"))
+            .count()
+    };
+    assert_eq!(writes(&console), 0);
+    console.keys("e").shows("Make these refunds at");
+    assert_eq!(writes(&console), 1);
+    console
+        .keys("<Esc>")
+        .shows("make the refund of the sheet at");
+}
+
+#[test]
+fn the_headline_says_that_it_is_asking_until_the_provider_has_answered() {
+    let mut snapshot = bad_night();
+    (snapshot.live, snapshot.rules) = (Vec::new(), Vec::new());
+    snapshot.survey = Some(Arc::default());
+    let mut console = Console::with(snapshot, "dark", WriteMode::On);
+    console.shows("? ASKING ACME-PSP").shows_not("!! 4");
+    console.poll(bad_night());
+    console.shows("!! 4 PAYMENTS STUCK").shows_not("ASKING");
+}
+
+#[test]
+fn the_next_shift_reads_what_was_done() {
+    let mut snapshot = after_the_resume(&[]);
+    let done = LogEntry {
+        id: LogId(7),
+        at: ago(6 * 3_600),
+        entry: "outcome".to_owned(),
+        action: "adopt".to_owned(),
+        target: Some(payment(1).id),
+        operator: Some(Operator::new("kim")),
+        session_user: "kim".to_owned(),
+        environment: "production".to_owned(),
+        plan_hash: None,
+        reason: None,
+        ticket: Some("INC-7".to_owned()),
+        result: Some("done".to_owned()),
+        detail: None,
+        intent: None,
+    };
+    Arc::make_mut(&mut snapshot.details)
+        .work
+        .add(&[done], noon());
+    Console::with(snapshot, "dark", WriteMode::Off)
+        .shows("DONE 1 marked as paid, by kim under INC-7, until 08:03Z")
+        .shows_not("incident report");
 }

@@ -272,15 +272,19 @@ fn a_charge_that_does_not_fit_is_never_called_this_payment() {
     observed[0].money.captured = Some(999_999);
     let mut second = observed[0].clone();
     console.keys("2<Enter>al");
-    shows(&console, "acme-psp has ch_77ab CAPTURED for EUR 9,999.99");
-    shows_not(&console, "was charged once");
+    shows(
+        &console,
+        "ch_77ab is for EUR 9,999.99, but our payment is for EUR 128.40",
+    );
+    shows_not(&console, "has charged EUR 128.40");
     second.provider_ref = payments::ids::ProviderRef::new("ch_77ac");
     let LookupOutcome::Found { observed, .. } = &mut console.provider else {
         unreachable!()
     };
     observed.push(second);
     console.keys("al");
-    shows(&console, "2 charges that moved money.");
+    shows(&console, "ch_77ac");
+    shows_not(&console, "to mark as paid");
 }
 
 #[test]

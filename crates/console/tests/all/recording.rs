@@ -149,7 +149,7 @@ fn nothing_that_was_typed_and_nobody_s_words_are_in_a_recording() {
         .write("5ecretWVY")
         .keys(":find Wilhelmine<Enter>:delete Wilhelmine<Enter><Esc>/hunter2<Enter>");
     console.send(Msg::Paste("correct horse".into()));
-    console.keys("<Esc><Esc>89");
+    console.keys("<Esc><Esc><Esc>89");
     let recording = recording(console);
     let (text, real): (String, String) = (
         recording.text(),

@@ -110,7 +110,7 @@ fn verdict(console: &Console) -> DoubleChargeVerdict {
     console
         .model
         .screens
-        .answer
+        .purchase
         .case_verdict()
         .expect("an answer")
         .verdict
@@ -131,7 +131,7 @@ fn a_pasted_message_of_several_lines_is_one_search() {
         console.store.asked,
         ["I was charged twice! Order ord_88213   Thanks [2J"]
     );
-    shows(&console, "ANSWER  Charged TWICE.");
+    shows(&console, "!! CHARGED TWICE");
     console.keys("7/");
     console.send(Msg::Paste("x".repeat(100_000)));
     console.keys("<Enter>");
@@ -158,7 +158,7 @@ fn an_id_inside_a_message_is_found_and_nothing_in_it_is_asked_twice() {
     ));
     console.keys("<Enter>");
     assert_eq!(console.store.asked[1..], ["ord_88213"]);
-    shows(&console, "ANSWER  Charged TWICE.");
+    shows(&console, "!! CHARGED TWICE");
 }
 
 #[test]
@@ -186,10 +186,10 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     console.keys("<Enter>");
     shows(
         &console,
-        "NOT KNOWN  the answer: the database no longer has any data",
+        "NOT KNOWN  the purchase: the database no longer has any data",
     );
     console.keys("<Esc><Up><Enter>");
-    shows(&console, "ANSWER  Charged TWICE.");
+    shows(&console, "!! CHARGED TWICE");
     console.keys("<Esc>");
     assert_eq!(
         console.model.place,
@@ -228,12 +228,12 @@ fn an_answer_to_an_older_search_is_dropped() {
     )));
     shows(&console, "i searching");
     console.settle();
-    shows(&console, "ANSWER  Charged TWICE.");
+    shows(&console, "!! CHARGED TWICE");
 }
 
 #[test]
-fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record() {
-    for keys in ["2v", "2<Enter>v", "3gv"] {
+fn the_page_of_a_purchase_is_one_key_away_from_every_list() {
+    for keys in ["2v", "2<Enter>", "3gv"] {
         let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
         console.keys(keys);
         let ConsolePage::Purchase(id, _) = console.model.place.clone() else {
@@ -241,7 +241,7 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
         };
         console.store.cases.insert(id, case("twice"));
         console.keys("R");
-        shows(&console, "ANSWER  Charged TWICE.");
+        shows(&console, "!! CHARGED TWICE");
         console.keys("<Esc>");
         assert!(
             !matches!(
@@ -259,10 +259,7 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
 #[test]
 fn what_is_copied_is_what_may_be_reported_in_the_language_on_screen() {
     let mut console = answered("dark", "hold");
-    shows(
-        &console,
-        "ANSWER  Charged ONCE.  The other statement line is an authorisation hold",
-    );
+    shows(&console, "HOLD LEFT BEHIND   Charged once.");
     console.keys("y");
     let english = console.copied.last().expect("a text").clone();
     assert!(english.contains("EUR 35.50"), "{english}");
@@ -275,7 +272,7 @@ fn what_is_copied_is_what_may_be_reported_in_the_language_on_screen() {
         vietnamese.chars().any(|c| "ạđảốếươ".contains(c)),
         "{vietnamese}"
     );
-    shows(&console, "TELL THE CUSTOMER (Vietnamese)");
+    shows(&console, "REPLY in Vietnamese");
     console.keys("Y");
     let facts = console.copied.last().expect("a text");
     assert!(
@@ -287,8 +284,8 @@ fn what_is_copied_is_what_may_be_reported_in_the_language_on_screen() {
 #[test]
 fn an_answer_that_is_not_carried_promises_nothing_and_says_to_escalate() {
     let mut console = answered("dark", "contradiction");
-    shows(&console, "SURE?   LOW: ");
-    shows(&console, "NEXT    Escalate: press Y");
+    shows(&console, "? NOT KNOWN");
+    shows_not(&console, "kept ");
     console.keys("y");
     let output = console.copied.last().expect("a text").to_lowercase();
     for promise in ["refund", "charged once", "charged twice", "returned"] {
@@ -361,7 +358,7 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
             DoubleChargeVerdict::ChargedTwice,
             "{acting:?}"
         );
-        shows(&console, "ANSWER  Charged TWICE.");
+        shows(&console, "!! CHARGED TWICE");
         shows_not(&console, NOT_ASKED);
     }
 }
@@ -473,7 +470,7 @@ fn a_case_that_cannot_be_read_again_keeps_its_answer_and_says_so() {
     let mut console = answered("dark", "twice");
     console.store.cases.clear();
     console.keys("R");
-    shows(&console, "ANSWER  Charged TWICE.");
+    shows(&console, "!! CHARGED TWICE");
     shows(&console, "NOT KNOWN  whether this is still current");
 }
 
@@ -574,7 +571,10 @@ fn quitting_asks_first_while_a_file_is_being_prepared() {
     assert!(quits(&console));
 
     let mut console = Console::showing(incident());
-    console.keys("e").send(Msg::Exported("Written.".to_owned()));
+    console.keys("e").send(Msg::Reported(
+        console::msg::ReportStatus::Closed,
+        "Written.".to_owned(),
+    ));
     console.keys("q");
     assert!(quits(&console));
 }
@@ -591,7 +591,7 @@ fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
     shows(&console, "this may be another customer");
     shows(&console, "Not used to find this: 3652.");
-    shows_not(&console, "TELL THE CUSTOMER");
+    shows_not(&console, "REPLY in");
     console.keys("ye");
     assert!(console.copied.is_empty() && console.store.exported.is_empty());
     console.keys("/nothing<Enter>");
@@ -608,7 +608,7 @@ fn a_ticket_asks_the_provider_when_it_opens_and_has_no_reply_until_then() {
         console
             .model
             .screens
-            .answer
+            .purchase
             .why_no_customer_reply()
             .is_some()
     );
@@ -666,4 +666,52 @@ fn a_plan_shows_the_result_of_the_rehearsal() {
         has_text(&screen, "REHEARSAL") && has_text(&screen, result),
         "{screen}"
     );
+}
+
+#[test]
+fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
+    let console = answered("dark", "twice");
+    let page = rendered(&console, 80, 24);
+    let marked = |advice: &str| {
+        let line = page
+            .lines()
+            .find(|line| line.trim_start().starts_with(advice));
+        line.unwrap_or_else(|| panic!("{advice}:\n{page}"))
+            .split_whitespace()
+            .nth(1)
+            .unwrap()
+    };
+    assert_ne!(marked("KEEP"), marked("REFUND"));
+    assert!(
+        has_text(
+            &page,
+            &format!("NEXT  refund {} (EUR 128.40)", marked("REFUND"))
+        ),
+        "{page}"
+    );
+    assert!(
+        has_text(&page, "due EUR 128.40") && has_text(&page, "kept EUR 256.80"),
+        "{page}"
+    );
+    assert!(page.contains("REPLY"), "{page}");
+    for hedge in [
+        "may have been",
+        "probably",
+        "confidence",
+        "scalate",
+        "on-call",
+    ] {
+        assert!(!page.contains(hedge), "{hedge}:\n{page}");
+    }
+}
+
+#[test]
+fn the_page_asks_the_provider_when_it_opens_from_a_list() {
+    let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
+    console.keys("2<Enter>");
+    let asked = console
+        .effects
+        .iter()
+        .filter(|effect| effect.starts_with("Ticket(LookUp"));
+    assert_eq!(asked.count(), 1, "{:?}", console.effects);
 }

@@ -68,6 +68,11 @@ impl<'a> NextStep<'a> {
             _ if verdict.next == SupportNextStep::RefundOne && !refunds.is_empty() => {
                 Self::Refund(refunds)
             }
+            Some(RecoveryStep::LookUpFirst { .. })
+                if verdict.next == SupportNextStep::TellCustomer =>
+            {
+                Self::Answer(verdict.next)
+            }
             None | Some(RecoveryStep::NothingToDo) => Self::Answer(verdict.next),
             Some(step) => Self::Recover(step),
         }
@@ -152,6 +157,13 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             verdict.verdict.as_str(),
             "It was paid once, and another attempt has no final outcome yet.",
         ),
+        (DoubleChargeVerdict::ChargedOnce, Some((state, meaning))) => {
+            return (
+                Tone::Caution,
+                state.label(),
+                format!("Charged once. {meaning}"),
+            );
+        }
         (_, Some((state, meaning))) => (Tone::Caution, state.label(), meaning),
         (DoubleChargeVerdict::PaidNotRecorded, None) => (
             Tone::Caution,

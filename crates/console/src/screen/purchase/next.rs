@@ -6,6 +6,7 @@ use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
 use crate::world::team::ConsoleUserRole;
 use payments::ids::RecordId;
+use payments::recovery::RecoveryStep;
 use payments::time::Now;
 use triage::page::summary::NextStep;
 use triage::verdict::{ChargeToRefund, SupportCaseVerdict, SupportNextStep};
@@ -19,7 +20,7 @@ pub(super) fn next_step_lines(
 ) -> Vec<Line> {
     if page.search.weakness.is_some() {
         return vec![line(&[
-            "Ask the customer for the order number, and search for it with ",
+            "ask the customer for the order number, and search for it with ",
             "/",
             ".",
         ])];
@@ -30,11 +31,25 @@ pub(super) fn next_step_lines(
     let step = world.next_recovery_step(id, now);
     match NextStep::choose(verdict, step.as_ref()) {
         NextStep::Refund(charges) => vec![refund(&charges)],
+        // The page's own look-up is not stored, and a proof that there is no charge needs stored ones.
+        NextStep::Recover(RecoveryStep::LookUpFirst { .. })
+            if page.look_up.result().is_some()
+                && world
+                    .newest_known_record(id)
+                    .is_none_or(|record| !world.is_bulk_resumable(record))
+                && !world.is_left_to_service(id) =>
+        {
+            vec![line(&[
+                "ask the provider again (press ",
+                "l",
+                "), so that its answer is stored.",
+            ])]
+        }
         NextStep::Recover(_) => next_recovery_step_lines(world, id, now),
         NextStep::Answer(SupportNextStep::Escalate | SupportNextStep::RefundOne)
             if world.is_escalated(id) =>
         {
-            vec![line(&["Nothing here, because it is escalated."])]
+            vec![line(&["nothing here, because it is escalated."])]
         }
         NextStep::Answer(next) => vec![line(for_on_call(next))],
     }
@@ -53,43 +68,43 @@ fn refund(charges: &[&ChargeToRefund]) -> Line {
     let named: Vec<String> = (charges.iter())
         .map(|one| format!("{} ({})", one.charge, one.money))
         .collect();
-    let what = format!("Refund {} at the provider. ", named.join(" and "));
+    let what = format!("refund {} at the provider. ", named.join(" and "));
     line(&[&what, "E", " opens the refund list."])
 }
 
 fn for_on_call(next: SupportNextStep) -> &'static [&'static str] {
     match next {
-        SupportNextStep::TellCustomer => &["Send the reply. ", "y", " copies it."],
-        SupportNextStep::Lookup => &["Ask the provider again (press ", "l", ")."],
-        SupportNextStep::Resume => &["Resume the order's open payment (press ", "F", ")."],
-        SupportNextStep::Wait => &["Wait, and then ask the provider again (press ", "l", ")."],
+        SupportNextStep::TellCustomer => &["send the reply. ", "y", " copies it."],
+        SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
+        SupportNextStep::Resume => &["resume the order's open payment (press ", "F", ")."],
+        SupportNextStep::Wait => &["wait, and then ask the provider again (press ", "l", ")."],
         SupportNextStep::RefundOne | SupportNextStep::Escalate => {
-            &["Escalate it (press ", "a", ", then ", "h", ")."]
+            &["escalate it (press ", "a", ", then ", "h", ")."]
         }
     }
 }
 
 fn for_support(next: SupportNextStep) -> &'static [&'static str] {
     match next {
-        SupportNextStep::TellCustomer => &["Send the reply. ", "y", " copies it."],
+        SupportNextStep::TellCustomer => &["send the reply. ", "y", " copies it."],
         SupportNextStep::Wait => &[
-            "Send the reply, and check again later. ",
+            "send the reply, and check again later. ",
             "y",
             " copies it.",
         ],
-        SupportNextStep::Lookup => &["Ask the provider again (press ", "l", ")."],
+        SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
         SupportNextStep::RefundOne => &[
-            "Have payments on-call refund the charge marked REFUND. ",
+            "have payments on-call refund the charge marked REFUND. ",
             "Y",
             " copies the message.",
         ],
         SupportNextStep::Resume => &[
-            "Have payments on-call resume the payment. ",
+            "have payments on-call resume the payment. ",
             "Y",
             " copies the message.",
         ],
         SupportNextStep::Escalate => &[
-            "Escalate it to payments on-call. ",
+            "escalate it to payments on-call. ",
             "Y",
             " copies the message.",
         ],

@@ -25,7 +25,11 @@ const NO_MANUAL_CHARGE_WARNING: &str = "Do not charge again by hand.";
 
 /// Describes the record's state in one sentence, and returns it with the sentences that say what follows from that
 /// state.
-pub fn describe_record_state(world: &ConsoleData, record: &Record, now: Now) -> (String, Vec<String>) {
+pub fn describe_record_state(
+    world: &ConsoleData,
+    record: &Record,
+    now: Now,
+) -> (String, Vec<String>) {
     // Truncate long names, which would push the next step off the page. The facts show them in
     // full.
     let named = |name: String| {
@@ -139,18 +143,22 @@ fn describe_payment_state(
     provider: &str,
 ) -> (String, Vec<String>) {
     let meaning = match state {
-        PaymentState::Charged => format!("{provider} has charged {money}."),
+        PaymentState::Charged => format!("{provider} has charged the customer."),
         PaymentState::ChargedTwice => {
-            format!("{provider} has charged {money}, and has another charge for this order.")
+            format!("{provider} has more than one charge for this order.")
         }
         PaymentState::NotKnown => format!("{provider} has no final answer about {money}."),
-        PaymentState::Held => format!("{provider} has reserved {money}, but has not captured it."),
+        PaymentState::Held => {
+            format!("{provider} has reserved the money, but has not captured it.")
+        }
         PaymentState::Declined => format!("{provider} has declined {money}."),
         PaymentState::InCheckout | PaymentState::Abandoned => {
             format!("The customer began to pay {money} at {provider}, and has not finished.")
         }
         PaymentState::NoCharge => format!("{provider} shows no charge for {money}."),
-        PaymentState::Refunded => format!("{provider} has charged {money} and refunded it."),
+        PaymentState::Refunded => {
+            format!("{provider} has charged the customer and refunded all of it.")
+        }
     };
     (
         format!("{here} in our database. {meaning}"),

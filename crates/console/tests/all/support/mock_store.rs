@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use console::effect::{ExportFile, SupportScreenRequest};
-use console::msg::TicketScreenResponse;
+use console::msg::{RefundList, TicketScreenResponse};
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
@@ -12,7 +12,9 @@ use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
 use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
+use triage::refunds::RefundSheet;
 use triage::search_term::SearchTerm;
+use triage::verdict::decide_support_case_verdict;
 
 use super::samples::ago;
 
@@ -79,8 +81,15 @@ impl MockStore {
             SupportScreenRequest::Customer(id) => {
                 TicketScreenResponse::Customer(id, Ok(self.customer.clone()))
             }
-            SupportScreenRequest::Others(cause, since)
-            | SupportScreenRequest::Refunds(cause, since, _) => {
+            SupportScreenRequest::Refunds(_, purpose) => {
+                let mut sheet = RefundSheet::default();
+                for case in self.cases.values() {
+                    sheet.add_verdicts(case, &decide_support_case_verdict(case));
+                }
+                let summary = format!("Charges to refund: {}.", sheet.rows().len());
+                TicketScreenResponse::Refunds(purpose, Ok(RefundList { sheet, summary }))
+            }
+            SupportScreenRequest::Others(cause, since) => {
                 let since_then = self
                     .others
                     .iter()

@@ -62,7 +62,7 @@ impl OverviewSummaryBuilder {
         let sentence = match counted.saturating_sub(shown) {
             0 => None,
             _ if shown == 0 => set_aside.describe_nonzero_counts(),
-            rest => Some(format!("Open and not at risk: {rest} others")),
+            rest => Some(format!("Open and not at risk: {rest} more")),
         };
         if let Some(sentence) = sentence {
             let line = Line::new(StyleRole::Info, format!(" i {sentence}"));
