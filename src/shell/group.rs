@@ -5,15 +5,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::mpsc;
 
-use console::effect::{BulkPaymentTask, DialogRunNumber};
+use console::effect::{BulkPaymentTask, DialogRunNumber, ReviewSubject};
 use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
 use engine::clock;
 use engine::executor::LookUpResultStorage;
 use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob};
-use engine::session::{OperatorSession, is_provider_unreachable};
+use engine::session::{OperatorSession, RecordLookUpResult, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
 use guard::saved_plan::{
-    ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, PlanId, SavedPlan,
+    ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, DraftPlan,
+    ProposedRecoveryStep,
 };
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
@@ -72,7 +73,8 @@ impl BulkPaymentTaskRunner {
         match task {
             BulkPaymentTask::LookUp(ids) => Ok(self.look_up_payments(&session, &ids).await),
             BulkPaymentTask::Plan(ids) => Ok(self.plan_resumes(&session, &ids).await),
-            BulkPaymentTask::Review(plan) => load_approval_requests(&session, &plan).await,
+            BulkPaymentTask::PlanOne(id) => Ok(self.plan_one_resume(&session, id).await),
+            BulkPaymentTask::Review(subject) => load_approval_requests(&session, &subject).await,
             BulkPaymentTask::Apply(plan) => self.apply_plan(&session, &plan).await,
             BulkPaymentTask::Decide(ruling) => {
                 Ok(self.decide_approval_requests(&session, &ruling).await)
@@ -99,15 +101,7 @@ impl BulkPaymentTaskRunner {
             let is_provider_down = batch
                 .iter()
                 .all(|(_, answer)| is_provider_unreachable(answer));
-            let reports = batch
-                .into_iter()
-                .map(|(id, answer)| PaymentLookUpResult {
-                    id,
-                    result: answer.map_err(|why| why.to_string()),
-                })
-                .collect();
-            self.send_to_console(BulkTaskResponse::LookedUp(progress, reports))
-                .await;
+            self.report_look_ups(progress, batch).await;
             if is_provider_down {
                 let why = "The provider did not answer. Look up again when it has recovered.";
                 return BulkTaskResponse::Failed(why.to_owned());
@@ -125,19 +119,41 @@ impl BulkPaymentTaskRunner {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
                 let (proposals, gaps) = planning.into_proposals();
-                let plan = SavedPlan::new(
-                    session.plan_origin(),
-                    &proposals,
-                    &session.context,
-                    clock::now(),
-                );
-                return BulkTaskResponse::Planned(Box::new(plan), gaps);
+                return draw_plan(session, &proposals, gaps);
             };
             progress.record_completed_batch(batch.len(), elapsed());
             self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
                 .await;
         }
         BulkTaskResponse::Ended
+    }
+
+    /// Plans a payment that the operator has named. Its look-up is stored, because it takes two to prove that nothing
+    /// was charged.
+    async fn plan_one_resume(&self, session: &OperatorSession, id: RecordId) -> BulkTaskResponse {
+        let ids = [id];
+        let mut planning = PlanningJob::new(session, &ids, self.storage);
+        let batch = Box::pin(planning.next_batch()).await.unwrap_or_default();
+        self.report_look_ups(BulkTaskProgress::with_total(1), batch)
+            .await;
+        let (proposal, gaps) = planning.into_proposed_step_for_one_payment();
+        draw_plan(session, proposal.as_slice(), gaps)
+    }
+
+    async fn report_look_ups(
+        &self,
+        progress: BulkTaskProgress,
+        batch: Vec<(RecordId, RecordLookUpResult)>,
+    ) {
+        let reports = batch
+            .into_iter()
+            .map(|(id, answer)| PaymentLookUpResult {
+                id,
+                result: answer.map_err(|why| why.to_string()),
+            })
+            .collect();
+        self.send_to_console(BulkTaskResponse::LookedUp(progress, reports))
+            .await;
     }
 
     async fn apply_plan(
@@ -199,11 +215,28 @@ impl BulkPaymentTaskRunner {
     }
 }
 
+fn draw_plan(
+    session: &OperatorSession,
+    proposals: &[ProposedRecoveryStep],
+    gaps: Vec<String>,
+) -> BulkTaskResponse {
+    let (origin, context) = (session.plan_origin(), &session.context);
+    let draft = DraftPlan::new(origin, proposals, gaps, context, clock::now());
+    BulkTaskResponse::Planned(Box::new(draft))
+}
+
 async fn load_approval_requests(
     session: &OperatorSession,
-    plan: &PlanId,
+    subject: &ReviewSubject,
 ) -> Result<BulkTaskResponse, StoreError> {
-    let requests = session.store.approval_requests_for_plan(plan).await?;
+    let requests = match subject {
+        ReviewSubject::Plan(id) => session.store.approval_requests_for_plan(id).await?,
+        ReviewSubject::Request(id, number) => {
+            let record = session.store.load_record_with_history(id).await?;
+            let requests = record.into_iter().flat_map(|record| record.approvals);
+            requests.filter(|one| one.number == *number).collect()
+        }
+    };
     Ok(ApprovalReview::new(requests).map_or_else(
         |refused| BulkTaskResponse::Failed(refused.to_string()),
         BulkTaskResponse::Requests,

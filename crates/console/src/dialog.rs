@@ -16,14 +16,16 @@ use crate::world::ConsoleData;
 use payments::time::Now;
 
 pub mod acknowledge;
+pub mod batches;
 pub mod form;
 pub mod group;
 pub mod menu;
 pub mod no_delete;
 pub mod one;
 pub mod plan;
+mod plan_text;
 pub mod reader;
-mod second;
+pub mod review;
 mod setup_notes;
 pub mod steps;
 

@@ -7,12 +7,12 @@
 use serde::{Deserialize, Serialize};
 
 use guard::acknowledgement::Acknowledgement;
-use guard::approval::ApprovalAction;
+use guard::approval::{ApprovalAction, ApprovalRequest};
 use guard::log::RefusedActionEvent;
 use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::snapshot::Snapshot;
-use payments::ids::{LogId, RecordId};
+use payments::ids::{ApprovalId, LogId, RecordId};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
@@ -63,12 +63,38 @@ pub enum BulkPaymentTask {
     LookUp(Vec<RecordId>),
     /// Look up these records at the provider and make one plan for them.
     Plan(Vec<RecordId>),
-    /// Read the approval requests of a plan.
-    Review(PlanId),
+    /// Look up one record and plan its resume, which may be a step that a plan for many leaves out.
+    PlanOne(RecordId),
+    /// Read approval requests.
+    Review(ReviewSubject),
     Apply(Box<ConfirmedPlan>),
     Decide(Box<ApprovalReviewDecision>),
     /// Stops the running bulk task once it has processed its current batch of payments.
     Stop,
+}
+
+/// The approval requests that are read and decided together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReviewSubject {
+    Plan(PlanId),
+    Request(RecordId, ApprovalId),
+}
+
+impl ReviewSubject {
+    /// Returns the plan for many payments that the request belongs to, or else the request itself.
+    pub fn of(request: &ApprovalRequest) -> Self {
+        monitor::approvals::group_plan_id(request).map_or_else(
+            || Self::Request(request.id.clone(), request.number),
+            Self::Plan,
+        )
+    }
+
+    pub fn includes(&self, request: &ApprovalRequest) -> bool {
+        match self {
+            Self::Plan(id) => id.is_suffix_of_audit_reason(&request.reason),
+            Self::Request(_, number) => request.number == *number,
+        }
+    }
 }
 
 /// A file to write to the current directory.
@@ -96,7 +122,7 @@ pub enum Effect {
     /// Runs a confirmed action and then reads its record again. A look-up is sent to the payment provider, and every
     /// other action to the database. The response is `PlanDialogResponse::Acted`.
     Act(DialogRunNumber, Box<Armed>),
-    /// Makes, decides or withdraws an approval request, and then reads the payment record again. The response is
+    /// Withdraws a retry request or a decision, and then reads the payment record again. The response is
     /// `PlanDialogResponse::Acted`, without a provider look-up.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
@@ -130,6 +156,7 @@ impl Effect {
                 _,
                 BulkPaymentTask::LookUp(_)
                 | BulkPaymentTask::Plan(_)
+                | BulkPaymentTask::PlanOne(_)
                 | BulkPaymentTask::Review(_)
                 | BulkPaymentTask::Stop,
             )

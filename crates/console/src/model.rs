@@ -17,7 +17,7 @@ use crate::world::team::ConsoleUserRole;
 use crate::world::{ConsoleData, ConsoleSettings};
 use guard::action::RequestedAction;
 use guard::log::Outcome;
-use payments::ids::{ApprovalId, RecordId};
+use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 
 /// The purpose of the line that is being typed.
@@ -70,8 +70,8 @@ pub struct Model {
     pub last_run: DialogRunNumber,
     /// The ticket of the last action, which is prefilled for the next one.
     pub last_ticket: String,
-    /// The approval request to reopen after a provider look-up that the operator started from that request.
-    pub reading: Option<(RecordId, ApprovalId)>,
+    /// The reason of the last resume, which is prefilled for the next one.
+    pub last_reason: String,
     /// The outcome of an action that arrived while quitting. It is printed after the terminal is restored.
     pub last_outcome: Option<(RecordId, RequestedAction, Outcome)>,
     /// The result of a bulk action that ended while quitting. It is printed after the terminal is restored.
@@ -104,7 +104,7 @@ impl Model {
             leave: QuitState::No,
             last_run: DialogRunNumber::default(),
             last_ticket: String::new(),
-            reading: None,
+            last_reason: String::new(),
             last_outcome: None,
             last_summary: None,
             files_in_progress: 0,

@@ -6,7 +6,7 @@ use super::effect::{DialogRunNumber, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordWithHistory;
-use guard::saved_plan::{ApprovalReview, BulkTaskProgress, PlanStepReport, SavedPlan};
+use guard::saved_plan::{ApprovalReview, BulkTaskProgress, DraftPlan, PlanStepReport};
 use guard::server::DatabaseServerInfo;
 pub use monitor::snapshot::SnapshotPollResult;
 use monitor::store_error::StoreError;
@@ -82,10 +82,9 @@ pub enum BulkTaskResponse {
     Batch(BulkTaskProgress, Vec<PlanStepReport>),
     /// The number of payments in the current batch whose changes have been sent to the database so far.
     Sent(usize),
-    /// A batch of provider look-ups has ended. They were made only to show the results, not to build a resume plan.
+    /// A batch of provider look-ups has ended. The console keeps their results for its pages.
     LookedUp(BulkTaskProgress, Vec<PaymentLookUpResult>),
-    /// The plan, and a sentence for each payment that could not be read or looked up.
-    Planned(Box<SavedPlan>, Vec<String>),
+    Planned(Box<DraftPlan>),
     Requests(ApprovalReview),
     /// The bulk run has ended, because every plan step has a result or because the run was stopped.
     Ended,

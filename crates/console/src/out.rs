@@ -1,11 +1,10 @@
 //! The requests that a screen or dialog returns. They are plain data, which `update/apply.rs`
 //! applies.
 
-use crate::effect::Effect;
+use crate::effect::{Effect, ReviewSubject};
 use crate::notice::Notice;
 use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
 use guard::action::RequestedAction;
-use guard::saved_plan::PlanId;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::Now;
 
@@ -40,18 +39,16 @@ pub enum NavigationRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DialogToOpen {
     Nothing,
-    /// Reopens the approval request from which this record's action menu was opened. If there is no such request, the
-    /// current dialog just closes.
-    Before(RecordId),
     Menu(RecordId),
     Plan(RequestedAction, RecordId),
     /// Closes the dialog, and asks the provider about these records in this order.
     LookUp(Vec<RecordId>),
     /// Open the bulk plan dialog, which makes one plan for all of these records that can be resumed.
     Group(Vec<RecordId>),
-    /// The dialog that shows the approval requests of a bulk plan.
-    GroupApproval(PlanId),
-    /// An approval request.
+    /// The form that escalates these records.
+    Escalate(Vec<RecordId>),
+    Review(ReviewSubject),
+    /// The review of an approval request, or of the whole plan that it belongs to.
     Approval(RecordId, ApprovalId),
     /// Closes the current dialog without opening another, and writes the incident report.
     Report,

@@ -21,7 +21,8 @@ pub const READ_ONLY_NOTICE: &str = "Read-only mode. Restart with --act to make c
 
 pub const DATABASE_LOST_BANNER: &str = "DATABASE LOST";
 
-pub const NEEDS_APPROVAL_NOTICE: &str = "This plan needs approval.";
+/// The heading of the reason why a plan needs approval.
+pub const NEEDS_APPROVAL_NOTICE: &str = "NEEDS APPROVAL";
 
 pub const EXPORT_IN_PROGRESS_NOTICE: &str =
     "A refund sheet or report is still being prepared. Quit again to leave without it.";

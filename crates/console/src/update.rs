@@ -1,6 +1,7 @@
 //! Applies one message to the model and returns the effects. It uses no IO, clock or runtime.
 
-use crate::dialog::group::BulkPlanDialog;
+use crate::dialog::batches::Batches;
+use crate::dialog::form::FieldName;
 use crate::dialog::plan::PlanDialog;
 use crate::dialog::steps::StopRequest;
 use crate::dialog::{Dialog, reader};
@@ -75,7 +76,9 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
             return pending_tab::apply_pending_tab_switch(model);
         }
-        Msg::Wake => model.update_plan_dialog(|plan, world| plan.refuse_if_expired(world, now)),
+        Msg::Wake => {
+            return model.update_plan_dialog(|plan, world| plan.on_time_passed(world, now));
+        }
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);
             let message = model.world.facts.take().and_then(|before| before.read_only);
@@ -267,19 +270,26 @@ fn on_action_or_look_up_response(
         _ => return UiRequests::none(),
     };
     if plan.active_bulk_run_number().is_some() {
-        plan.steps
-            .form
-            .operator_input()
-            .ticket
-            .trim()
-            .clone_into(&mut model.last_ticket);
+        if plan.resume_dialog().is_some() {
+            let typed = |name| plan.steps.form.field_text(name).trim().to_owned();
+            (model.last_reason, model.last_ticket) =
+                (typed(FieldName::Reason), typed(FieldName::Ticket));
+        }
         let out = plan.on_response(&model.world, msg, now);
+        let requests = &mut model.world.retry_requests;
+        // A poll may have brought the new request first.
+        if let Some(left) = plan.left_to_service()
+            && requests
+                .newest_for_record(left.id)
+                .map(|seen| seen.request.number)
+                <= left.after
+        {
+            requests.track_own_retry_request(left.id.clone(), left.after);
+        }
         let leaves =
             model.leave == QuitState::WhenSettled && plan.active_bulk_run_number().is_none();
         if matches!(model.leave, QuitState::WhenSettled | QuitState::Now) {
-            model.last_summary = plan
-                .bulk_plan_dialog()
-                .map(BulkPlanDialog::result_summary_text);
+            model.last_summary = plan.batches().map(Batches::summary);
         }
         return out.with_effects(leaves.then_some(Effect::Quit));
     }
@@ -289,22 +299,6 @@ fn on_action_or_look_up_response(
         model.world.cache_records_from_dialog_response(&mut msg);
         return plan.on_response(&model.world, msg, now);
     };
-    if let Some(made) = plan
-        .single_record_dialog()
-        .and_then(|one| one.submitted_retry_request(&acted.outcome))
-    {
-        model
-            .world
-            .retry_requests
-            .track_own_retry_request(id.clone(), made.after);
-    }
-    if let Some(unstored) = acted
-        .evidence
-        .clone()
-        .filter(|evidence| evidence.id.is_none())
-    {
-        model.world.keep_look_up_in_memory(id.clone(), unstored);
-    }
     if let Some(ticket) =
         Some(plan.steps.form.operator_input().ticket.trim()).filter(|ticket| !ticket.is_empty())
     {

@@ -426,6 +426,12 @@ pub enum ConfirmationLevel {
     Phrase,
 }
 
+/// Whether the step with this name only records a charge that the provider has reported. Every other step rests on
+/// finding no charge, and is planned, approved and started for one payment at a time.
+pub fn records_a_charge(step: &str) -> bool {
+    matches!(step, "adopt" | "fail" | "reverse")
+}
+
 /// The short name of every correction in lists. In a plan it has the name of its action.
 pub const CORRECTION_STEP_NAME: &str = "correct";
 

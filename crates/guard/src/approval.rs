@@ -15,7 +15,7 @@ pub use action::{
     ApprovalAction, approval_phrase, approve_request, mark_look_up_as_disputed,
     refuse_approval_request, withdraw_approval_request, withdraw_retry_request,
 };
-pub(super) use asked::{verify_approval_deadline, verify_request_state, verify_request_stored};
+pub(super) use asked::verify_request_state;
 pub use decision::{MAX_DECISIONS_PER_POLL, WAITING_FOR_SERVICE, verify_resume_decision_applied};
 pub use progress::{ApprovalProgress, newest_own_approval_request};
 pub use request::{

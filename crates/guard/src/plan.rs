@@ -80,6 +80,49 @@ pub struct OperatorInput {
     pub incident: String,
 }
 
+impl OperatorInput {
+    pub fn check_reason(&self, policy: &Policy) -> Result<(), StepRefusal> {
+        let letters = count_alphanumerics(&self.reason);
+        if letters < policy.reason_min {
+            return Err(StepRefusal::new(
+                format!(
+                    "The reason has {letters} letters, and at least {} are needed.",
+                    policy.reason_min
+                ),
+                "Describe what you observed, not the action.",
+            ));
+        }
+        Ok(())
+    }
+
+    pub fn check_reason_and_ticket(&self, policy: &Policy) -> Result<(), StepRefusal> {
+        self.check_reason(policy)?;
+        if !policy.ticket_pattern.accepts(self.ticket.trim()) {
+            return Err(StepRefusal::new(
+                "The ticket is not a valid incident or ticket id.",
+                "Enter an id such as INC-2291.",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks the incident that justifies break-glass.
+    pub fn check_incident(&self, policy: &Policy) -> Result<(), StepRefusal> {
+        if !policy.ticket_pattern.accepts(self.incident.trim()) {
+            return Err(StepRefusal::new(
+                "That is not a valid incident or ticket id.",
+                "Type an id such as INC-2291.",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Whether the operator asks to go on without approval.
+    pub fn breaks_glass(&self) -> bool {
+        !self.incident.trim().is_empty()
+    }
+}
+
 /// A change that has passed every safety check. Only [`Plan::authorise`] creates one, and executing the change consumes
 /// it.
 #[derive(Debug)]
@@ -201,28 +244,11 @@ impl Plan {
         input: &OperatorInput,
         policy: &Policy,
     ) -> Result<(), StepRefusal> {
-        let letters = count_alphanumerics(&input.reason);
-        if self.change.required_confirmation_level() == ConfirmationLevel::PlanLine {
-            return Ok(());
+        match self.change.required_confirmation_level() {
+            ConfirmationLevel::PlanLine => Ok(()),
+            ConfirmationLevel::Reason => input.check_reason(policy),
+            ConfirmationLevel::Phrase => input.check_reason_and_ticket(policy),
         }
-        if letters < policy.reason_min {
-            return Err(StepRefusal::new(
-                format!(
-                    "The reason has {letters} letters, and at least {} are needed.",
-                    policy.reason_min
-                ),
-                "Describe what you observed, not the action.",
-            ));
-        }
-        if self.change.required_confirmation_level() == ConfirmationLevel::Phrase
-            && !policy.ticket_pattern.accepts(input.ticket.trim())
-        {
-            return Err(StepRefusal::new(
-                "The ticket is not a valid incident or ticket id.",
-                "Enter an id such as INC-2291.",
-            ));
-        }
-        Ok(())
     }
 }
 

@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::approval::request::ApprovalState;
 use payments::application::ExternalResumeCommand;
 use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Holder, Operator, OrderId, PlanHash, ProviderRef, ResumeId,
-    Version,
+    ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId, Version,
 };
 use payments::payment::PaymentStatus;
 use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
@@ -117,23 +116,10 @@ pub enum PlanLine {
     Withdrawn { resume: ResumeId },
     /// A resume decision that would finish the payment is withdrawn, so the payment service can no longer claim it.
     DecisionWithdrawn { resume: ResumeId },
-    /// The plan is stored in an approval request.
-    Asked {
-        plan: PlanHash,
-        /// The id of the newest approval request that existed before this one was made, if any.
-        newest: Option<ApprovalId>,
-    },
-    /// The idempotency record and its payment remain unchanged.
-    Untouched { version: Version },
     /// An approval request is approved, refused or withdrawn.
     Answered {
         request: ApprovalId,
         state: ApprovalState,
-    },
-    /// The operator who requested approval is allowed to carry out the plan.
-    MayAct {
-        request: ApprovalId,
-        asker: Operator,
     },
 }
 
@@ -251,16 +237,6 @@ impl PlanLine {
             Self::Withdrawn { resume } => {
                 format!("withdraw {resume}: no recoverer can claim it, so it causes no charge")
             }
-            Self::Asked { plan, .. } => {
-                format!(
-                    "submit the complete plan {} for approval",
-                    plan.short_plan_hash()
-                )
-            }
-            Self::Untouched { version } => format!(
-                "the record and payment are unchanged (version {})",
-                version.short_version_hash()
-            ),
             Self::Answered {
                 request,
                 state: ApprovalState::Withdrawn,
@@ -268,9 +244,6 @@ impl PlanLine {
                 format!("withdraw {request}: it can no longer be approved")
             }
             Self::Answered { request, state } => format!("{request} is {}", state.as_str()),
-            Self::MayAct { asker, .. } => {
-                format!("{asker} may carry out the plan for a short time")
-            }
         }
     }
 }

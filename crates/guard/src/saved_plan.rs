@@ -5,6 +5,7 @@
 
 mod completion;
 mod confirmed;
+mod draft;
 mod file;
 mod progress;
 mod proposal;
@@ -17,15 +18,17 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::approval::ApprovalRequest;
 use crate::plan::StepRefusal;
 use crate::plan_line::{PlanLine, planned_correction};
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
 use payments::recovery::Correction;
-use payments::time::{Instant, Now};
+use payments::time::{Instant, Now, format_time_of_day};
 
 pub use completion::VerifiedPlanStepOutcome;
 pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
+pub use draft::{ApprovalStanding, DraftPlan};
 pub use file::PlanFileError;
 pub use progress::BulkTaskProgress;
 pub use proposal::{ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps};
@@ -154,6 +157,36 @@ impl SavedPlanStep {
         (&self.step, notice.map(|notice| notice.correction))
     }
 
+    /// Checks whether this step, whose request `waits`, may be carried out without approval (break-glass) at `at`, by
+    /// the database's clock.
+    pub fn check_break_glass(
+        &self,
+        waits: &ApprovalRequest,
+        at: Instant,
+    ) -> Result<(), StepRefusal> {
+        let why = match (self.kind(), waits.break_glass_from) {
+            (("adopt", None), Some(from)) if at >= from => return Ok(()),
+            (("adopt", None), Some(from)) => {
+                return Err(StepRefusal::new(
+                    format!("An approver may still respond to {} in time.", waits.number),
+                    format!(
+                        "From {} you can continue without approval by giving an incident id.",
+                        format_time_of_day(from)
+                    ),
+                ));
+            }
+            (("adopt", None), None) => "This request cannot skip approval.",
+            ((_, Some(_)), _) => "A correction cannot skip approval.",
+            ((_, None), _) => {
+                "This step cannot skip approval. Break-glass can only mark a payment as paid with an existing charge."
+            }
+        };
+        Err(StepRefusal::new(
+            why,
+            "Wait for the approver, or escalate the record.",
+        ))
+    }
+
     /// Returns the charge with which this step marks its payment as paid, unless it is a correction or runs a command.
     pub fn plainly_adopted_charge(&self) -> Option<&payments::ids::ProviderRef> {
         if self.kind() != ("adopt", None)
@@ -208,6 +241,11 @@ impl SavedPlan {
 
     pub fn steps(&self) -> &[SavedPlanStep] {
         &self.steps
+    }
+
+    /// Returns the plan's step, if it has exactly one.
+    pub fn only_step(&self) -> Option<&SavedPlanStep> {
+        self.steps.first().filter(|_| self.steps.len() == 1)
     }
 
     pub fn summary(&self) -> &PlanSummary {

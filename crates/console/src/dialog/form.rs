@@ -71,6 +71,11 @@ impl Form {
         self.field_mut(name).set_text(text);
     }
 
+    /// Prefills a field into which nothing was typed. Typing replaces the text.
+    pub fn suggest(&mut self, name: FieldName, text: &str) {
+        self.field_mut(name).suggest(text);
+    }
+
     pub fn field_text(&self, name: FieldName) -> &str {
         self.typed.get(&name).map_or("", TextInputField::text)
     }
@@ -112,8 +117,8 @@ impl Form {
         Some(())
     }
 
-    /// Records the guard's validation result. After a rejection, the focus moves to the first
-    /// invalid field.
+    /// Handles Enter with the guard's verdict on the input, and returns whether the form is complete. Otherwise the focus
+    /// moves to the first invalid field. An empty field that the operator has not reached yet is not an error.
     pub fn apply_validation_result(
         &mut self,
         verdict: Result<(), StepRefusal>,
@@ -129,9 +134,17 @@ impl Form {
                 .accepts(self.field_text(*name).trim()),
             FieldName::Owner | FieldName::Remark | FieldName::Phrase => false,
         };
-        self.at = self.asked.iter().position(is_wrong).unwrap_or(self.at);
-        self.trouble = verdict.err();
-        self.trouble.is_none()
+        let wrong = self
+            .asked
+            .iter()
+            .enumerate()
+            .find(|(_, field)| is_wrong(field));
+        let is_ahead = wrong
+            .is_some_and(|(place, (name, _))| place > self.at && self.field_text(*name).is_empty());
+        let is_complete = verdict.is_ok();
+        self.at = wrong.map_or(self.at, |(place, _)| place);
+        self.trouble = verdict.err().filter(|_| !is_ahead);
+        is_complete
     }
 
     pub fn lines(&self, context: &OperatorContext) -> Vec<Line> {
@@ -147,7 +160,14 @@ impl Form {
                 Line::new(StyleRole::Heading, *says),
                 Line::new(StyleRole::Key, mark).append_styled(StyleRole::Field, shown),
             ]);
-            if *name == FieldName::Reason {
+            if place == self.at
+                && self
+                    .typed
+                    .get(name)
+                    .is_some_and(TextInputField::is_suggestion)
+            {
+                lines.push(Line::new(StyleRole::Dim, "   Typing replaces this text."));
+            } else if *name == FieldName::Reason {
                 let (letters, least, count) = (
                     count_alphanumerics(text),
                     context.policy.reason_min,

@@ -1,161 +1,207 @@
-//! The dialog for one plan that covers many payments: making and running it, or approving it.
+//! The dialog for a resume, of one payment or many: from drawing its plan, through its approval, to its result.
 //!
-//! The engine does the work in batches. This dialog shows the totals, takes the confirmation and
-//! collects the results.
+//! The engine does the work. This dialog shows the plan, takes the confirmation and collects the results.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use super::form::{FieldName, TICKET_FIELD};
+use super::batches::Batches;
+use super::form::{FieldName, REASON_FIELD, TICKET_FIELD};
+use super::review::decided_request;
 use super::steps::{DialogPhase, DialogWizardState, StopRequest, refusal_needing_new_plan};
-use crate::effect::{BulkPaymentTask, Effect};
-use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand, SupportCaseCommand};
+use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
+use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
 use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
+use crate::place::{ConsolePage, ScreenId};
 use crate::world::ConsoleData;
 use guard::action::RequestedAction;
-use guard::approval::ApprovalRequest;
-use guard::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
-use guard::saved_plan::{
-    ApprovalReview, ApprovalReviewDecision, ApprovalVerdict, BulkTaskProgress, PlanId,
-    PlanStepReport, PlanStepStatus, SavedPlan,
-};
-use payments::ids::RecordId;
-use payments::time::{Instant, Now, Seconds};
+use guard::approval::{ApprovalRequest, ApprovalState};
+use guard::plan::{ConfirmationPhrase, PLAN_EXPIRED_MESSAGE, StepRefusal, plan_requested_action};
+use guard::plan_line::PlanLine;
+use guard::saved_plan::{DraftPlan, PlanStepReport, PlanStepStatus, SavedPlanStep};
+use payments::ids::{RecordId, ResumeId};
+use payments::time::Now;
 
 mod awaiting;
+mod running;
 mod view;
 
-use awaiting::{ApprovalTracker, ApprovalWaitAction};
+use awaiting::ApprovalTracker;
+
+/// How often an expired plan is drawn again without a key press. A console that nobody watches must not go on asking
+/// the provider.
+const MAX_UNATTENDED_REDRAWS: u8 = 5;
+
+/// The payments that the operator wants to resume.
+#[derive(Debug, Clone)]
+pub enum Selection {
+    /// A payment that she has named. Only this allows break-glass, and the steps that rest on finding no charge.
+    One(RecordId),
+    Many(Vec<RecordId>),
+}
+
+/// What confirming the plan does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Intent {
+    /// Runs the steps that may run, and requests approval for any others.
+    Run,
+    /// Only requests approval.
+    Ask,
+    /// Sends nothing, because every step is already waiting for approval.
+    Follow,
+    /// Runs the step although its request is still waiting.
+    BreakGlass,
+    /// Withdraws the requests.
+    Withdraw,
+}
+
+/// A retry request or decision that a resume has left to the service.
+#[derive(Debug, Clone, Copy)]
+pub struct LeftToService<'a> {
+    pub id: &'a RecordId,
+    /// The newest request that the record had before.
+    pub after: Option<ResumeId>,
+}
 
 #[derive(Debug)]
-pub struct BulkPlanDialog {
-    job: BulkDialogPurpose,
+pub struct ResumeDialog {
+    selection: Selection,
+    draft: Option<Box<DraftPlan>>,
+    intent: Intent,
     /// The confirmation phrase, if there is anything to confirm.
-    phrase: Option<ConfirmationPhrase>,
-    progress: BulkTaskProgress,
-    results: Vec<PlanStepReport>,
-    /// The reason why the bulk run ended before every payment had a result.
-    failure: Option<String>,
+    pub(super) phrase: Option<ConfirmationPhrase>,
+    pub(super) batches: Batches,
     /// The progress of the plan's approval. It is present once the operator has confirmed the plan.
     awaiting: Option<ApprovalTracker>,
+    /// The reason why the plan on screen replaces an earlier one.
+    redrawn: Option<&'static str>,
+    unattended_redraws: u8,
 }
 
-#[derive(Debug)]
-enum BulkDialogPurpose {
-    Finish {
-        ids: Vec<RecordId>,
-        plan: Option<Box<SavedPlan>>,
-        /// A sentence for each payment that could not be read or looked up.
-        gaps: Vec<String>,
-    },
-    Decide {
-        id: PlanId,
-        review: Option<ApprovalReview>,
-        verdict: ApprovalVerdict,
-    },
-}
-
-impl BulkPlanDialog {
-    pub fn for_new_plan(ids: Vec<RecordId>) -> Self {
-        let all = ids.len();
-        Self::new(
-            BulkDialogPurpose::Finish {
-                ids,
-                plan: None,
-                gaps: Vec::new(),
-            },
-            all,
-        )
-    }
-
-    pub fn for_approval_review(id: PlanId) -> Self {
-        Self::new(
-            BulkDialogPurpose::Decide {
-                id,
-                review: None,
-                verdict: ApprovalVerdict::Approve,
-            },
-            0,
-        )
-    }
-
-    fn new(job: BulkDialogPurpose, all: usize) -> Self {
+impl ResumeDialog {
+    pub fn new(selection: Selection) -> Self {
         Self {
-            job,
+            selection,
+            draft: None,
+            intent: Intent::Run,
             phrase: None,
-            progress: BulkTaskProgress::with_total(all),
-            results: Vec::new(),
-            failure: None,
+            batches: Batches::default(),
             awaiting: None,
+            redrawn: None,
+            unattended_redraws: 0,
         }
     }
 
-    pub(super) fn is_approval_review(&self) -> bool {
-        matches!(self.job, BulkDialogPurpose::Decide { .. })
+    /// Forgets the plan and has a new one drawn. The form keeps its reason and ticket.
+    pub(super) fn draw_plan(&mut self, steps: &mut DialogWizardState) -> UiRequests {
+        let (task, count) = match &self.selection {
+            Selection::One(id) => (BulkPaymentTask::PlanOne(id.clone()), 1),
+            Selection::Many(ids) => (BulkPaymentTask::Plan(ids.clone()), ids.len()),
+        };
+        *self = Self {
+            unattended_redraws: self.unattended_redraws,
+            ..Self::new(self.selection.clone())
+        };
+        self.batches.progress.all = count;
+        steps.go_to_phase(DialogPhase::Preparing);
+        Effect::Group(steps.run, task).into()
     }
 
-    pub(super) fn confirmation_phrase(&self) -> Option<&ConfirmationPhrase> {
-        self.phrase.as_ref()
+    fn redraw(
+        &mut self,
+        why: Option<&'static str>,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        if let Some(blocked) = world.action_planning_blocked_reason(RequestedAction::Resume, now) {
+            let why = why.map_or_else(|| blocked.clone(), |why| format!("{why} {blocked}"));
+            return UiRequests::show_caution_notice(why, now);
+        }
+        let out = self.draw_plan(steps);
+        self.redrawn = why;
+        out
     }
 
-    pub(super) fn is_expired(&self, now: Now) -> bool {
-        self.plan().is_some_and(|plan| plan.is_expired(now))
+    /// Replaces a plan that can no longer be confirmed as it is shown. If that is not possible now, the plan is refused.
+    fn replace_outdated(
+        &mut self,
+        why: &'static str,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        steps.show_refusal(refusal_needing_new_plan(why));
+        if self.unattended_redraws >= MAX_UNATTENDED_REDRAWS {
+            return UiRequests::none();
+        }
+        self.unattended_redraws += 1;
+        self.redraw(Some(why), steps, world, now)
     }
 
-    fn plan(&self) -> Option<&SavedPlan> {
-        match &self.job {
-            BulkDialogPurpose::Finish { plan, .. } => plan.as_deref(),
-            BulkDialogPurpose::Decide { .. } => None,
+    /// Returns the payment that the operator has named.
+    pub(super) fn named(&self) -> Option<&RecordId> {
+        match &self.selection {
+            Selection::One(id) => Some(id),
+            Selection::Many(_) => None,
         }
     }
 
-    pub(super) fn needs_approval(&self) -> bool {
-        self.plan()
-            .is_some_and(|plan| plan.summary().needing_approval > 0)
+    fn only_step(&self) -> Option<&SavedPlanStep> {
+        self.draft.as_ref()?.plan.only_step()
     }
 
-    /// Whether the bulk run that is under way only stores approval requests.
-    pub(super) fn is_only_requesting_approval(&self) -> bool {
-        let all_need_it = |plan: &SavedPlan| plan.summary().needing_approval == plan.steps().len();
-        let is_first_run = self
-            .awaiting
-            .as_ref()
-            .is_some_and(|one| !one.has_started_running_plan());
-        is_first_run && self.plan().is_some_and(all_need_it)
-    }
-
-    /// Whether the last run of this operator's bulk plan has left approval requests waiting for an approver.
-    fn awaits_approval(&self) -> bool {
-        !self.is_approval_review()
-            && self
-                .results
-                .iter()
-                .any(|report| report.result.status == PlanStepStatus::AwaitingApproval)
-    }
-
-    /// Returns how many of the plan's payments have each result status so far.
-    pub fn counts_by_status(&self) -> BTreeMap<PlanStepStatus, usize> {
-        let mut counts = BTreeMap::new();
-        for report in &self.results {
-            *counts.entry(report.result.status).or_default() += 1;
+    /// Returns the plan's request that is waiting for an approver.
+    fn waiting_request(&self) -> Option<&ApprovalRequest> {
+        match &self.awaiting {
+            Some(awaiting) => awaiting
+                .approval_requests()
+                .find(|one| one.state == ApprovalState::Waiting),
+            None => self
+                .draft
+                .as_ref()?
+                .standing
+                .request_in(ApprovalState::Waiting),
         }
-        counts
     }
 
-    /// Returns a sentence that says how many of the plan's payments have each result status.
-    pub fn result_summary_text(&self) -> String {
-        let counts = self.counts_by_status().into_iter();
-        let mut parts: Vec<String> = counts
-            .map(|(status, count)| format!("{count} {}", status.label()))
-            .collect();
-        match self.progress.all.saturating_sub(self.results.len()) {
-            0 => {}
-            rest => parts.push(format!("{rest} without a result")),
+    /// Returns the requests that this dialog follows, given one of them.
+    fn subject_of(&self, request: &ApprovalRequest) -> ReviewSubject {
+        match self.only_step() {
+            Some(_) => ReviewSubject::Request(request.id.clone(), request.number),
+            None => ReviewSubject::of(request),
         }
-        format!("{}.", parts.join(", "))
     }
 
-    /// Handles the keys that are specific to a plan for many payments. Returns `None` for other keys.
+    /// Whether confirming the plan, or the run that is under way, can change a payment.
+    pub(super) fn may_write(&self) -> bool {
+        self.phrase.is_some() && matches!(self.intent, Intent::Run | Intent::BreakGlass)
+    }
+
+    pub(super) fn is_only_asking(&self) -> bool {
+        self.intent == Intent::Ask
+    }
+
+    pub(super) fn left_to_service(&self) -> Option<LeftToService<'_>> {
+        let step = self.only_step()?;
+        let is_stored = matches!(
+            self.batches.only_result()?.result.status,
+            PlanStepStatus::Done
+                | PlanStepStatus::WaitingForService
+                | PlanStepStatus::CommandFailed
+        );
+        step.promises.iter().find_map(|promise| match promise {
+            PlanLine::RetryRequested { newest } | PlanLine::Decided { newest, .. } if is_stored => {
+                Some(LeftToService {
+                    id: &step.id,
+                    after: *newest,
+                })
+            }
+            _ => None,
+        })
+    }
+
+    /// Handles the keys that are specific to a resume. Returns `None` for other keys.
     pub(super) fn on_command(
         &mut self,
         steps: &mut DialogWizardState,
@@ -163,135 +209,114 @@ impl BulkPlanDialog {
         command: Command,
         now: Now,
     ) -> Option<UiRequests> {
-        let stop = Effect::Group(steps.run, BulkPaymentTask::Stop);
+        self.unattended_redraws = 0;
         Some(match (command, &steps.phase) {
             (Command::Row(RowCommand::Back), DialogPhase::Preparing) => {
                 UiRequests::info_notice("Cancelled. No payment was changed.", now)
                     .with_close_dialog_request()
-                    .with_effects([stop])
+                    .with_effects([Effect::Group(steps.run, BulkPaymentTask::Stop)])
             }
-            (Command::Row(RowCommand::Back), DialogPhase::Acting)
-                if steps.wish == StopRequest::GoOn =>
-            {
-                steps.wish = StopRequest::Stop;
-                stop.into()
-            }
-            (Command::Row(RowCommand::Back), _) if steps.has_ended() => {
-                UiRequests::from(Effect::PollNow).with_close_dialog_request()
-            }
+            (Command::Row(RowCommand::Back), _) if steps.has_ended() => self.close(steps),
             (Command::Row(RowCommand::Back), DialogPhase::Awaiting) => {
-                self.withdraw_pending_approvals(steps, world, now)
+                self.withdraw(steps, world, now)
             }
-            (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => UiRequests::info_notice(
-                "The request stays open. Once it is approved, press F on tab 1 to run the plan.",
-                now,
-            )
-            .with_close_dialog_request(),
+            (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => {
+                let again = self
+                    .named()
+                    .map_or("press F on tab 1", |_| "resume the payment again");
+                let notice = format!(
+                    "The request stays open. Once it is approved, {again} to run the plan."
+                );
+                UiRequests::info_notice(notice, now).with_close_dialog_request()
+            }
             (Command::App(AppCommand::Copy), DialogPhase::Awaiting) => {
                 Effect::Copy(self.message_for_approver(world)?).into()
             }
-            (Command::Ticket(SupportCaseCommand::Export), _) => DialogToOpen::Report.into(),
-            (Command::Guard(PlanDialogCommand::Again), _) => match &self.job {
-                BulkDialogPurpose::Finish { ids, .. } => {
-                    let finished = world.correction_candidates();
-                    let open = ids.iter().filter(|id| {
-                        world.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
-                    });
-                    DialogToOpen::Group(open.cloned().collect()).into()
-                }
-                BulkDialogPurpose::Decide { id, .. } => {
-                    DialogToOpen::GroupApproval(id.clone()).into()
-                }
+            (Command::Guard(PlanDialogCommand::Again), _) => self.plan_the_rest(steps, world, now),
+            (Command::Guard(PlanDialogCommand::TakeBack), _) => match self.waiting_request() {
+                Some(request) => DialogToOpen::Review(self.subject_of(request)).into(),
+                None => UiRequests::show_caution_notice(NO_REQUEST_NOTICE, now),
             },
-            (Command::Guard(PlanDialogCommand::Approve), DialogPhase::Plan) => {
-                self.begin_approval_decision(ApprovalVerdict::Approve, steps, world, now)
-            }
-            (Command::Guard(PlanDialogCommand::Refuse), DialogPhase::Plan) => {
-                self.begin_approval_decision(ApprovalVerdict::Refuse, steps, world, now)
-            }
-            (Command::Guard(PlanDialogCommand::PreviousField), DialogPhase::Phrase)
-                if self.is_approval_review() =>
+            (Command::Guard(PlanDialogCommand::BreakGlass), _)
+                if steps.on_screen.is_visible_long_enough(now) =>
             {
-                steps.go_to_phase(DialogPhase::Plan);
-                UiRequests::none()
-            }
-            (Command::Guard(PlanDialogCommand::TakeBack), DialogPhase::Plan)
-                if self.is_approval_review() =>
-            {
-                self.begin_approval_decision(ApprovalVerdict::Withdraw, steps, world, now)
-            }
-            (Command::Guard(PlanDialogCommand::TakeBack | PlanDialogCommand::BreakGlass), _) => {
-                UiRequests::info_notice(
-                    "That key applies to a single payment. Close this plan, open the payment and press a.",
-                    now,
-                )
+                self.break_glass(steps, world, now)
             }
             _ => return None,
         })
     }
 
-    fn begin_approval_decision(
+    fn close(&self, steps: &DialogWizardState) -> UiRequests {
+        let out = match self.named() {
+            Some(id) => Effect::Open(id.clone()).into(),
+            None if steps.phase == DialogPhase::Result => {
+                UiRequests::navigate_to(ConsolePage::Screen(ScreenId::OVERVIEW))
+            }
+            None => UiRequests::none(),
+        };
+        out.with_effects([Effect::PollNow])
+            .with_close_dialog_request()
+    }
+
+    fn plan_the_rest(
         &mut self,
-        chosen: ApprovalVerdict,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        let BulkDialogPurpose::Decide {
-            review: Some(review),
-            verdict,
-            ..
-        } = &mut self.job
-        else {
-            return UiRequests::none();
-        };
-        let Some(first) = review.waiting_requests().next() else {
-            return UiRequests::info_notice(
-                "No request of this plan is waiting for approval.",
-                now,
-            );
-        };
-        if expects_more_approval_requests(review, world.database_time_for_ages(now)) {
-            return UiRequests::info_notice(
-                "Its author is still sending this plan. Wait a moment.",
-                now,
-            );
-        }
-        let context = &world.setup.context;
-        let own = match chosen {
-            ApprovalVerdict::Approve | ApprovalVerdict::Refuse => {
-                ApprovalReviewDecision::check_not_own_request(first, context)
-                    .err()
-                    .map(|refused| refused.to_string())
+        if let Selection::Many(ids) = &mut self.selection {
+            let finished = world.correction_candidates();
+            ids.retain(|id| {
+                world.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
+            });
+            if ids.is_empty() {
+                return UiRequests::info_notice("None of these payments is left.", now)
+                    .with_close_dialog_request();
             }
-            ApprovalVerdict::Withdraw => (!first.is_from_current_operator(context))
-                .then(|| format!("Only {} can withdraw this request.", first.operator)),
+        }
+        self.redraw(None, steps, world, now)
+    }
+
+    /// Opens the form for going on without approval. This sends nothing.
+    fn break_glass(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        let at = world.latest_poll.estimated_database_time(now);
+        let refusal = match (self.named().and(self.only_step()), self.waiting_request()) {
+            (None, _) => Some(
+                "Break-glass is for one payment. Close this plan, open the payment and press a."
+                    .to_owned(),
+            ),
+            (_, None) => Some(NO_REQUEST_NOTICE.to_owned()),
+            (Some(step), Some(request)) => step
+                .check_break_glass(request, at)
+                .err()
+                .map(|why| why.to_string()),
         };
-        if let Some(why) = world
-            .action_blocked_reason(RequestedAction::Resume, now)
-            .or(own)
+        if let Some(why) =
+            refusal.or_else(|| world.action_blocked_reason(RequestedAction::Resume, now))
         {
             return UiRequests::show_caution_notice(why, now);
         }
-        *verdict = chosen;
-        match chosen {
-            ApprovalVerdict::Approve => {
-                // Text that was typed for a refusal must not be logged with the approval.
-                steps.form.show_fields(&[]);
-                steps.go_to_phase(DialogPhase::Phrase);
-            }
-            ApprovalVerdict::Refuse => {
-                steps.show_reason_form(&[(FieldName::Remark, "Why do you refuse? (optional)")]);
-            }
-            ApprovalVerdict::Withdraw => {
-                steps
-                    .show_reason_form(&[(FieldName::Remark, "Why do you withdraw it? (optional)")]);
-            }
+        if steps.phase == DialogPhase::Awaiting {
+            return self.redraw(Some("Break-glass needs a new look-up."), steps, world, now);
         }
+        self.intent = Intent::BreakGlass;
+        steps.show_reason_form(&[
+            (
+                FieldName::Incident,
+                "Incident that cannot wait for approval:",
+            ),
+            REASON_FIELD,
+            TICKET_FIELD,
+        ]);
         UiRequests::none()
     }
 
-    /// Advances to the next dialog page after the operator has completed the current one.
+    /// Advances to the next page after the operator has completed the current one.
     pub(super) fn next(
         &mut self,
         steps: &mut DialogWizardState,
@@ -299,195 +324,89 @@ impl BulkPlanDialog {
         now: Now,
     ) -> UiRequests {
         let context = &world.setup.context;
-        match (&steps.phase, &self.job) {
+        match (&steps.phase, &self.draft) {
             _ if self.phrase.is_none() => return DialogToOpen::Nothing.into(),
-            (DialogPhase::Plan, BulkDialogPurpose::Finish { .. }) => steps.show_reason_form(&[
-                (
-                    FieldName::Reason,
-                    "Reason for all payments (what you saw, not what you do):",
-                ),
-                TICKET_FIELD,
-            ]),
-            (DialogPhase::Reason, BulkDialogPurpose::Finish { .. }) => {
-                let verdict = SavedPlan::check_reason_and_ticket(
-                    &steps.form.operator_input(),
-                    &context.policy,
-                );
+            (DialogPhase::Plan, Some(draft)) => {
+                self.intent = ordinary_intent(draft);
+                steps.show_reason_form(&[REASON_FIELD, TICKET_FIELD]);
+            }
+            (DialogPhase::Reason, _) => {
+                let input = steps.form.operator_input();
+                let incident = match self.intent {
+                    Intent::BreakGlass => input.check_incident(&context.policy),
+                    _ => Ok(()),
+                };
+                let verdict =
+                    incident.and_then(|()| input.check_reason_and_ticket(&context.policy));
                 if steps.form.apply_validation_result(verdict, context) {
                     steps.go_to_phase(DialogPhase::Phrase);
                 }
             }
-            (DialogPhase::Reason | DialogPhase::Phrase, _)
-                if steps.on_screen.is_visible_long_enough(now) =>
-            {
-                match self.confirm_plan_or_approval(steps, world, now) {
-                    Ok(task) => return self.start_bulk_task(steps, task),
-                    Err(refused) => steps.show_refusal(refused),
-                }
-            }
+            (DialogPhase::Phrase, _) => return self.confirm(steps, world, now),
+            (DialogPhase::Approved, _) => return self.run_approved(steps, world, now),
             _ => {}
         }
         UiRequests::none()
     }
 
-    fn start_bulk_task(
-        &mut self,
-        steps: &mut DialogWizardState,
-        task: BulkPaymentTask,
-    ) -> UiRequests {
-        self.progress = BulkTaskProgress::with_total(match &task {
-            BulkPaymentTask::Decide(ruling) => ruling.requests().len(),
-            _ => self.plan().map_or(0, |plan| plan.steps().len()),
-        });
-        self.results.clear();
-        self.failure = None;
-        steps.wish = StopRequest::GoOn;
-        steps.go_to_phase(DialogPhase::Acting);
-        Effect::Group(steps.run, task).into()
-    }
-
-    fn confirm_plan_or_approval(
-        &mut self,
-        steps: &DialogWizardState,
-        world: &ConsoleData,
-        now: Now,
-    ) -> Result<BulkPaymentTask, StepRefusal> {
-        if let Some(why) = world.action_blocked_reason(RequestedAction::Resume, now) {
-            return Err(StepRefusal::new(why, "Nothing was sent."));
-        }
-        let (words, context) = (steps.form.operator_input(), &world.setup.context);
-        match &self.job {
-            BulkDialogPurpose::Finish {
-                plan: Some(plan), ..
-            } => {
-                let confirmed =
-                    SavedPlan::clone(plan).confirm_by_phrase(words.clone(), context, now)?;
-                self.awaiting = Some(ApprovalTracker::new(confirmed.id().clone(), words));
-                Ok(BulkPaymentTask::Apply(Box::new(confirmed)))
-            }
-            BulkDialogPurpose::Decide {
-                review: Some(review),
-                verdict,
-                ..
-            } => {
-                let ruling = review
-                    .clone()
-                    .approve_refuse_or_withdraw(*verdict, &words, context)?;
-                Ok(BulkPaymentTask::Decide(Box::new(ruling)))
-            }
-            _ => Err(refusal_needing_new_plan("There is no plan.")),
-        }
-    }
-
-    /// Withdraws the plan's approval requests that are still waiting for an approver.
-    fn withdraw_pending_approvals(
+    /// Draws the plan again as soon as it or its approval expires on screen.
+    pub(super) fn on_time_passed(
         &mut self,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        let Some(review) = self.awaiting.as_ref().and_then(|one| one.review.clone()) else {
-            return UiRequests::info_notice(
-                "The requests are still being read. Press Esc again.",
-                now,
-            );
-        };
-        let no_reason = OperatorInput::default();
-        match review.approve_refuse_or_withdraw(
-            ApprovalVerdict::Withdraw,
-            &no_reason,
-            &world.setup.context,
-        ) {
-            Ok(ruling) => {
-                self.awaiting = None;
-                self.start_bulk_task(steps, BulkPaymentTask::Decide(Box::new(ruling)))
+        // The database's clock keeps running while the snapshot is stale.
+        let at = world.latest_poll.estimated_database_time(now);
+        let has_lapsed = |request: &ApprovalRequest| request.act_until.is_some_and(|end| at > end);
+        match (&self.draft, &self.awaiting) {
+            (_, Some(awaiting)) if steps.phase == DialogPhase::Approved => {
+                if awaiting.unused_granted_approvals().any(has_lapsed) {
+                    steps.show_refusal(refusal_needing_new_plan(APPROVAL_EXPIRED_MESSAGE));
+                }
+                UiRequests::none()
             }
-            Err(refused) => UiRequests::show_caution_notice(refused.to_string(), now),
+            _ if !steps.is_awaiting_confirmation() || self.phrase.is_none() => UiRequests::none(),
+            (Some(draft), _) if draft.plan.is_expired(now) => {
+                self.replace_outdated(PLAN_EXPIRED_MESSAGE, steps, world, now)
+            }
+            (Some(draft), _)
+                if draft
+                    .standing
+                    .request_in(ApprovalState::Approved)
+                    .is_some_and(has_lapsed) =>
+            {
+                self.replace_outdated(APPROVAL_EXPIRED_MESSAGE, steps, world, now)
+            }
+            _ => UiRequests::none(),
         }
     }
 
-    /// Handles a database poll: follows the approval of a confirmed plan, and starts running the plan once it is
-    /// approved.
     pub(super) fn on_poll(
         &mut self,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        if let (DialogPhase::Plan, BulkDialogPurpose::Decide { id, review, .. }) =
-            (&steps.phase, &self.job)
-            && review.as_ref().is_some_and(|one| {
-                expects_more_approval_requests(one, world.database_time_for_ages(now))
-            })
-        {
-            return Effect::Group(steps.run, BulkPaymentTask::Review(id.clone())).into();
+        if steps.phase == DialogPhase::Awaiting {
+            return self.follow_approval(steps, world, now);
         }
-        let (
-            DialogPhase::Awaiting,
-            Some(awaiting),
-            BulkDialogPurpose::Finish {
-                plan: Some(plan), ..
-            },
-        ) = (&steps.phase, &mut self.awaiting, &self.job)
-        else {
-            return UiRequests::none();
-        };
-        match awaiting.next_action(world.latest_poll.estimated_database_time(now)) {
-            ApprovalWaitAction::Run
-                if world
-                    .action_blocked_reason(RequestedAction::Resume, now)
-                    .is_none() =>
-            {
-                let (plan, input) = (SavedPlan::clone(plan), awaiting.input.clone());
-                awaiting.mark_approvals_as_started();
-                match plan.confirm_by_phrase(input, &world.setup.context, now) {
-                    Ok(confirmed) => {
-                        return self
-                            .start_bulk_task(steps, BulkPaymentTask::Apply(Box::new(confirmed)));
-                    }
-                    Err(refused) => steps.show_refusal(refused),
-                }
-            }
-            ApprovalWaitAction::End(why) => {
-                steps.show_refusal(StepRefusal::new(why, "Talk to the approver."));
-            }
-            ApprovalWaitAction::Run | ApprovalWaitAction::Wait => {
-                return self.reread_approval_requests(steps, world);
-            }
+        let subject = self.waiting_request().map(|one| self.subject_of(one));
+        if steps.is_awaiting_confirmation()
+            && subject.is_some_and(|one| decided_request(&one, world).is_some())
+        {
+            return self.replace_outdated("The request is no longer waiting.", steps, world, now);
         }
         UiRequests::none()
     }
 
-    /// Rereads the approval requests if the audit log has grown, because each decision is logged.
-    fn reread_approval_requests(
-        &mut self,
-        steps: &DialogWizardState,
-        world: &ConsoleData,
-    ) -> UiRequests {
-        let (Some(awaiting), Some(snapshot)) = (&mut self.awaiting, world.snapshot()) else {
-            return UiRequests::none();
-        };
-        let newest = snapshot.log.value().and_then(|log| log.first());
-        let newest = newest.map(|entry| entry.id);
-        // An earlier plan for the same payments may have made the requests.
-        let is_awaited = |request: &&ApprovalRequest| {
-            let mut results = self.results.iter();
-            results.any(|report| report.result.request == Some(request.number))
-        };
-        let mut listed = snapshot.approvals.value().into_iter().flatten();
-        if let Some(id) = listed
-            .find(is_awaited)
-            .and_then(|one| PlanId::parse_from_reason(&one.reason))
-        {
-            awaiting.id = id;
-        }
-        if std::mem::replace(&mut awaiting.read_at, newest) == newest && awaiting.review.is_some() {
-            return UiRequests::none();
-        }
-        Effect::Group(steps.run, BulkPaymentTask::Review(awaiting.id.clone())).into()
+    /// Returns the step of a plan for one payment, until it is confirmed.
+    pub(super) fn unconfirmed_step(&self, steps: &DialogWizardState) -> Option<&SavedPlanStep> {
+        let is_open = steps.is_awaiting_confirmation() || steps.phase == DialogPhase::Approved;
+        self.only_step().filter(|_| is_open)
     }
 
-    /// Handles a response from the engine. A response that does not belong to the dialog's current phase is ignored.
+    /// Handles a response from the engine. A response that does not belong to the current phase is ignored.
     pub(super) fn on_response(
         &mut self,
         steps: &mut DialogWizardState,
@@ -495,64 +414,50 @@ impl BulkPlanDialog {
         msg: BulkTaskResponse,
         now: Now,
     ) -> UiRequests {
-        let context = &world.setup.context;
-        match (msg, &steps.phase, &mut self.job) {
+        match (msg, &steps.phase, &mut self.awaiting) {
             (BulkTaskResponse::Batch(progress, _), DialogPhase::Preparing, _) => {
-                self.progress = progress;
+                self.batches.progress = progress
             }
-            (
-                BulkTaskResponse::Planned(made, missing),
-                DialogPhase::Preparing,
-                BulkDialogPurpose::Finish { plan, gaps, .. },
-            ) => {
-                self.phrase = (!made.steps().is_empty()).then(|| made.confirmation_phrase(context));
-                (*plan, *gaps) = (Some(made), missing);
-                steps.go_to_phase(DialogPhase::Plan);
-            }
-            (
-                BulkTaskResponse::Requests(read),
-                DialogPhase::Preparing | DialogPhase::Plan,
-                BulkDialogPurpose::Decide { review, .. },
-            ) => {
-                self.phrase = read
-                    .waiting_requests()
-                    .next()
-                    .map(|_| read.confirmation_phrase(context));
-                *review = Some(read);
-                steps.go_to_phase(DialogPhase::Plan);
+            (BulkTaskResponse::Planned(draft), DialogPhase::Preparing, _) => {
+                self.show_plan(draft, steps, world, now)
             }
             (BulkTaskResponse::Failed(why), DialogPhase::Preparing, _) => {
                 steps.show_refusal(refusal_needing_new_plan(why));
             }
-            (BulkTaskResponse::Batch(progress, results), DialogPhase::Acting, _) => {
-                self.progress = progress;
-                let mark = Some(RecordSelectionChange::Remove(resumed_record_ids(&results)));
-                self.results.extend(results);
+            (BulkTaskResponse::Ended, DialogPhase::Acting, Some(_))
+                if steps.wish == StopRequest::GoOn
+                    && self.batches.has(PlanStepStatus::AwaitingApproval)
+                    && !self.batches.has_stopped() =>
+            {
+                steps.go_to_phase(DialogPhase::Awaiting);
+                return self.reread_requests(steps, world);
+            }
+            (msg, DialogPhase::Acting, _) => {
+                let mark = match &msg {
+                    BulkTaskResponse::Batch(_, results) => {
+                        Some(RecordSelectionChange::Remove(resumed_ids(results)))
+                    }
+                    _ => None,
+                };
                 return UiRequests {
                     mark,
-                    ..Effect::PollNow.into()
+                    ..self.batches.on_response(steps, msg)
                 };
             }
-            (BulkTaskResponse::Failed(why), DialogPhase::Acting, _) => {
-                self.failure = Some(why);
-                steps.go_to_phase(DialogPhase::Result);
+            (BulkTaskResponse::Requests(mut read), DialogPhase::Awaiting, Some(awaiting)) => {
+                // An earlier plan may have had more payments. Their requests are not this plan's to follow or withdraw.
+                let own: BTreeSet<_> = self
+                    .draft
+                    .iter()
+                    .flat_map(|draft| draft.plan.steps())
+                    .map(|step| &step.hash)
+                    .collect();
+                read.requests.retain(|one| own.contains(&one.plan_hash));
+                awaiting.review = Some(read);
+                return self.follow_approval(steps, world, now);
             }
-            (BulkTaskResponse::Sent(count), DialogPhase::Acting, _) => {
-                self.progress.done = self.results.len() + count;
-            }
-            (BulkTaskResponse::Ended, DialogPhase::Acting, _) => {
-                return self.show_result_or_await_approval(steps, world);
-            }
-            (BulkTaskResponse::Requests(read), DialogPhase::Awaiting, _) => {
-                if let Some(awaiting) = &mut self.awaiting {
-                    awaiting.review = Some(read);
-                }
-                return self.on_poll(steps, world, now);
-            }
-            (BulkTaskResponse::Failed(why), DialogPhase::Awaiting, _) => {
-                if let Some(awaiting) = &mut self.awaiting {
-                    awaiting.read_at = None;
-                }
+            (BulkTaskResponse::Failed(why), DialogPhase::Awaiting, Some(awaiting)) => {
+                awaiting.read_at = None;
                 return UiRequests::show_caution_notice(why, now);
             }
             _ => {}
@@ -560,36 +465,73 @@ impl BulkPlanDialog {
         UiRequests::none()
     }
 
-    /// Ends a bulk run and shows the result, unless the run has left approval requests waiting and nothing went wrong.
-    fn show_result_or_await_approval(
+    fn show_plan(
         &mut self,
+        draft: Box<DraftPlan>,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
-    ) -> UiRequests {
-        let counts = self.counts_by_status();
-        let has_stopped = steps.wish != StopRequest::GoOn
-            || counts.keys().any(|status| {
-                status.stops_plan_execution() || *status == PlanStepStatus::NotAttempted
-            });
-        if self.awaiting.is_none() || !self.awaits_approval() || has_stopped {
-            steps.go_to_phase(DialogPhase::Result);
-            return UiRequests::none();
+        now: Now,
+    ) {
+        let has_steps = !draft.plan.steps().is_empty();
+        if let Some(id) = self.named().filter(|_| !has_steps) {
+            return steps.show_refusal(why_no_step(id, &draft, world, now));
         }
-        steps.go_to_phase(DialogPhase::Awaiting);
-        self.reread_approval_requests(steps, world)
+        let standing = &draft.standing;
+        if let Some(request) = standing
+            .request
+            .as_ref()
+            .filter(|_| standing.approved + standing.waiting > 0)
+        {
+            let reason = request.own_words();
+            steps.form.suggest(FieldName::Reason, reason);
+            steps.form.suggest(
+                FieldName::Ticket,
+                request.ticket.as_deref().unwrap_or_default(),
+            );
+        }
+        self.phrase = has_steps.then(|| draft.plan.confirmation_phrase(&world.setup.context));
+        self.intent = ordinary_intent(&draft);
+        self.draft = Some(draft);
+        steps.go_to_phase(DialogPhase::Plan);
     }
 }
 
-/// Whether more approval requests of a bulk plan are about to arrive.
-fn expects_more_approval_requests(review: &ApprovalReview, now: Instant) -> bool {
-    const MAX_BATCH_DURATION: Seconds = Seconds(30);
-    let newest = review.requests.iter().map(|one| one.at).max();
-    review.unsent_approval_request_count().is_some()
-        && newest.is_some_and(|at| MAX_BATCH_DURATION.after(at) > now)
+const NO_REQUEST_NOTICE: &str = "This plan has no pending approval request.";
+const APPROVAL_EXPIRED_MESSAGE: &str = "The approval has expired.";
+
+fn ordinary_intent(draft: &DraftPlan) -> Intent {
+    match draft.plan.steps().len() {
+        all if draft.standing.waiting == all => Intent::Follow,
+        all if draft.standing.to_ask == all => Intent::Ask,
+        _ => Intent::Run,
+    }
 }
 
-/// Returns the ids of the payments whose recovery step was carried out.
-fn resumed_record_ids(results: &[PlanStepReport]) -> Vec<RecordId> {
+/// Returns why a named payment cannot be resumed, in the guard's words if its look-up succeeded.
+fn why_no_step(id: &RecordId, draft: &DraftPlan, world: &ConsoleData, now: Now) -> StepRefusal {
+    let record = world.records.get(id).filter(|_| draft.gaps.is_empty());
+    let refusal = record.and_then(|record| {
+        plan_requested_action(RequestedAction::Resume, record, &world.setup.context, now).err()
+    });
+    refusal.unwrap_or_else(|| {
+        let reasons = draft
+            .plan
+            .summary()
+            .exceptions
+            .iter()
+            .flat_map(|one| &one.examples);
+        let sentences: Vec<&str> = draft
+            .gaps
+            .iter()
+            .chain(reasons)
+            .map(String::as_str)
+            .collect();
+        StepRefusal::new(sentences.join(" "), "Nothing was sent.")
+    })
+}
+
+/// Returns the ids of the payments whose step was carried out.
+fn resumed_ids(results: &[PlanStepReport]) -> Vec<RecordId> {
     results
         .iter()
         .filter(|report| {

@@ -20,6 +20,7 @@ use guard::action::{RequestedAction, recovery_step_title};
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;
 use payments::ids::RecordId;
+use payments::recovery::RecoveryStep;
 use payments::terms::OperatorHoldKind;
 use payments::time::Now;
 
@@ -41,7 +42,10 @@ impl ActionMenu {
         };
         let is_listed = |request: &RequestedAction| match &self.id {
             Some(id) => *request != RequestedAction::Withdraw || was_retry_requested(id),
-            None => matches!(request, RequestedAction::LookUp | RequestedAction::Resume),
+            None => matches!(
+                request,
+                RequestedAction::LookUp | RequestedAction::Resume | RequestedAction::Escalate
+            ),
         };
         RequestedAction::ALL
             .iter()
@@ -68,14 +72,15 @@ impl ActionMenu {
             (Command::Ask(RequestedAction::Resume), None) => {
                 DialogToOpen::Group(world.marks.ids()).into()
             }
+            (Command::Ask(RequestedAction::Escalate), None) => {
+                DialogToOpen::Escalate(world.marks.ids()).into()
+            }
             (Command::Row(RowCommand::Unmark), _) => UiRequests {
                 mark: Some(RecordSelectionChange::Clear),
                 ..UiRequests::none()
             }
             .with_close_dialog_request(),
-            (Command::Row(RowCommand::Back), id) => id
-                .map_or(DialogToOpen::Nothing, DialogToOpen::Before)
-                .into(),
+            (Command::Row(RowCommand::Back), _) => DialogToOpen::Nothing.into(),
             (Command::App(AppCommand::NoDelete), _) => DialogToOpen::NoDelete.into(),
             _ => UiRequests::none(),
         }
@@ -155,6 +160,7 @@ impl ActionMenu {
             let title = match &self.id {
                 Some(id) => decision::operator_action_title(world, id, request),
                 None if request == RequestedAction::LookUp => "Look up every marked record",
+                None if request == RequestedAction::Escalate => "Escalate marked records",
                 None => "Resume marked records",
             };
             let line = selection_marker(place == self.at)
@@ -206,7 +212,11 @@ impl ActionMenu {
         let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
             (RequestedAction::LookUp, None) => "no charge, no change of state.",
+            (RequestedAction::Escalate, None) => "one owner and one note for all of them.",
             (_, None) => "one plan marks them as paid or failed. No new charge.",
+            (RequestedAction::Resume, Some(id)) if depends_on_new_look_up(world, id, now) => {
+                return Ok("asks the provider, then shows the plan.".to_owned());
+            }
             (RequestedAction::Resume, Some(id))
                 if let Some(step) = world.next_recovery_step(id, now) =>
             {
@@ -238,6 +248,24 @@ impl ActionMenu {
             }
             Some(Ok(_)) | None => Ok(does.to_owned()),
         }
+    }
+}
+
+/// Whether it takes a new look-up by this operator to know if the payment can be resumed.
+fn depends_on_new_look_up(world: &ConsoleData, id: &RecordId, now: Now) -> bool {
+    let Some(record) = world.records.get(id) else {
+        return false;
+    };
+    match world.next_recovery_step(id, now) {
+        _ if record.open_resume_request().is_some() => false,
+        None | Some(RecoveryStep::Refuse(_) | RecoveryStep::NothingToDo) => false,
+        Some(RecoveryStep::LookUpFirst { .. }) => true,
+        Some(RecoveryStep::Wait { look_again, .. }) => {
+            look_again <= world.database_time_for_ages(now)
+        }
+        Some(_) => record
+            .newest_provider_look_up()
+            .is_none_or(|newest| newest.operator != world.setup.context.operator),
     }
 }
 

@@ -1,45 +1,35 @@
-//! The plan dialog for one record. It shows the operator's own plan or an approval request.
+//! The form for the actions that move no money: hold, release, note, withdraw and escalate.
 
 use super::form::{FieldName, LabelledField, REASON_FIELD, TICKET_FIELD};
-use super::second::{self, DialogApprovalState, PlanDialogOperatorChoice};
-use super::steps::{DialogPhase, DialogWizardState, FinishedAction, refusal_needing_new_plan};
+use super::steps::{
+    DialogPhase, DialogWizardState, FinishedAction, StopRequest, refusal_needing_new_plan,
+};
 use crate::effect::Effect;
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::OperatorActionResult;
-use crate::out::{DialogToOpen, UiRequests};
+use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::world::ConsoleData;
-use guard::action::{ConfirmationLevel, RequestedAction};
-use guard::approval::{ApprovalProgress, ApprovalState, newest_own_approval_request};
+use guard::action::RequestedAction;
 use guard::log::Outcome;
-use guard::plan::{ConfirmationPhrase, Plan, StepRefusal, plan_requested_action};
+use guard::plan::{Plan, StepRefusal, plan_requested_action};
 use guard::plan_line::{PlanEffectVerification, PlanLine};
 use guard::record_facts::RecordWithHistory;
-use payments::ids::{ApprovalId, RecordId, ResumeId};
+use payments::ids::RecordId;
 use payments::policy::OperatorContext;
-use payments::time::{Now, Seconds, age};
+use payments::time::Now;
 
-mod approval_view;
 mod result;
 mod view;
 
-/// The interval at which an approval request on screen is reread.
-const APPROVAL_REREAD_INTERVAL: Seconds = Seconds(5);
-
 type RecordReadOrRefusal = Result<Box<RecordWithHistory>, StepRefusal>;
-
-/// Identifies a retry request that was just made: it is the record's newest request with an id greater than `after`.
-#[derive(Debug, Clone, Copy)]
-pub struct SubmittedRetryRequest {
-    pub after: Option<ResumeId>,
-}
 
 #[derive(Debug)]
 pub struct SingleRecordDialog {
     pub id: RecordId,
-    /// The id of the approval request that the dialog shows, or `None` if it shows the operator's own plan.
-    pub(super) answers: Option<ApprovalId>,
-    way: PlanDialogOperatorChoice,
-    pub(super) second: DialogApprovalState,
+    /// The marked records that are escalated after this one, with the same owner and note.
+    rest: Vec<RecordId>,
+    /// The number of records that were escalated before this one.
+    done: usize,
     /// The plan. It is kept until the final check turns it into an action.
     pub(super) plan: Option<Plan>,
     /// The planned changes, kept for the result page.
@@ -48,277 +38,103 @@ pub struct SingleRecordDialog {
 }
 
 impl SingleRecordDialog {
-    pub fn new(id: RecordId, answers: Option<ApprovalId>) -> Self {
+    pub fn new(id: RecordId, rest: Vec<RecordId>) -> Self {
         Self {
             id,
-            answers,
-            way: PlanDialogOperatorChoice::Act,
-            second: DialogApprovalState::Nobody,
+            rest,
+            done: 0,
             plan: None,
-            promises: vec![],
+            promises: Vec::new(),
             finished: None,
         }
     }
 
-    /// Returns the retry request or resume decision that was left to the payment service, if the plan included one and
-    /// `outcome` is a success.
-    pub fn submitted_retry_request(&self, outcome: &Outcome) -> Option<SubmittedRetryRequest> {
-        self.promises
-            .iter()
-            .find_map(|promise| match (promise, outcome) {
-                (
-                    PlanLine::RetryRequested { newest } | PlanLine::Decided { newest, .. },
-                    Outcome::Done { .. },
-                ) => Some(SubmittedRetryRequest { after: *newest }),
-                _ => None,
-            })
-    }
-
-    /// Returns the record whose retry request the result page tracks.
-    pub fn record_id_of_submitted_retry(&self) -> Option<&RecordId> {
-        self.submitted_retry_request(&self.finished.as_ref()?.outcome)
-            .map(|_| &self.id)
-    }
-
-    pub(super) fn confirmation_phrase(&self) -> Option<&ConfirmationPhrase> {
-        self.plan
-            .as_ref()
-            .map(Plan::confirmation_phrase)
-            .or_else(|| self.second.approval_phrase())
-    }
-
-    /// Whether this dialog can change a payment. Requesting, giving or awaiting approval cannot.
-    pub(super) fn can_change_payment(&self, steps: &DialogWizardState) -> bool {
-        let waits = steps.phase == DialogPhase::Plan
-            && self.second.intent_of_enter_key() != Some(PlanDialogOperatorChoice::Act);
-        matches!(
-            self.way,
-            PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass
-        ) && !waits
-    }
-
-    fn required_confirmation_level(&self) -> ConfirmationLevel {
-        self.plan
-            .as_ref()
-            .map_or(ConfirmationLevel::Phrase, |plan| {
-                plan.planned_change().required_confirmation_level()
-            })
-    }
-
-    /// Sets what the operator wants to do with the plan, such as approve or refuse it, and opens the first dialog page
-    /// for that choice.
-    fn show_reason_form_for_intent(
-        &mut self,
-        steps: &mut DialogWizardState,
-        way: PlanDialogOperatorChoice,
-    ) {
-        const INCIDENT_FIELD: LabelledField = (
-            FieldName::Incident,
-            "Incident that cannot wait for approval:",
-        );
-        self.way = way;
-        steps.show_reason_form(
-            match (way, steps.request, self.required_confirmation_level()) {
-                (PlanDialogOperatorChoice::Approve, ..) => &[],
-                (PlanDialogOperatorChoice::BreakGlass, ..) => {
-                    &[INCIDENT_FIELD, REASON_FIELD, TICKET_FIELD]
-                }
-                (PlanDialogOperatorChoice::Refuse, ..) => &[(
-                    FieldName::Remark,
-                    "Reason for refusing (optional; the requester sees it):",
-                )],
-                (PlanDialogOperatorChoice::TakeBack, ..) => {
-                    &[(FieldName::Remark, "Reason for withdrawing (optional):")]
-                }
-                (_, RequestedAction::Escalate, _) => &[
-                    (
-                        FieldName::Owner,
-                        "Escalate to (leave empty to let anyone claim it):",
-                    ),
-                    REASON_FIELD,
-                ],
-                (_, RequestedAction::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
-                (.., ConfirmationLevel::Phrase) => &[REASON_FIELD, TICKET_FIELD],
-                (.., ConfirmationLevel::Reason | ConfirmationLevel::PlanLine) => &[REASON_FIELD],
-            },
-        );
-        if way == PlanDialogOperatorChoice::Approve {
-            steps.go_to_phase(DialogPhase::Phrase);
+    /// Opens the first page. An escalation is only its form, and is planned when its record is read for the final check.
+    pub(super) fn start(&self, steps: &mut DialogWizardState) -> UiRequests {
+        if steps.request == RequestedAction::Escalate {
+            steps.show_reason_form(fields(steps.request));
+            return UiRequests::none();
         }
+        Effect::Prepare(steps.run, self.id.clone()).into()
     }
 
-    /// Handles the keys that are specific to one record. Returns `None` for other keys.
+    /// Returns the number of records that the action is for.
+    fn count(&self) -> usize {
+        self.done + 1 + self.rest.len()
+    }
+
+    /// Handles the keys that are specific to these actions. Returns `None` for other keys.
     pub(super) fn on_command(
-        &mut self,
+        &self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
         command: Command,
         now: Now,
     ) -> Option<UiRequests> {
         let id = self.id.clone();
-        Some(match (command, self.answers) {
-            (Command::Row(RowCommand::Back), Some(_)) if steps.phase == DialogPhase::Plan => {
-                DialogToOpen::Nothing.into()
-            }
-            (Command::Row(RowCommand::Back), Some(_)) if steps.has_ended() => {
+        let escalates = steps.request == RequestedAction::Escalate;
+        Some(match command {
+            Command::Row(RowCommand::Back) if steps.has_ended() => {
                 UiRequests::from(Effect::Open(id)).with_close_dialog_request()
             }
-            (Command::Row(RowCommand::Back), None) if steps.has_ended() => {
-                UiRequests::from(DialogToOpen::Before(id.clone())).with_effects([Effect::Open(id)])
+            Command::Row(RowCommand::Back)
+                if self.done > 0 && steps.phase == DialogPhase::Checking =>
+            {
+                let notice = format!("Stopped. {} of {} were escalated.", self.done, self.count());
+                UiRequests::info_notice(notice, now).with_close_dialog_request()
             }
-            (Command::Guard(PlanDialogCommand::Again), Some(number)) => {
-                DialogToOpen::Approval(id, number).into()
+            Command::Guard(PlanDialogCommand::Again) if escalates => {
+                DialogToOpen::Escalate([vec![id], self.rest.clone()].concat()).into()
             }
-            (Command::Guard(PlanDialogCommand::Again), None) => {
+            Command::Guard(PlanDialogCommand::Again) => {
                 DialogToOpen::Plan(steps.request, id).into()
             }
-            (Command::Guard(PlanDialogCommand::PreviousField), _)
-                if self.way == PlanDialogOperatorChoice::Approve =>
-            {
-                steps.go_to_phase(DialogPhase::Plan);
+            Command::Guard(PlanDialogCommand::PreviousField) if escalates => {
+                steps.form.focus_previous_field();
                 UiRequests::none()
             }
-            (Command::Row(RowCommand::LookUp), Some(_)) => DialogToOpen::LookUp(vec![id]).into(),
-            (Command::App(AppCommand::Actions), _) => DialogToOpen::Menu(id).into(),
-            (Command::Guard(turn), _)
-                if steps.phase == DialogPhase::Plan
-                    && steps.on_screen.is_visible_long_enough(now) =>
-            {
-                self.on_approval_choice_key(steps, world, turn, now)
-            }
+            Command::App(AppCommand::Actions) => DialogToOpen::Menu(id).into(),
             _ => return None,
         })
     }
 
-    /// Handles a key with which the operator chooses what to do about an approval request, such as withdraw it or act
-    /// without approval. The key only opens a dialog page, and sends nothing.
-    fn on_approval_choice_key(
-        &mut self,
-        steps: &mut DialogWizardState,
-        world: &ConsoleData,
-        command: PlanDialogCommand,
-        now: Now,
-    ) -> UiRequests {
-        let to = match (&self.second, command, &self.plan) {
-            (
-                DialogApprovalState::Own(ApprovalProgress::Waits(request)),
-                PlanDialogCommand::TakeBack,
-                _,
-            ) => {
-                return DialogToOpen::Approval(self.id.clone(), request.number).into();
-            }
-            (
-                DialogApprovalState::Own(ApprovalProgress::Waits(request)),
-                PlanDialogCommand::BreakGlass,
-                Some(plan),
-            ) => plan
-                .check_break_glass_allowed(request, world.latest_poll.estimated_database_time(now))
-                .map(|()| PlanDialogOperatorChoice::BreakGlass),
-            (DialogApprovalState::Reading(can), PlanDialogCommand::Approve, _) => {
-                can.yes.clone().map(|_| PlanDialogOperatorChoice::Approve)
-            }
-            (DialogApprovalState::Reading(can), PlanDialogCommand::Refuse, _) => can
-                .no
-                .clone()
-                .map_or(Ok(PlanDialogOperatorChoice::Refuse), Err),
-            (DialogApprovalState::Reading(can), PlanDialogCommand::TakeBack, _) => can
-                .back
-                .clone()
-                .map_or(Ok(PlanDialogOperatorChoice::TakeBack), Err),
-            _ => Err(StepRefusal::new(
-                "This plan has no pending approval request.",
-                "Press Enter for the next step.",
-            )),
-        };
-        match (
-            to,
-            world.action_blocked_reason(RequestedAction::Resume, now),
-        ) {
-            (Err(refused), _) => return UiRequests::show_caution_notice(refused.to_string(), now),
-            (Ok(_), Some(why)) => return UiRequests::show_caution_notice(why, now),
-            (Ok(way), None) => self.show_reason_form_for_intent(steps, way),
-        }
-        UiRequests::none()
-    }
-
-    /// Advances to the next dialog page after the operator has completed the current one.
+    /// Advances to the next page after the operator has completed the current one.
     pub(super) fn next(
-        &mut self,
+        &self,
         steps: &mut DialogWizardState,
         world: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let context = &world.setup.context;
-        if steps.phase == DialogPhase::Reason
-            && !steps
-                .form
-                .apply_validation_result(self.validate_form_input(steps, context), context)
-        {
-            return UiRequests::none();
+        if steps.phase == DialogPhase::Reason {
+            let input = steps.form.operator_input();
+            let verdict = match &self.plan {
+                Some(plan) => plan.check_reason_and_ticket(&input, &context.policy),
+                None => input.check_reason(&context.policy),
+            };
+            if !steps.form.apply_validation_result(verdict, context) {
+                return UiRequests::none();
+            }
         }
-        match (&steps.phase, self.way, self.required_confirmation_level()) {
-            (DialogPhase::Plan, _, ConfirmationLevel::Reason | ConfirmationLevel::Phrase) => {
-                match self.second.intent_of_enter_key() {
-                    Some(way) => self.show_reason_form_for_intent(steps, way),
-                    None => {
-                        return UiRequests::info_notice(
-                            "This plan is waiting for approval (see tab 8). Nothing was sent.",
-                            now,
-                        )
-                        .with_close_dialog_request();
-                    }
-                }
-            }
-            (DialogPhase::Reason, PlanDialogOperatorChoice::Ask, _) => {
-                steps.go_to_phase(DialogPhase::Send);
-            }
-            (
-                DialogPhase::Reason,
-                PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass,
-                ConfirmationLevel::Phrase,
-            ) => {
-                steps.go_to_phase(DialogPhase::Phrase);
+        match steps.phase {
+            DialogPhase::Plan => steps.show_reason_form(fields(steps.request)),
+            DialogPhase::Reason if needs_phrase(steps.request) => {
+                steps.go_to_phase(DialogPhase::Phrase)
             }
             _ if steps.on_screen.is_visible_long_enough(now) => {
-                return self.start_final_record_reread(steps, world, now);
+                return match world.action_blocked_reason(steps.request, now) {
+                    Some(why) => UiRequests::show_caution_notice(why, now),
+                    None => self.reread(steps).into(),
+                };
             }
             _ => {}
         }
         UiRequests::none()
     }
 
-    fn validate_form_input(
-        &self,
-        steps: &DialogWizardState,
-        OperatorContext { policy, .. }: &OperatorContext,
-    ) -> Result<(), StepRefusal> {
-        let input = steps.form.operator_input();
-        if self.way == PlanDialogOperatorChoice::BreakGlass
-            && !policy.ticket_pattern.accepts(input.incident.trim())
-        {
-            return Err(StepRefusal::new(
-                "That is not a valid incident or ticket id.",
-                "Type an id such as INC-2291.",
-            ));
-        }
-        // Refusing or withdrawing a request has no plan, and so needs no reason.
-        self.plan
-            .iter()
-            .try_for_each(|plan| plan.check_reason_and_ticket(&input, policy))
-    }
-
-    /// Rereads the idempotency record. This is the last step before the planned action is sent to the database.
-    fn start_final_record_reread(
-        &self,
-        steps: &mut DialogWizardState,
-        world: &ConsoleData,
-        now: Now,
-    ) -> UiRequests {
-        if let Some(why) = world.action_blocked_reason(steps.request, now) {
-            return UiRequests::show_caution_notice(why, now);
-        }
+    /// Rereads the record. This is the last step before the action is sent to the database.
+    fn reread(&self, steps: &mut DialogWizardState) -> Effect {
         steps.go_to_phase(DialogPhase::Checking);
-        Effect::Check(steps.run, self.id.clone()).into()
+        Effect::Check(steps.run, self.id.clone())
     }
 
     pub(super) fn on_record_read(
@@ -328,53 +144,16 @@ impl SingleRecordDialog {
         facts: RecordReadOrRefusal,
         now: Now,
     ) -> UiRequests {
-        match facts.and_then(|facts| self.build_plan_or_approval_review(steps, &facts, world, now))
-        {
+        match facts.and_then(|facts| {
+            plan_requested_action(steps.request, &facts, &world.setup.context, now)
+        }) {
+            Ok(plan) => {
+                self.plan = Some(plan);
+                steps.go_to_phase(DialogPhase::Plan);
+            }
             Err(refused) => steps.show_refusal(refused),
-            // A request that is reread keeps its scroll position.
-            Ok(()) if self.answers.is_some() && steps.phase == DialogPhase::Plan => {}
-            Ok(()) => steps.go_to_phase(DialogPhase::Plan),
         }
         UiRequests::none()
-    }
-
-    fn build_plan_or_approval_review(
-        &mut self,
-        steps: &mut DialogWizardState,
-        facts: &RecordWithHistory,
-        world: &ConsoleData,
-        now: Now,
-    ) -> Result<(), StepRefusal> {
-        let context = &world.setup.context;
-        if let Some(number) = self.answers {
-            self.second = DialogApprovalState::Reading(Box::new(second::build_approval_review(
-                number, facts, context,
-            )?));
-            return Ok(());
-        }
-        if let Some(last) = newest_own_approval_request(facts, context)
-            .filter(|_| steps.request == RequestedAction::Resume)
-        {
-            self.second = DialogApprovalState::Last(Box::new(last.clone()));
-        }
-        let plan = plan_requested_action(steps.request, facts, context, now)?;
-        let progress = plan.approval_status(facts, context);
-        if let ApprovalProgress::Approved(request) = &progress {
-            // Prefill the approved reason and ticket. They can still be edited.
-            steps
-                .form
-                .set_field_text(FieldName::Reason, &request.reason);
-            steps.form.set_field_text(
-                FieldName::Ticket,
-                request.ticket.as_deref().unwrap_or_default(),
-            );
-        }
-        (self.promises, self.second, self.plan) = (
-            plan.planned_effects().to_vec(),
-            DialogApprovalState::Own(progress),
-            Some(plan),
-        );
-        Ok(())
     }
 
     pub(super) fn on_final_record_reread(
@@ -402,92 +181,78 @@ impl SingleRecordDialog {
         context: &OperatorContext,
         now: Now,
     ) -> Result<Effect, StepRefusal> {
-        let input = &steps.form.operator_input();
-        let action = match (self.answers, self.plan.take()) {
-            (Some(number), _) => {
-                let (action, promises) =
-                    second::check_approval_decision(self.way, number, facts, input, context)?;
-                self.promises = promises;
-                action
+        let plan = match self.plan.take() {
+            Some(plan) => plan,
+            None if steps.request == RequestedAction::Escalate => {
+                plan_requested_action(steps.request, facts, context, now)?
             }
-            (None, None) => return Err(refusal_needing_new_plan("There is no plan.")),
-            (None, Some(plan)) if self.way == PlanDialogOperatorChoice::Ask => {
-                self.promises = plan.effects_of_requesting_approval(facts);
-                plan.request_approval(facts, input, context, now)?
-            }
-            (None, Some(plan)) if steps.request == RequestedAction::Withdraw => {
-                plan.into_retry_withdrawal(facts, input, context, now)?
-            }
-            (None, Some(plan)) => {
-                return Ok(Effect::Act(
-                    steps.run,
-                    Box::new(plan.authorise(facts, input, context, now)?),
-                ));
-            }
+            None => return Err(refusal_needing_new_plan("There is no plan.")),
         };
-        Ok(Effect::ApprovalAction(steps.run, Box::new(action)))
+        self.promises = plan.planned_effects().to_vec();
+        let input = &steps.form.operator_input();
+        Ok(if steps.request == RequestedAction::Withdraw {
+            Effect::ApprovalAction(
+                steps.run,
+                Box::new(plan.into_retry_withdrawal(facts, input, context, now)?),
+            )
+        } else {
+            Effect::Act(
+                steps.run,
+                Box::new(plan.authorise(facts, input, context, now)?),
+            )
+        })
     }
 
+    /// Shows the result, or goes on to the next marked record if this one was verified.
     pub(super) fn on_action_result(
         &mut self,
         steps: &mut DialogWizardState,
         acted: OperatorActionResult,
     ) -> UiRequests {
-        let describe = |promise: &PlanLine| match &acted.after {
+        let verify = |promise: &PlanLine| match &acted.after {
             Ok(Some(after)) => promise.verify_effect(after),
             Ok(None) | Err(_) => PlanEffectVerification::NotKnown("not verified".to_owned()),
         };
-        let read_back = self
+        let read_back: Vec<_> = self
             .promises
             .iter()
-            .map(|promise| (promise.description(), describe(promise)))
+            .map(|promise| (promise.description(), verify(promise)))
             .collect();
-        steps.go_to_phase(DialogPhase::Result);
-        UiRequests::from(Effect::PollNow).with_effects(
-            self.finished
-                .insert(FinishedAction::new(acted, read_back))
-                .audit_log_read_effect(steps.run),
-        )
-    }
-
-    /// Stops the dialog if its approval request was decided in the meantime, and refreshes an approval request that is
-    /// on screen.
-    pub(super) fn on_poll(
-        &self,
-        steps: &mut DialogWizardState,
-        world: &ConsoleData,
-        now: Now,
-    ) -> UiRequests {
-        let waited = self
-            .second
-            .approval_request()
-            .filter(|request| request.state == ApprovalState::Waiting);
-        let Some(number) = waited.map(|request| request.number) else {
-            return UiRequests::none();
+        let is_done = matches!(acted.outcome, Outcome::Done { .. })
+            && !read_back
+                .iter()
+                .any(|(_, seen)| matches!(seen, PlanEffectVerification::No(_)));
+        let escalated = is_done && steps.request == RequestedAction::Escalate;
+        let mark = escalated.then(|| RecordSelectionChange::Remove(vec![self.id.clone()]));
+        let out = if escalated && !self.rest.is_empty() && steps.wish == StopRequest::GoOn {
+            self.id = self.rest.remove(0);
+            self.done += 1;
+            self.reread(steps).into()
+        } else {
+            steps.go_to_phase(DialogPhase::Result);
+            let finished = self.finished.insert(FinishedAction::new(acted, read_back));
+            UiRequests::from(Effect::PollNow)
+                .with_effects(finished.audit_log_read_effect(steps.run))
         };
-        let mut listed = world
-            .snapshot()
-            .and_then(|snapshot| snapshot.approvals.value())
-            .into_iter()
-            .flatten();
-        let answered =
-            listed.find(|one| one.number == number && one.state != ApprovalState::Waiting);
-        let is_old = world.records.get(&self.id).is_none_or(|read| {
-            age(read.at, world.database_time_for_ages(now)) > APPROVAL_REREAD_INTERVAL
-        });
-        match (&steps.phase, answered) {
-            (DialogPhase::Plan, _) if answered.is_some() || (is_old && self.answers.is_some()) => {
-                Effect::Prepare(steps.run, self.id.clone()).into()
-            }
-            (DialogPhase::Reason | DialogPhase::Phrase, Some(answered)) => {
-                let why = format!("{number}: {}.", answered.outcome_text());
-                steps.show_refusal(StepRefusal::new(
-                    why.clone(),
-                    "Nothing was sent. Press n to reload the request.",
-                ));
-                UiRequests::show_caution_notice(why, now)
-            }
-            _ => UiRequests::none(),
-        }
+        UiRequests { mark, ..out }
+    }
+}
+
+fn needs_phrase(request: RequestedAction) -> bool {
+    matches!(request, RequestedAction::Hold | RequestedAction::Release)
+}
+
+fn fields(request: RequestedAction) -> &'static [LabelledField] {
+    match request {
+        RequestedAction::Escalate => &[
+            (
+                FieldName::Owner,
+                "Escalate to (leave empty to let anyone claim it):",
+            ),
+            REASON_FIELD,
+        ],
+        RequestedAction::Note => &[(FieldName::Reason, "Note (what you saw):")],
+        _ if needs_phrase(request) => &[REASON_FIELD, TICKET_FIELD],
+        _ => &[REASON_FIELD],
     }
 }

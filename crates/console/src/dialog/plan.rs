@@ -5,17 +5,22 @@
 
 use ratatui::layout::Rect;
 
+use super::batches::Batches;
 use super::form::FieldName;
-use super::group::BulkPlanDialog;
+use super::group::{LeftToService, ResumeDialog};
 use super::one::SingleRecordDialog;
+use super::review::ReviewDialog;
 use super::steps::{
-    DialogPhase, DialogWizardState, FinishedAction, StopRequest, refusal_needing_new_plan,
+    DialogPhase, DialogWizardState, FinishedAction, Outline, StopRequest, refusal_needing_new_plan,
+    step_name,
 };
-use crate::effect::{DialogRunNumber, Effect};
-use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, PlanDialogCommand, RowCommand};
+use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
+use crate::keys::keymap::{
+    AppCommand, Command, KeyBindingScope, PlanDialogCommand, RowCommand, SupportCaseCommand,
+};
 use crate::list::position_after_motion;
 use crate::msg::{PlanDialogResponse, RecordReadResult};
-use crate::out::UiRequests;
+use crate::out::{DialogToOpen, UiRequests};
 use crate::ui::layout::split_top;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
@@ -32,74 +37,88 @@ const MAX_PAGE_WIDTH: u16 = 100;
 #[derive(Debug)]
 pub struct PlanDialog {
     pub steps: DialogWizardState,
-    pub subject: SingleOrBulkDialog,
+    pub subject: PlanSubject,
 }
 
 #[derive(Debug)]
-pub enum SingleOrBulkDialog {
+pub enum PlanSubject {
+    Resume(Box<ResumeDialog>),
+    Review(Box<ReviewDialog>),
+    /// An action that moves no money.
     One(Box<SingleRecordDialog>),
-    Group(Box<BulkPlanDialog>),
 }
 
 impl PlanDialog {
+    /// Opens the first page, and requests what it shows.
+    pub fn start(&mut self) -> UiRequests {
+        match &mut self.subject {
+            PlanSubject::Resume(resume) => resume.draw_plan(&mut self.steps),
+            PlanSubject::Review(review) => review.read(&self.steps),
+            PlanSubject::One(one) => one.start(&mut self.steps),
+        }
+    }
+
     pub fn key_binding_scope(&self) -> KeyBindingScope {
         match (&self.steps.phase, &self.subject) {
-            (DialogPhase::Plan, SingleOrBulkDialog::One(one)) if one.answers.is_some() => {
-                KeyBindingScope::Asked
-            }
-            (DialogPhase::Plan, SingleOrBulkDialog::Group(group)) if group.is_approval_review() => {
-                KeyBindingScope::PlanAsked
-            }
+            (DialogPhase::Plan, PlanSubject::Review(_)) => KeyBindingScope::Asked,
             (DialogPhase::Plan, _) => KeyBindingScope::Plan,
-            (DialogPhase::Send, _) => KeyBindingScope::Send,
-            (DialogPhase::Reason, _)
-                if self.steps.focused_field_name() == Some(FieldName::Remark) =>
-            {
-                KeyBindingScope::Answer
-            }
+            (DialogPhase::Reason, PlanSubject::Review(_)) => KeyBindingScope::Answer,
             (DialogPhase::Reason, _) => KeyBindingScope::Reason,
             (DialogPhase::Phrase, _) => KeyBindingScope::Phrase,
             (DialogPhase::Acting, _) if self.steps.wish == StopRequest::Leave => {
                 KeyBindingScope::Leaving
             }
-            (DialogPhase::Acting, SingleOrBulkDialog::Group(_)) => KeyBindingScope::Batches,
+            (DialogPhase::Acting, PlanSubject::Resume(_) | PlanSubject::Review(_)) => {
+                KeyBindingScope::Batches
+            }
             (DialogPhase::Awaiting, _) => KeyBindingScope::Awaiting,
+            (DialogPhase::Approved, _) => KeyBindingScope::Approved,
             (DialogPhase::Preparing | DialogPhase::Checking | DialogPhase::Acting, _) => {
                 KeyBindingScope::Waiting
             }
-            (DialogPhase::Result | DialogPhase::Refused(_), SingleOrBulkDialog::Group(_)) => {
-                KeyBindingScope::PlanResult
-            }
-            (DialogPhase::Result | DialogPhase::Refused(_), SingleOrBulkDialog::One(_)) => {
+            (DialogPhase::Result | DialogPhase::Refused(_), PlanSubject::One(_)) => {
                 KeyBindingScope::Result
             }
+            (DialogPhase::Result | DialogPhase::Refused(_), _) => KeyBindingScope::PlanResult,
         }
     }
 
-    pub fn single_record_dialog(&self) -> Option<&SingleRecordDialog> {
-        if let SingleOrBulkDialog::One(one) = &self.subject {
-            Some(one)
-        } else {
-            None
+    fn single_record_dialog(&self) -> Option<&SingleRecordDialog> {
+        match &self.subject {
+            PlanSubject::One(one) => Some(one),
+            _ => None,
         }
     }
 
-    pub fn bulk_plan_dialog(&self) -> Option<&BulkPlanDialog> {
-        if let SingleOrBulkDialog::Group(group) = &self.subject {
-            Some(group)
-        } else {
-            None
+    pub fn resume_dialog(&self) -> Option<&ResumeDialog> {
+        match &self.subject {
+            PlanSubject::Resume(resume) => Some(resume),
+            _ => None,
         }
     }
 
-    /// Returns the dialog's run number while the batches of a bulk action are being sent.
+    /// Returns the progress and the results of a resume or a review.
+    pub fn batches(&self) -> Option<&Batches> {
+        match &self.subject {
+            PlanSubject::Resume(resume) => Some(&resume.batches),
+            PlanSubject::Review(review) => Some(&review.batches),
+            PlanSubject::One(_) => None,
+        }
+    }
+
+    /// Returns the retry request or decision that the result page follows.
+    pub fn left_to_service(&self) -> Option<LeftToService<'_>> {
+        self.resume_dialog()?.left_to_service()
+    }
+
+    /// Returns the dialog's run number while the batches of a resume or a review are being sent.
     pub fn active_bulk_run_number(&self) -> Option<DialogRunNumber> {
-        self.bulk_plan_dialog()
+        self.batches()
             .filter(|_| self.steps.phase == DialogPhase::Acting)
             .map(|_| self.steps.run)
     }
 
-    /// Returns the plan for one record, until it is confirmed.
+    /// Returns the plan of an action that moves no money, until it is confirmed.
     pub fn unconfirmed_plan(&self) -> Option<&Plan> {
         self.single_record_dialog()?
             .plan
@@ -110,65 +129,65 @@ impl PlanDialog {
     /// Returns the confirmation phrase.
     pub fn confirmation_phrase(&self) -> Option<&ConfirmationPhrase> {
         match &self.subject {
-            SingleOrBulkDialog::One(one) => one.confirmation_phrase(),
-            SingleOrBulkDialog::Group(group) => group.confirmation_phrase(),
+            PlanSubject::Resume(resume) => resume.phrase.as_ref(),
+            PlanSubject::Review(review) => review.phrase.as_ref(),
+            PlanSubject::One(one) => one.plan.as_ref().map(Plan::confirmation_phrase),
         }
     }
 
     /// Returns the record whose action was sent and has no response yet.
     pub fn record_awaiting_action_result(&self) -> Option<&RecordId> {
-        match &self.subject {
-            _ if self.steps.phase != DialogPhase::Acting => None,
-            SingleOrBulkDialog::One(one) => Some(&one.id),
-            SingleOrBulkDialog::Group(_) => None,
-        }
+        let one = self.single_record_dialog()?;
+        (self.steps.phase == DialogPhase::Acting).then_some(&one.id)
     }
 
-    /// Whether a change is being planned or made right now.
+    /// Whether a change of a record is being planned or made right now. Requesting or giving approval is none.
     pub fn is_change_in_progress(&self) -> bool {
         let is_planned = !self.steps.has_ended()
             && !matches!(
                 self.steps.phase,
                 DialogPhase::Preparing | DialogPhase::Awaiting
             );
-        let changes = match &self.subject {
-            SingleOrBulkDialog::One(one) => one.can_change_payment(&self.steps),
-            SingleOrBulkDialog::Group(group) => group.confirmation_phrase().is_some(),
-        };
-        is_planned && changes
-    }
-
-    /// Returns the effect that rereads the approval request on screen, after a provider look-up for its record.
-    pub fn reread_approval_request(&self) -> Option<Effect> {
-        let one = self
-            .single_record_dialog()
-            .filter(|one| one.answers.is_some())?;
-        (self.steps.phase == DialogPhase::Plan)
-            .then(|| Effect::Prepare(self.steps.run, one.id.clone()))
+        is_planned
+            && match &self.subject {
+                PlanSubject::Resume(resume) => resume.may_write(),
+                PlanSubject::Review(_) => false,
+                PlanSubject::One(_) => true,
+            }
     }
 
     /// Returns the result of the action on a single record, if its outcome is unknown.
     fn result_with_unknown_outcome(&mut self) -> Option<&mut FinishedAction> {
-        let last = match &mut self.subject {
-            SingleOrBulkDialog::One(one) => one.finished.as_mut(),
-            SingleOrBulkDialog::Group(_) => None,
+        let PlanSubject::One(one) = &mut self.subject else {
+            return None;
         };
+        let last = one.finished.as_mut();
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
 
     pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
         let own = match &mut self.subject {
-            SingleOrBulkDialog::One(one) => one.on_command(&mut self.steps, world, command, now),
-            SingleOrBulkDialog::Group(group) => {
-                group.on_command(&mut self.steps, world, command, now)
-            }
+            PlanSubject::Resume(resume) => resume.on_command(&mut self.steps, world, command, now),
+            PlanSubject::Review(review) => review.on_command(&mut self.steps, world, command, now),
+            PlanSubject::One(one) => one.on_command(&mut self.steps, command, now),
         };
         if let Some(out) = own {
             return out;
         }
+        let runs_batches = self.active_bulk_run_number().is_some();
         let steps = &mut self.steps;
         match (command, &steps.phase) {
             (Command::Row(RowCommand::Enter), _) => return self.on_enter_key(world, now),
+            (Command::Row(RowCommand::Back), _)
+                if runs_batches && steps.wish == StopRequest::GoOn =>
+            {
+                steps.wish = StopRequest::Stop;
+                return Effect::Group(steps.run, BulkPaymentTask::Stop).into();
+            }
+            (Command::Row(RowCommand::Back), _) if steps.has_ended() => {
+                return UiRequests::from(Effect::PollNow).with_close_dialog_request();
+            }
+            (Command::Ticket(SupportCaseCommand::Export), _) => return DialogToOpen::Report.into(),
             (Command::Row(RowCommand::Back), DialogPhase::Acting) => {
                 steps.wish = if steps.wish == StopRequest::Leave {
                     StopRequest::Stop
@@ -197,10 +216,7 @@ impl PlanDialog {
                 .into();
             }
             (Command::Guard(PlanDialogCommand::NextField), _) => steps.form.focus_next_field(),
-            (
-                Command::Guard(PlanDialogCommand::PreviousField),
-                DialogPhase::Phrase | DialogPhase::Send,
-            ) => {
+            (Command::Guard(PlanDialogCommand::PreviousField), DialogPhase::Phrase) => {
                 steps.go_to_phase(DialogPhase::Reason);
             }
             (Command::Guard(PlanDialogCommand::PreviousField), DialogPhase::Reason) => {
@@ -221,22 +237,27 @@ impl PlanDialog {
     /// Handles Enter. It never confirms a dialog page that was not shown yet, or a confirmation phrase that does not
     /// match.
     fn on_enter_key(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
-        self.refuse_if_expired(world, now);
+        let before = self.steps.phase.clone();
+        let expired = self.on_time_passed(world, now);
+        if self.steps.phase != before {
+            return expired;
+        }
         let is_seen = self.steps.on_screen.is_visible_long_enough(now);
         let is_typed = self.confirmation_phrase().is_some_and(|phrase| {
             phrase.matches_input(self.steps.form.field_text(FieldName::Phrase))
         });
         let goes_on = match self.steps.phase {
-            DialogPhase::Plan | DialogPhase::Send => is_seen,
-            // If the reason is the last step, `One::next` checks that it was shown.
+            DialogPhase::Plan | DialogPhase::Approved => is_seen,
+            // If the reason is the last step, the subject's `next` checks that it was shown.
             DialogPhase::Reason => true,
             DialogPhase::Phrase => is_seen && is_typed,
             _ => false,
         };
         match &mut self.subject {
             _ if !goes_on => UiRequests::none(),
-            SingleOrBulkDialog::One(one) => one.next(&mut self.steps, world, now),
-            SingleOrBulkDialog::Group(group) => group.next(&mut self.steps, world, now),
+            PlanSubject::Resume(resume) => resume.next(&mut self.steps, world, now),
+            PlanSubject::Review(review) => review.next(&mut self.steps, world, now),
+            PlanSubject::One(one) => one.next(&mut self.steps, world, now),
         }
     }
 
@@ -273,24 +294,20 @@ impl PlanDialog {
             .map(|why| StepRefusal::new(why, "Nothing was sent."));
         let checked = |read| off.map_or_else(|| reread_record_or_refusal(read), Err);
         match (msg, &steps.phase, &mut self.subject) {
-            // The plan page may be refreshed, but a later step never returns to it.
-            (
-                PlanDialogResponse::Prepared(read),
-                DialogPhase::Preparing | DialogPhase::Plan,
-                SingleOrBulkDialog::One(one),
-            ) => one.on_record_read(steps, world, reread_record_or_refusal(read), now),
-            (
-                PlanDialogResponse::Checked(read),
-                DialogPhase::Checking,
-                SingleOrBulkDialog::One(one),
-            ) => one.on_final_record_reread(steps, world, checked(read), now),
-            (
-                PlanDialogResponse::Acted(acted),
-                DialogPhase::Acting,
-                SingleOrBulkDialog::One(one),
-            ) => one.on_action_result(steps, *acted),
-            (PlanDialogResponse::Group(msg), _, SingleOrBulkDialog::Group(group)) => {
-                group.on_response(steps, world, msg, now)
+            (PlanDialogResponse::Prepared(read), DialogPhase::Preparing, PlanSubject::One(one)) => {
+                one.on_record_read(steps, world, reread_record_or_refusal(read), now)
+            }
+            (PlanDialogResponse::Checked(read), DialogPhase::Checking, PlanSubject::One(one)) => {
+                one.on_final_record_reread(steps, world, checked(read), now)
+            }
+            (PlanDialogResponse::Acted(acted), DialogPhase::Acting, PlanSubject::One(one)) => {
+                one.on_action_result(steps, *acted)
+            }
+            (PlanDialogResponse::Group(msg), _, PlanSubject::Resume(resume)) => {
+                resume.on_response(steps, world, msg, now)
+            }
+            (PlanDialogResponse::Group(msg), _, PlanSubject::Review(review)) => {
+                review.on_response(steps, world, msg, now)
             }
             (PlanDialogResponse::ReadBack(read), ..) => {
                 if let Some(finished) = self.result_with_unknown_outcome() {
@@ -308,89 +325,90 @@ impl PlanDialog {
         }
     }
 
-    /// Refuses a plan or approval request as soon as it expires on screen, without waiting for Enter.
-    pub fn refuse_if_expired(&mut self, world: &ConsoleData, now: Now) {
-        // The database's clock keeps running while the snapshot is stale.
-        let over = self.single_record_dialog().and_then(|one| {
-            one.second
-                .expiry_message(world.latest_poll.estimated_database_time(now))
-        });
-        let is_group_expired = self.steps.is_awaiting_confirmation()
-            && self
-                .bulk_plan_dialog()
-                .is_some_and(|group| group.is_expired(now));
-        if is_group_expired
-            || self
-                .unconfirmed_plan()
-                .is_some_and(|plan| now.0 > plan.expires_at())
-        {
-            self.steps
-                .show_refusal(refusal_needing_new_plan(guard::plan::PLAN_EXPIRED_MESSAGE));
-        } else if let Some(why) = over.filter(|_| self.steps.is_awaiting_confirmation()) {
-            self.steps.show_refusal(StepRefusal::new(
-                why,
-                "Nothing was sent. Press n to reload the request.",
-            ));
+    /// Ends a plan or approval request as soon as it expires on screen, without waiting for Enter.
+    pub fn on_time_passed(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+        let is_expired = self
+            .unconfirmed_plan()
+            .is_some_and(|plan| now.0 > plan.expires_at());
+        match &mut self.subject {
+            PlanSubject::Resume(resume) => {
+                return resume.on_time_passed(&mut self.steps, world, now);
+            }
+            PlanSubject::Review(review) => review.refuse_if_expired(&mut self.steps, world, now),
+            PlanSubject::One(_) if is_expired => {
+                self.steps
+                    .show_refusal(refusal_needing_new_plan(guard::plan::PLAN_EXPIRED_MESSAGE));
+            }
+            PlanSubject::One(_) => {}
         }
+        UiRequests::none()
     }
 
-    /// Updates the dialog after a database poll. An unconfirmed plan is refused if its idempotency record has changed
-    /// since the plan was made.
+    /// Updates the dialog after a database poll. An unconfirmed plan for one record is refused if that record has
+    /// changed since the plan was made.
     pub fn on_poll(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
-        let changed = self
-            .unconfirmed_plan()
-            .map(Plan::record)
-            .and_then(|planned| {
-                let seen = world
-                    .latest_poll
-                    .find_listed_record(&planned.id)
-                    .filter(|seen| seen.version != planned.version)?;
-                Some(format!(
-                    "The record changed while the plan was open (version {} -> {}).",
-                    planned.version.short_version_hash(),
-                    seen.version.short_version_hash()
-                ))
-            });
+        let planned = match self.resume_dialog() {
+            Some(resume) => resume
+                .unconfirmed_step(&self.steps)
+                .map(|step| (&step.id, &step.version)),
+            None => self
+                .unconfirmed_plan()
+                .map(|plan| (&plan.record().id, &plan.record().version)),
+        };
+        let changed = planned.and_then(|(id, version)| {
+            let seen = world
+                .latest_poll
+                .find_listed_record(id)
+                .filter(|seen| seen.version != *version)?;
+            Some(format!(
+                "The record changed while the plan was open (version {} -> {}).",
+                version.short_version_hash(),
+                seen.version.short_version_hash()
+            ))
+        });
         match (changed, &mut self.subject) {
             (Some(why), _) => {
                 self.steps.show_refusal(refusal_needing_new_plan(&why));
                 UiRequests::show_caution_notice(format!("{why} The plan is refused."), now)
             }
-            (None, SingleOrBulkDialog::One(one)) => one.on_poll(&mut self.steps, world, now),
-            (None, SingleOrBulkDialog::Group(group)) => group.on_poll(&mut self.steps, world, now),
+            (None, PlanSubject::Resume(resume)) => resume.on_poll(&mut self.steps, world, now),
+            (None, PlanSubject::Review(review)) => review.on_poll(&mut self.steps, world, now),
+            (None, PlanSubject::One(_)) => UiRequests::none(),
         }
     }
 
     /// Returns the lines of the dialog's current page. This is also the text that is copied.
     fn current_page_lines(&self, world: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
-        let mut lines = Vec::new();
+        let mut lines = match &self.subject {
+            PlanSubject::Resume(resume) => resume.page(&self.steps, world, width, now),
+            PlanSubject::Review(review) => review.page(&self.steps, world, now),
+            PlanSubject::One(one) => one.page(&self.steps, world, width, now),
+        };
         if let DialogPhase::Refused(StepRefusal { why, way_out }) = &self.steps.phase {
-            let sent = if way_out.contains("Nothing was sent") {
-                ""
-            } else {
-                "Nothing was sent. "
-            };
             lines.extend([
                 Line::new(StyleRole::Caution, " ! REFUSED. ").append_plain(why),
                 Line::empty(),
+                Line::plain(format!("   {way_out}")),
             ]);
-            lines.push(Line::plain(format!("   {way_out}")));
-            lines.push(Line::new(
-                StyleRole::Dim,
-                format!("   {sent}Press n for a new plan, or Esc to close."),
-            ));
+            if !way_out.contains("Nothing was") {
+                lines.push(Line::new(StyleRole::Dim, "   Nothing was changed."));
+            }
         }
-        lines.extend(match &self.subject {
-            SingleOrBulkDialog::One(one) => one.current_page_lines(&self.steps, world, width, now),
-            SingleOrBulkDialog::Group(group) => group.page(&self.steps, world, now),
-        });
         lines
     }
 
     pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let (title, frame, names) = match &self.subject {
-            SingleOrBulkDialog::One(one) => one.title_and_step_names(world, self.steps.request),
-            SingleOrBulkDialog::Group(group) => group.outline(),
+        let (
+            Outline {
+                title,
+                frame,
+                step_names,
+            },
+            named,
+        ) = match &self.subject {
+            PlanSubject::Resume(resume) => (resume.outline(world), resume.named()),
+            PlanSubject::Review(review) => (review.outline(world), None),
+            PlanSubject::One(one) => (one.outline(world, self.steps.request), Some(&one.id)),
         };
         let loud = if frame == StyleRole::Dialog {
             StyleRole::Heading
@@ -405,45 +423,39 @@ impl PlanDialog {
             ),
         );
         let (head, rest) = split_top(area, 1);
-        canvas.draw_line(head, &self.step_indicator_line(names));
+        canvas.draw_line(head, &self.step_indicator_line(step_names));
         let width = usize::from(rest.width.min(MAX_PAGE_WIDTH).saturating_sub(4));
         let mut lines = self.current_page_lines(world, width, now);
-        if let Some(one) = self
-            .single_record_dialog()
-            .filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
+        if let Some(id) = named.filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
         {
             // The frame truncates the title, but the record's id must be readable in full.
             lines.insert(
                 0,
-                Line::new(StyleRole::Heading, "RECORD ").append_plain(one.id.to_string()),
+                Line::new(StyleRole::Heading, "RECORD ").append_plain(id.to_string()),
             );
         }
         draw_dialog_box(canvas, rest, &title, frame, &lines, self.steps.from);
     }
 
     fn step_indicator_line(&self, names: &[&str]) -> Line {
+        let is_asking = self
+            .resume_dialog()
+            .is_some_and(ResumeDialog::is_only_asking);
         let here = match self.steps.phase {
-            DialogPhase::Preparing | DialogPhase::Plan => 1,
-            DialogPhase::Reason => 2,
-            DialogPhase::Acting
-                if self
-                    .bulk_plan_dialog()
-                    .is_some_and(BulkPlanDialog::is_only_requesting_approval) =>
-            {
-                4
+            DialogPhase::Preparing | DialogPhase::Plan => {
+                names.first().copied().unwrap_or_default()
             }
-            DialogPhase::Phrase
-                if self
-                    .bulk_plan_dialog()
-                    .is_some_and(BulkPlanDialog::needs_approval) =>
-            {
-                3
-            }
-            DialogPhase::Send | DialogPhase::Phrase | DialogPhase::Awaiting => {
-                names.len().saturating_sub(1)
-            }
-            _ => names.len(),
+            DialogPhase::Reason => step_name::REASON,
+            DialogPhase::Phrase => step_name::PHRASE,
+            DialogPhase::Acting if is_asking => step_name::APPROVAL,
+            DialogPhase::Awaiting | DialogPhase::Approved => step_name::APPROVAL,
+            _ => step_name::RESULT,
         };
+        // A step that turns out to need approval only when it runs has no name of its own.
+        let here = names
+            .iter()
+            .position(|name| *name == here)
+            .map_or(names.len(), |place| place + 1);
         names
             .iter()
             .zip(1..)

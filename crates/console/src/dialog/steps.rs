@@ -11,7 +11,6 @@ use guard::action::RequestedAction;
 use guard::log::{LogEntry, Outcome};
 use guard::plan::{ConfirmationPhrase, StepRefusal};
 use guard::plan_line::PlanEffectVerification;
-use payments::evidence::Evidence;
 use payments::time::Now;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,15 +20,15 @@ pub enum DialogPhase {
     /// The dialog shows the plan or an approval request.
     Plan,
     Reason,
-    /// The dialog previews the approval request before it is sent to the approver.
-    Send,
     Phrase,
     /// The idempotency record is being read again for the final safety check, right before the action is sent.
     Checking,
     /// The action was sent and has no response yet.
     Acting,
-    /// A confirmed plan for many payments waits for its approval, and then runs.
+    /// A confirmed resume waits for its approval.
     Awaiting,
+    /// The approval has arrived for a step that starts only with a key press.
+    Approved,
     Result,
     /// The plan was refused, and nothing was sent.
     Refused(StepRefusal),
@@ -60,17 +59,14 @@ pub struct DialogWizardState {
 }
 
 impl DialogWizardState {
-    /// Creates the dialog's state in its first phase. `ticket` is prefilled from the previous action.
-    pub fn new(run: DialogRunNumber, request: RequestedAction, ticket: &str) -> Self {
-        let (mut form, on_screen) = (Form::default(), ConfirmationFirstDrawnAt::not_drawn_yet());
-        form.set_field_text(FieldName::Ticket, ticket);
+    pub fn new(run: DialogRunNumber, request: RequestedAction) -> Self {
         Self {
             run,
             request,
             phase: DialogPhase::Preparing,
             wish: StopRequest::GoOn,
-            form,
-            on_screen,
+            form: Form::default(),
+            on_screen: ConfirmationFirstDrawnAt::not_drawn_yet(),
             from: 0,
         }
     }
@@ -98,7 +94,7 @@ impl DialogWizardState {
     pub fn is_awaiting_confirmation(&self) -> bool {
         matches!(
             self.phase,
-            DialogPhase::Plan | DialogPhase::Reason | DialogPhase::Send | DialogPhase::Phrase
+            DialogPhase::Plan | DialogPhase::Reason | DialogPhase::Phrase
         )
     }
 
@@ -120,12 +116,10 @@ impl DialogWizardState {
             .map(|name| self.form.field_mut(name))
     }
 
-    /// Returns the lines of the page on which the confirmation phrase is typed. `shown` is the phrase as it is drawn,
-    /// and `does` says what Enter does.
+    /// Returns the lines of the page on which the confirmation phrase is typed. `does` says what Enter does.
     pub fn confirmation_prompt_lines(
         &self,
-        asks: &str,
-        (phrase, shown): (&ConfirmationPhrase, Line),
+        phrase: &ConfirmationPhrase,
         does: &str,
         now: Now,
     ) -> [Line; 8] {
@@ -150,9 +144,9 @@ impl DialogWizardState {
             ),
         };
         [
-            Line::plain(asks),
+            Line::plain("To confirm, type this line:"),
             Line::empty(),
-            shown,
+            Line::new(StyleRole::Phrase, format!("   {}", phrase.display_text())),
             Line::empty(),
             Line::new(StyleRole::Key, " > ").append_styled(
                 StyleRole::Field,
@@ -168,6 +162,23 @@ impl DialogWizardState {
     }
 }
 
+/// The names of the steps, as the line above a dialog shows them.
+pub(super) mod step_name {
+    pub const PLAN: &str = "Plan";
+    pub const REQUEST: &str = "Request";
+    pub const REASON: &str = "Reason";
+    pub const PHRASE: &str = "Type to confirm";
+    pub const APPROVAL: &str = "Approval";
+    pub const RESULT: &str = "Result";
+}
+
+/// The frame around a dialog's pages.
+pub(super) struct Outline {
+    pub title: String,
+    pub frame: StyleRole,
+    pub step_names: &'static [&'static str],
+}
+
 /// The result of an action on one record, with the verification of its planned changes.
 #[derive(Debug)]
 pub struct FinishedAction {
@@ -177,19 +188,13 @@ pub struct FinishedAction {
     pub read_back: Vec<(String, PlanEffectVerification)>,
     /// The reason why the action's planned changes could not be verified afterwards.
     pub trouble: Option<String>,
-    /// The provider's response, after a look-up.
-    pub evidence: Option<Evidence>,
     /// The audit log entry that was read because the action's outcome was unknown.
     pub log: Option<Result<LogEntry, String>>,
 }
 
 impl FinishedAction {
     pub fn new(
-        OperatorActionResult {
-            outcome,
-            evidence,
-            after,
-        }: OperatorActionResult,
+        OperatorActionResult { outcome, after, .. }: OperatorActionResult,
         read_back: Vec<(String, PlanEffectVerification)>,
     ) -> Self {
         let trouble = match after {
@@ -203,7 +208,6 @@ impl FinishedAction {
             outcome,
             read_back,
             trouble,
-            evidence,
             log: None,
         }
     }

@@ -10,6 +10,15 @@ use super::key::{Chord, Key, KeyModifier};
 pub struct TextInputField {
     input: Input,
     limit: usize,
+    origin: TextOrigin,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum TextOrigin {
+    #[default]
+    Typed,
+    /// The text was prefilled and not edited since, so typing replaces it.
+    Suggested,
 }
 
 impl TextInputField {
@@ -18,6 +27,7 @@ impl TextInputField {
         Self {
             input: Input::default(),
             limit,
+            origin: TextOrigin::Typed,
         }
     }
 
@@ -30,8 +40,29 @@ impl TextInputField {
         self.paste(text);
     }
 
+    /// Prefills the field, unless something was typed into it.
+    pub fn suggest(&mut self, text: &str) {
+        if self.text().is_empty() || self.is_suggestion() {
+            self.set_text(text);
+            self.origin = TextOrigin::Suggested;
+        }
+    }
+
+    pub fn is_suggestion(&self) -> bool {
+        self.origin == TextOrigin::Suggested && !self.text().is_empty()
+    }
+
+    fn drop_suggestion(&mut self) {
+        if std::mem::take(&mut self.origin) == TextOrigin::Suggested {
+            self.input.reset();
+        }
+    }
+
     /// Handles a key. Returns true if it is an editing key.
     pub fn handle_key(&mut self, chord: Chord) -> bool {
+        if chord.typed_char().is_some() {
+            self.drop_suggestion();
+        }
         let request = match (chord.key, chord.held) {
             (Key::Char(c), KeyModifier::Nothing) if self.text().chars().count() < self.limit => {
                 InputRequest::InsertChar(c)
@@ -47,11 +78,13 @@ impl TextInputField {
             _ => return false,
         };
         self.input.handle(request);
+        self.origin = TextOrigin::Typed;
         true
     }
 
     /// Inserts as much of the pasted text as fits. Control characters become spaces.
     pub fn paste(&mut self, text: &str) {
+        self.drop_suggestion();
         let room = self.limit.saturating_sub(self.text().chars().count());
         for c in text.chars().take(room) {
             let c = if c.is_control() { ' ' } else { c };

@@ -38,12 +38,8 @@ pub enum KeyBindingScope {
     Marked,
     /// The plan dialog shows the plan.
     Plan,
-    /// The plan dialog shows an approval request.
+    /// The plan dialog shows approval requests.
     Asked,
-    /// The plan dialog shows the approval request of a plan for many payments.
-    PlanAsked,
-    /// These key bindings apply while the plan dialog previews an approval request that has not been sent yet.
-    Send,
     /// The key binding applies while the operator types the reason for a change in the plan dialog.
     Reason,
     /// The key bindings that apply while the operator refuses or withdraws an approval request in the plan dialog.
@@ -52,13 +48,15 @@ pub enum KeyBindingScope {
     Phrase,
     /// The plan dialog is waiting for a response.
     Waiting,
-    /// The key bindings that apply while many payments are being changed or approved in batches.
+    /// The key bindings that apply while payments are being resumed or approved.
     Batches,
-    /// A confirmed plan for many payments waits for its approval.
+    /// A confirmed resume waits for its approval.
     Awaiting,
+    /// An approved resume waits for the key that starts it.
+    Approved,
     /// These key bindings apply while the plan dialog shows the result of an action.
     Result,
-    /// The plan dialog shows the result of a plan for many payments.
+    /// The plan dialog shows the result of a resume or of its review.
     PlanResult,
     /// The operator is acknowledging a finding.
     Acknowledge,
@@ -102,16 +100,15 @@ impl KeyBindingScope {
             Self::Marked => "Action menu of the marked records (a)",
             Self::Plan => "Action: plan",
             Self::Asked => "Action: reading an approval request",
-            Self::Send => "Action: requesting approval",
             Self::Reason => "Action: reason and ticket",
             Self::Answer => "Action: refusing or withdrawing a request",
             Self::Phrase => "Action: type to confirm",
             Self::Waiting => "Action: waiting",
-            Self::PlanAsked => "A plan for many payments: reading the approval request",
-            Self::Batches => "A plan for many payments: while it runs",
-            Self::Awaiting => "A plan for many payments: waiting for the approver",
-            Self::PlanResult => "A plan for many payments: result",
-            Self::Result => "Action: result",
+            Self::Batches => "Resume: while it runs",
+            Self::Awaiting => "Resume: waiting for the approver",
+            Self::Approved => "Resume: an approved step that does not start by itself",
+            Self::PlanResult => "Resume: result",
+            Self::Result => "Other actions: result",
             Self::Acknowledge => "Acknowledging a finding",
             Self::NoDelete => "After trying to delete",
             Self::Reader => "Help and SQL pages",

@@ -75,20 +75,26 @@ pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
                 mask_record_free_text(facts);
             }
         }
+        PlanDialogResponse::Group(BulkTaskResponse::Planned(draft)) => {
+            draft
+                .standing
+                .request
+                .iter_mut()
+                .for_each(mask_approval_request);
+        }
         // The result of a refused request quotes the approver's reason.
         PlanDialogResponse::Group(BulkTaskResponse::Batch(_, reports)) => {
-            for report in reports
-                .iter_mut()
-                .filter(|report| report.result.status == PlanStepStatus::Skipped)
-            {
+            for report in reports.iter_mut().filter(|report| {
+                matches!(
+                    report.result.status,
+                    PlanStepStatus::Skipped | PlanStepStatus::Refused | PlanStepStatus::Withdrawn
+                )
+            }) {
                 mask_in_place(&mut report.result.detail);
             }
         }
         PlanDialogResponse::Group(
-            BulkTaskResponse::Planned(..)
-            | BulkTaskResponse::Sent(_)
-            | BulkTaskResponse::Ended
-            | BulkTaskResponse::Failed(_),
+            BulkTaskResponse::Sent(_) | BulkTaskResponse::Ended | BulkTaskResponse::Failed(_),
         )
         | PlanDialogResponse::Prepared(Ok(None) | Err(_))
         | PlanDialogResponse::Checked(Ok(None) | Err(_))
@@ -121,7 +127,7 @@ fn mask_log_entry(entry: &mut LogEntry) {
 }
 
 fn mask_approval_request(request: &mut ApprovalRequest) {
-    // The plan's id is kept, because it decides which dialog the request opens.
+    // The plan's id is kept, because it decides which requests are reviewed together.
     request.reason = match PlanId::parse_from_reason(&request.reason) {
         Some(plan) => {
             plan.append_to_approval_reason(&masked_text(plan.strip_from_reason(&request.reason)))

@@ -2,15 +2,17 @@
 
 use super::look_up;
 use crate::dialog::Dialog;
-use crate::dialog::group::BulkPlanDialog;
+use crate::dialog::form::FieldName;
+use crate::dialog::group::{ResumeDialog, Selection};
 use crate::dialog::menu::ActionMenu;
 use crate::dialog::no_delete::DeleteRefusalDialog;
 use crate::dialog::one::SingleRecordDialog;
-use crate::dialog::plan::{PlanDialog, SingleOrBulkDialog};
+use crate::dialog::plan::{PlanDialog, PlanSubject};
 use crate::dialog::reader::ReadOnlyPage;
+use crate::dialog::review::ReviewDialog;
 use crate::dialog::steps::DialogWizardState;
 use crate::drill::Drill;
-use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
+use crate::effect::{Effect, ReviewSubject, SupportScreenRequest};
 use crate::keys::field::TextInputField;
 use crate::list::KeepRowsInPlace;
 use crate::model::{LineInput, LineInputPurpose, Model};
@@ -20,7 +22,6 @@ use crate::screen::{overview, records};
 use crate::world::ConsoleData;
 use crate::world::team::ConsoleUserRole;
 use guard::action::RequestedAction;
-use guard::saved_plan::PlanId;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -190,14 +191,7 @@ impl Model {
 
     fn open_requested_dialog(&mut self, open: DialogToOpen, now: Now) -> UiRequests {
         match open {
-            DialogToOpen::Before(id)
-                if let Some((id, number)) = self.reading.take_if(|(read, _)| *read == id) =>
-            {
-                return DialogToOpen::Approval(id, number).into();
-            }
-            DialogToOpen::Nothing | DialogToOpen::Before(_) => {
-                (self.dialog, self.reading) = (None, None);
-            }
+            DialogToOpen::Nothing => self.dialog = None,
             DialogToOpen::Menu(id) => {
                 self.dialog = Some(Dialog::Menu(ActionMenu {
                     id: Some(id.clone()),
@@ -208,7 +202,7 @@ impl Model {
             }
             DialogToOpen::Plan(RequestedAction::LookUp, id) => {
                 // The support verdict depends on every record of the order.
-                let is_open = self.place.id_of_open_record() == Some(&id) && self.reading.is_none();
+                let is_open = self.place.id_of_open_record() == Some(&id);
                 let of_order = self
                     .screens
                     .answer
@@ -221,34 +215,46 @@ impl Model {
             {
                 return UiRequests::show_caution_notice(why, now);
             }
+            DialogToOpen::Plan(RequestedAction::Resume, id) => {
+                return self.open_resume(Selection::One(id), now);
+            }
+            DialogToOpen::Plan(RequestedAction::Escalate, id) => {
+                return DialogToOpen::Escalate(vec![id]).into();
+            }
             DialogToOpen::Plan(request, id) => {
-                return self.open_action_plan_dialog(
-                    request,
-                    SingleOrBulkDialog::One(Box::new(SingleRecordDialog::new(id.clone(), None))),
-                    |run| Effect::Prepare(run, id),
-                );
+                let one = SingleRecordDialog::new(id, Vec::new());
+                return self.open_plan_dialog(request, PlanSubject::One(Box::new(one)));
+            }
+            DialogToOpen::Escalate(_)
+                if let Some(why) = self
+                    .world
+                    .action_planning_blocked_reason(RequestedAction::Escalate, now) =>
+            {
+                return UiRequests::show_caution_notice(why, now);
+            }
+            DialogToOpen::Escalate(ids) => {
+                if let Some((first, rest)) = ids.split_first() {
+                    let one = SingleRecordDialog::new(first.clone(), rest.to_vec());
+                    return self.open_plan_dialog(
+                        RequestedAction::Escalate,
+                        PlanSubject::One(Box::new(one)),
+                    );
+                }
             }
             DialogToOpen::LookUp(ids) => return self.start_provider_look_up(ids, now),
             DialogToOpen::Report => {
                 return overview::request_incident_report(&self.world, now)
                     .with_close_dialog_request();
             }
-            DialogToOpen::Group(ids) => return self.start_bulk_resume_plan(ids, now),
-            DialogToOpen::GroupApproval(plan) => return self.review_bulk_resume_plan(plan),
-            DialogToOpen::Approval(_, number)
-                if let Some(plan) = self.world.bulk_plan_id_of_approval(number) =>
-            {
-                return self.review_bulk_resume_plan(plan);
+            DialogToOpen::Group(ids) => return self.open_resume(Selection::Many(ids), now),
+            DialogToOpen::Review(subject) => {
+                let review = PlanSubject::Review(Box::new(ReviewDialog::new(subject)));
+                return self.open_plan_dialog(RequestedAction::Resume, review);
             }
             DialogToOpen::Approval(id, number) => {
-                self.reading = Some((id.clone(), number));
-                let subject = SingleOrBulkDialog::One(Box::new(SingleRecordDialog::new(
-                    id.clone(),
-                    Some(number),
-                )));
-                return self.open_action_plan_dialog(RequestedAction::Resume, subject, |run| {
-                    Effect::Prepare(run, id)
-                });
+                let plan = self.world.bulk_plan_id_of_approval(number);
+                let subject = plan.map_or(ReviewSubject::Request(id, number), ReviewSubject::Plan);
+                return DialogToOpen::Review(subject).into();
             }
             // Show the whole card the first time, and later one line. A press while that line is
             // shown opens the card.
@@ -273,60 +279,44 @@ impl Model {
 
     /// Starts a provider look-up. An approval request stays on screen, and any other dialog closes.
     fn start_provider_look_up(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
-        let back = match ids.first() {
-            _ if self.plan_dialog_if_open().is_some() => None,
-            Some(id) => Some(DialogToOpen::Before(id.clone())),
-            None => Some(DialogToOpen::Nothing),
-        };
         UiRequests {
-            open: back,
+            open: self
+                .plan_dialog_if_open()
+                .is_none()
+                .then_some(DialogToOpen::Nothing),
             ..look_up::queue_provider_look_up(self, ids, now)
         }
     }
 
-    fn start_bulk_resume_plan(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
+    fn open_resume(&mut self, selection: Selection, now: Now) -> UiRequests {
         if let Some(why) = self
             .world
             .action_planning_blocked_reason(RequestedAction::Resume, now)
         {
             return UiRequests::show_caution_notice(why, now);
         }
-        if ids.is_empty() {
+        if matches!(&selection, Selection::Many(ids) if ids.is_empty()) {
             return UiRequests::info_notice("There are no payments to resume here.", now)
                 .with_close_dialog_request();
         }
-        let subject =
-            SingleOrBulkDialog::Group(Box::new(BulkPlanDialog::for_new_plan(ids.clone())));
-        self.open_action_plan_dialog(RequestedAction::Resume, subject, |run| {
-            Effect::Group(run, BulkPaymentTask::Plan(ids))
-        })
-    }
-
-    fn review_bulk_resume_plan(&mut self, plan: PlanId) -> UiRequests {
-        let subject =
-            SingleOrBulkDialog::Group(Box::new(BulkPlanDialog::for_approval_review(plan.clone())));
-        self.open_action_plan_dialog(RequestedAction::Resume, subject, |run| {
-            Effect::Group(run, BulkPaymentTask::Review(plan))
-        })
+        let resume = PlanSubject::Resume(Box::new(ResumeDialog::new(selection)));
+        self.open_plan_dialog(RequestedAction::Resume, resume)
     }
 
     /// Opens the dialog that shows an action's plan, and starts loading its data. This changes no payment.
-    fn open_action_plan_dialog(
-        &mut self,
-        request: RequestedAction,
-        subject: SingleOrBulkDialog,
-        first: impl FnOnce(DialogRunNumber) -> Effect,
-    ) -> UiRequests {
-        let steps = self.new_plan_dialog_state(request);
-        self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
-        first(self.last_run).into()
-    }
-
-    fn new_plan_dialog_state(&mut self, request: RequestedAction) -> DialogWizardState {
+    fn open_plan_dialog(&mut self, request: RequestedAction, subject: PlanSubject) -> UiRequests {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|shown| shown.text.starts_with("Cancelled"));
-        DialogWizardState::new(self.last_run.increment(), request, &self.last_ticket)
+        let mut steps = DialogWizardState::new(self.last_run.increment(), request);
+        steps.form.suggest(FieldName::Ticket, &self.last_ticket);
+        if matches!(subject, PlanSubject::Resume(_)) {
+            steps.form.suggest(FieldName::Reason, &self.last_reason);
+        }
+        let mut dialog = PlanDialog { steps, subject };
+        let out = dialog.start();
+        self.dialog = Some(Dialog::Plan(Box::new(dialog)));
+        out
     }
 
     pub(super) fn show_delete_refused_dialog(&mut self) {

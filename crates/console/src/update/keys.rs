@@ -327,7 +327,6 @@ fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
             .screens
             .record_list(model.place.underlying_screen_id())
             .is_some();
-    model.reading = None;
     match (
         model
             .world

@@ -69,10 +69,7 @@ pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -
     let Some(look_up) = model.world.look_up.take() else {
         return UiRequests::none();
     };
-    let reread = model.update_plan_dialog(|plan, _| plan.reread_approval_request());
-    look_up_finished_notice(&look_up, failure, now)
-        .with_effects([Effect::PollNow])
-        .with_effects(reread)
+    look_up_finished_notice(&look_up, failure, now).with_effects([Effect::PollNow])
 }
 
 fn summarise_provider_response(report: PaymentLookUpResult) -> Result<String, String> {

@@ -36,8 +36,7 @@ pub fn apply_poll_result(
             world
                 .latest_poll
                 .record_failure(generation, error, next_try, now);
-            model.update_plan_dialog(|plan, world| plan.refuse_if_expired(world, now));
-            return UiRequests::none();
+            return model.update_plan_dialog(|plan, world| plan.on_time_passed(world, now));
         }
     };
     let before = world.snapshot().map_or(0, count_risk_free_payments);
@@ -57,9 +56,8 @@ pub fn apply_poll_result(
             .push(snapshot.db_now, pulse.count.lower_bound());
     }
     let is_back = matches!(world.data_freshness(now), DataFreshness::Lost(_));
-    // The dialog of a plan for many payments follows its approval itself.
-    let has_group =
-        matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.bulk_plan_dialog().is_some());
+    // The dialogs of a resume and of its review follow the approval themselves.
+    let has_group = matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.batches().is_some());
     let answered = world.snapshot().filter(|_| !has_group).and_then(|before| {
         approvals::approval_change_notice(before, &snapshot, &world.setup.context)
     });
@@ -116,10 +114,7 @@ fn count_risk_free_payments(snapshot: &Snapshot) -> u64 {
 
 /// Returns the id of the payment record whose retry request is tracked by the dialog that shows an action's result.
 fn retry_record_in_open_dialog(model: &Model) -> Option<&RecordId> {
-    model
-        .plan_dialog_if_open()?
-        .single_record_dialog()?
-        .record_id_of_submitted_retry()
+    Some(model.plan_dialog_if_open()?.left_to_service()?.id)
 }
 
 /// Returns the visible records that changed or were read too long ago.

@@ -134,10 +134,13 @@ fn check_approval_conditions(
             "Refuse the request, or look the payment up again.",
         ));
     }
-    Ok((
-        ConfirmationPhrase::for_approval(&context.environment, record, &request.plan_hash),
-        evidence,
-    ))
+    let phrase = ConfirmationPhrase::new(
+        &context.environment,
+        &record.id,
+        record.money.as_ref(),
+        &request.plan_hash,
+    );
+    Ok((phrase.for_approver(), evidence))
 }
 
 /// Refuses an approval request. This needs no provider look-up and no reason.

@@ -1,31 +1,9 @@
-//! Verifies that an approval request was stored, answered or withdrawn, for the result pages.
+//! Verifies that an approval request was answered or withdrawn.
 
-use super::super::approval::request::{ApprovalRequest, ApprovalState};
+use super::super::approval::request::ApprovalState;
 use super::super::plan_line::PlanEffectVerification;
 use super::super::record_facts::RecordWithHistory;
-use payments::ids::{ApprovalId, PlanHash};
-use payments::time::format_time_dated_unless_today;
-
-/// Verifies that an approval request for the plan was stored after the request `newest`.
-pub(crate) fn verify_request_stored(
-    hash: &PlanHash,
-    newest: Option<ApprovalId>,
-    after: &RecordWithHistory,
-) -> PlanEffectVerification {
-    let mine =
-        |request: &&ApprovalRequest| request.plan_hash == *hash && Some(request.number) > newest;
-    match after
-        .approvals
-        .iter()
-        .filter(mine)
-        .max_by_key(|request| request.number)
-    {
-        Some(request) => {
-            PlanEffectVerification::Yes(format!("{}: {}", request.number, request.outcome_text()))
-        }
-        None => PlanEffectVerification::No("no new request for this plan is stored".to_owned()),
-    }
-}
+use payments::ids::ApprovalId;
 
 /// Verifies the state of an approval request that was answered or withdrawn.
 pub(crate) fn verify_request_state(
@@ -49,24 +27,5 @@ pub(crate) fn verify_request_state(
         PlanEffectVerification::Yes(message)
     } else {
         PlanEffectVerification::No(message)
-    }
-}
-
-/// Returns the deadline for carrying out an approved plan.
-pub(crate) fn verify_approval_deadline(
-    number: ApprovalId,
-    after: &RecordWithHistory,
-) -> PlanEffectVerification {
-    match after
-        .approvals
-        .iter()
-        .find(|request| request.number == number)
-        .and_then(|request| request.act_until)
-    {
-        Some(until) => PlanEffectVerification::Yes(format!(
-            "until {}",
-            format_time_dated_unless_today(until, after.at)
-        )),
-        None => PlanEffectVerification::No("not approved".to_owned()),
     }
 }

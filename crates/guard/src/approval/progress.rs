@@ -1,9 +1,9 @@
 //! The approval status of an operator's own plan, and descriptions of a request.
 
 use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
-use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordWithHistory;
-use crate::plan::{Plan, StepRefusal};
+use crate::plan::Plan;
+use crate::saved_plan::PlanId;
 use payments::policy::OperatorContext;
 use payments::time::{Instant, format_time_of_day};
 
@@ -54,57 +54,6 @@ impl Plan {
     }
 }
 
-impl Plan {
-    /// Returns the expected effects of requesting approval for this plan.
-    pub fn effects_of_requesting_approval(&self, facts: &RecordWithHistory) -> Vec<PlanLine> {
-        let newest = facts.approvals.iter().map(|request| request.number).max();
-        vec![
-            PlanLine::Asked {
-                plan: self.hash().clone(),
-                newest,
-            },
-            PlanLine::Untouched {
-                version: self.record().version.clone(),
-            },
-        ]
-    }
-
-    /// Checks whether this waiting plan may be carried out without approval (break-glass) at `at`,
-    /// by the database's clock.
-    pub fn check_break_glass_allowed(
-        &self,
-        waits: &ApprovalRequest,
-        at: Instant,
-    ) -> Result<(), StepRefusal> {
-        if !self.planned_change().allows_break_glass() {
-            let why = if self.planned_change().correction().is_some() {
-                "A correction cannot skip approval."
-            } else {
-                "This step cannot skip approval. Break-glass can only mark a payment as paid \
-                 with an existing charge."
-            };
-            return Err(StepRefusal::new(
-                why,
-                "Wait for the approver, or escalate the record.",
-            ));
-        }
-        match waits.break_glass_from {
-            Some(from) if at >= from => Ok(()),
-            Some(from) => Err(StepRefusal::new(
-                format!("An approver may still respond to {} in time.", waits.number),
-                format!(
-                    "From {} you can continue without approval by giving an incident id.",
-                    format_time_of_day(from)
-                ),
-            )),
-            None => Err(StepRefusal::new(
-                "This request cannot skip approval.",
-                "Wait for the approver, or escalate the record.",
-            )),
-        }
-    }
-}
-
 /// Returns this operator's newest approval request for an idempotency record, in any state.
 pub fn newest_own_approval_request<'f>(
     facts: &'f RecordWithHistory,
@@ -121,6 +70,12 @@ impl ApprovalRequest {
     /// Whether this operator made the request, as the same database user.
     pub fn is_from_current_operator(&self, context: &OperatorContext) -> bool {
         self.operator == context.operator && self.session_user == context.role
+    }
+
+    /// Returns the reason as the requester typed it, without the plan's id.
+    pub fn own_words(&self) -> &str {
+        PlanId::parse_from_reason(&self.reason)
+            .map_or(&self.reason, |id| id.strip_from_reason(&self.reason))
     }
 
     /// Describes the state of the request: who decided, when, the deadline, and the reason given.
@@ -178,10 +133,7 @@ impl ApprovalRequest {
             ApprovalState::Waiting => {
                 "You can do other work. A notice appears when an approver responds."
             }
-            ApprovalState::Approved => {
-                "Look up again, then resume. The approval applies if the look-up's result is \
-                 the same."
-            }
+            ApprovalState::Approved => "Resume the payment to carry it out.",
             ApprovalState::Refused => {
                 "Talk to the approver who refused it, or escalate the record."
             }

@@ -142,9 +142,7 @@ impl Plan {
             .break_glass_from
             .filter(|_| self.change.allows_break_glass());
         match opens {
-            Some(opens) if facts.at >= opens && !input.incident.trim().is_empty() => {
-                Ok(Some(request))
-            }
+            Some(opens) if facts.at >= opens && input.breaks_glass() => Ok(Some(request)),
             Some(opens) => Err(StepRefusal::new(
                 format!("{} is waiting for approval.", request.number),
                 format!(

@@ -138,7 +138,12 @@ pub fn plan_requested_action(
     hashed.extend(change.plan_hash_inputs());
     let hash = hash_plan_parts(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
     let need = approval_needed(&change, record_facts, &context.environment, &context.policy);
-    let phrase = ConfirmationPhrase::new(&context.environment, &record, &hash);
+    let phrase = ConfirmationPhrase::new(
+        &context.environment,
+        &record.id,
+        record.money.as_ref(),
+        &hash,
+    );
     let wording = describe_assumptions(&change, &promises, record_facts);
     Ok(Plan {
         request,

@@ -2,9 +2,8 @@
 //! constant.
 
 use payments::environment::Environment;
-use payments::ids::PlanHash;
-use payments::money::Totals;
-use payments::record::Record;
+use payments::ids::{PlanHash, RecordId};
+use payments::money::{Money, Totals};
 
 /// The text that the operator must type to confirm a change. It consists of the environment, the idempotency scope, the
 /// end of the idempotency key and the amount.
@@ -12,18 +11,23 @@ use payments::record::Record;
 pub struct ConfirmationPhrase(String);
 
 impl ConfirmationPhrase {
-    pub(super) fn new(environment: &Environment, record: &Record, hash: &PlanHash) -> Self {
-        let tail = record
-            .id
+    /// Returns the phrase that names one payment.
+    pub(crate) fn new(
+        environment: &Environment,
+        id: &RecordId,
+        money: Option<&Money>,
+        hash: &PlanHash,
+    ) -> Self {
+        let tail = id
             .key
             .confirmation_suffix()
             .unwrap_or_else(|| hash.short_plan_hash());
         let mut words = vec![
             to_typeable_ascii(&environment.name),
-            to_typeable_ascii(record.id.scope.as_str()),
+            to_typeable_ascii(id.scope.as_str()),
             tail,
         ];
-        if let Some(money) = &record.money {
+        if let Some(money) = money {
             words.push(format!(
                 "{} {}",
                 to_typeable_ascii(money.currency.code()),
@@ -49,28 +53,9 @@ impl ConfirmationPhrase {
         Self(words.join(" "))
     }
 
-    /// Returns the phrase that an approver must type to approve a batch of payments.
-    pub(crate) fn for_batch_approval(
-        environment: &Environment,
-        count: usize,
-        totals: &Totals,
-    ) -> Self {
-        Self(format!(
-            "approve {}",
-            Self::for_batch(environment, count, totals).0
-        ))
-    }
-
     /// Returns the approver's phrase. Its prefix keeps it different from the requester's.
-    pub(crate) fn for_approval(
-        environment: &Environment,
-        record: &Record,
-        hash: &PlanHash,
-    ) -> Self {
-        Self(format!(
-            "approve {}",
-            Self::new(environment, record, hash).0
-        ))
+    pub(crate) fn for_approver(self) -> Self {
+        Self(format!("approve {}", self.0))
     }
 
     pub fn display_text(&self) -> &str {

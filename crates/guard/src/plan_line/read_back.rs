@@ -163,18 +163,9 @@ impl PlanLine {
                     }
                 }
             }
-            Self::Asked { plan, newest } => approval::verify_request_stored(plan, *newest, after),
-            Self::Untouched { version } if record.version == *version => {
-                PlanEffectVerification::Yes(format!("version {}", version.short_version_hash()))
-            }
-            Self::Untouched { .. } => PlanEffectVerification::No(format!(
-                "version {}: someone else changed the record",
-                record.version.short_version_hash()
-            )),
             Self::Answered { request, state } => {
                 approval::verify_request_state(*request, *state, after)
             }
-            Self::MayAct { request, .. } => approval::verify_approval_deadline(*request, after),
         }
     }
 }

@@ -6,11 +6,11 @@ use crate::action::RequestedAction;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
 use crate::plan::{
     Armed, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
-    count_alphanumerics, plan_requested_action,
+    plan_requested_action,
 };
 use crate::record_facts::RecordWithHistory;
 use payments::evidence::Evidence;
-use payments::policy::{OperatorContext, Policy};
+use payments::policy::OperatorContext;
 use payments::time::{self, Instant, Now};
 
 const NEW_PLAN_ADVICE: &str = "Nothing was changed. Make a new plan.";
@@ -43,34 +43,16 @@ pub enum PlanStepNextAction {
 }
 
 impl SavedPlan {
-    /// Returns the phrase that confirms the plan in the console.
+    /// Returns the phrase that confirms the plan in the console. That of a single step names its payment.
     pub fn confirmation_phrase(&self, context: &OperatorContext) -> ConfirmationPhrase {
         let (count, money) = sum_subtotals(&self.summary.planned);
-        ConfirmationPhrase::for_batch(&context.environment, count, &money)
-    }
-
-    /// Checks the reason and the ticket that all steps share.
-    pub fn check_reason_and_ticket(
-        input: &OperatorInput,
-        policy: &Policy,
-    ) -> Result<(), StepRefusal> {
-        let letters = count_alphanumerics(&input.reason);
-        if letters < policy.reason_min {
-            return Err(StepRefusal::new(
-                format!(
-                    "The reason has {letters} letters, and at least {} are needed.",
-                    policy.reason_min
-                ),
-                "Describe what you observed, not the action.",
-            ));
+        match self.only_step() {
+            Some(step) => {
+                let money = money.iter().next();
+                ConfirmationPhrase::new(&context.environment, &step.id, money.as_ref(), &step.hash)
+            }
+            None => ConfirmationPhrase::for_batch(&context.environment, count, &money),
         }
-        if !policy.ticket_pattern.accepts(input.ticket.trim()) {
-            return Err(StepRefusal::new(
-                "The ticket is not a valid incident or ticket id.",
-                "Enter an id such as INC-2291.",
-            ));
-        }
-        Ok(())
     }
 
     /// Confirms a saved plan whose id the operator has typed. The id is a hash of the whole plan, so it replaces the
@@ -84,7 +66,16 @@ impl SavedPlan {
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
         self.check_same_operator_and_database(here)?;
-        Self::check_reason_and_ticket(&operator_input, &context.policy)?;
+        operator_input.check_reason_and_ticket(&context.policy)?;
+        if operator_input.breaks_glass() {
+            operator_input.check_incident(&context.policy)?;
+            if self.only_step().is_none() {
+                return Err(StepRefusal::new(
+                    "Break-glass is for one payment at a time.",
+                    "Wait for the approver.",
+                ));
+            }
+        }
         if !self.has_id(&id) {
             return Err(StepRefusal::new(
                 "The plan does not match its id.",
@@ -157,7 +148,9 @@ impl ConfirmedPlan {
             request.plan_hash == step.hash && request.is_from_current_operator(context)
         });
         match own.max_by_key(|request| request.number) {
-            Some(request) if request.state == ApprovalState::Waiting => Ok(Some(request)),
+            Some(request) if request.state == ApprovalState::Waiting => {
+                Ok((!self.operator_input.breaks_glass()).then_some(request))
+            }
             Some(request) if request.state == ApprovalState::Approved => Ok(None),
             // A script that applies a plan in a loop must not ask again for what an approver refused.
             Some(request) if self.id.is_suffix_of_audit_reason(&request.reason) => {
@@ -192,15 +185,27 @@ impl ConfirmedPlan {
             return Err(StepRefusal::new(why, NEW_PLAN_ADVICE));
         }
         let is_group = self.plan.steps.len() > 1;
+        let progress = plan.approval_status(facts, context);
         let tagged = OperatorInput {
             reason: self
-                .id
+                .logged_id(&progress)
                 .append_to_approval_reason(&self.operator_input.reason),
             ..self.operator_input.clone()
         };
-        match plan.approval_status(facts, context) {
+        let breaks_glass = self.operator_input.breaks_glass();
+        match progress {
+            ApprovalProgress::Waits(request) if breaks_glass => {
+                self.check_not_expired(start)?;
+                step.check_break_glass(&request, facts.at)?;
+            }
             ApprovalProgress::Waits(request) => {
                 return Ok(PlanStepNextAction::AwaitApproval(request));
+            }
+            ApprovalProgress::ToAsk { .. } if breaks_glass => {
+                return Err(StepRefusal::new(
+                    "Break-glass needs a request that is still waiting for an approver.",
+                    NEW_PLAN_ADVICE,
+                ));
             }
             ApprovalProgress::ToAsk { .. } => {
                 self.check_not_expired(start)?;
@@ -236,6 +241,18 @@ impl ConfirmedPlan {
         Ok(PlanStepNextAction::Act(Box::new(
             plan.authorise(facts, &input, context, now)?,
         )))
+    }
+
+    /// Returns the id under which a step is logged. The console keeps no plan file and draws an approved plan again, so
+    /// it uses the id that the approver saw.
+    fn logged_id(&self, progress: &ApprovalProgress) -> PlanId {
+        if let ApprovalProgress::Approved(request) = progress
+            && self.plan.file_id.is_none()
+            && let Some(approved) = PlanId::parse_from_reason(&request.reason)
+        {
+            return approved;
+        }
+        self.id.clone()
     }
 
     fn check_not_expired(&self, start: FirstOrContinuedRun) -> Result<(), StepRefusal> {

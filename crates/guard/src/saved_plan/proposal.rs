@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{MAX_PLAN_STEPS, SavedPlanStep};
 use crate::action::{GuardedChange, RequestedAction};
-use crate::approval::ApprovalRequirement;
+use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
-use crate::plan::{Plan, current_recovery_decision, plan_requested_action};
+use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
 use crate::record_facts::RecordWithHistory;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
@@ -50,6 +50,8 @@ pub struct ProposedRecoveryStep {
     pub retry: Option<ClientRetry>,
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
+    pub(super) progress: ApprovalProgress,
+    pub(super) assumptions: Option<PlanAssumptions>,
     batch: BulkPlanEligibility,
 }
 
@@ -100,6 +102,7 @@ impl ProposedRecoveryStep {
                     instruction: facts.instruction_for_application(&next),
                     awaits_payment,
                     retry: ClientRetry::after(&next, &facts.detail, facts.at),
+                    progress: plan.approval_status(&facts, context),
                     ..Self::from_plan(&plan, facts.at)
                 };
             }
@@ -195,6 +198,8 @@ impl ProposedRecoveryStep {
             awaits_payment: false,
             retry: None,
             planned: None,
+            progress: ApprovalProgress::NotNeeded,
+            assumptions: None,
             batch: BulkPlanEligibility::Alone,
         }
     }
@@ -238,6 +243,8 @@ impl ProposedRecoveryStep {
                 planned_at,
                 mapping: plan.installed_functions_hash().map(str::to_owned),
             }),
+            progress: ApprovalProgress::NotNeeded,
+            assumptions: Some(plan.assumptions_and_guarantees().clone()),
             batch,
         }
     }

@@ -113,9 +113,21 @@ impl ApprovalReview {
             .map(ToString::to_string)
     }
 
+    /// Returns the request, if the review has exactly one.
+    pub fn only_request(&self) -> Option<&ApprovalRequest> {
+        self.requests.first().filter(|_| self.requests.len() == 1)
+    }
+
+    /// Returns the phrase that approves the waiting requests. That of a single request names its payment.
     pub fn confirmation_phrase(&self, context: &OperatorContext) -> ConfirmationPhrase {
-        let (count, money) = sum_subtotals(&self.subtotals());
-        ConfirmationPhrase::for_batch_approval(&context.environment, count, &money)
+        let environment = &context.environment;
+        let phrase = if let Some(one) = self.only_request() {
+            ConfirmationPhrase::new(environment, &one.id, one.money.as_ref(), &one.plan_hash)
+        } else {
+            let (count, money) = sum_subtotals(&self.subtotals());
+            ConfirmationPhrase::for_batch(environment, count, &money)
+        };
+        phrase.for_approver()
     }
 
     /// Approves, refuses or withdraws all waiting approval requests. Approving needs the confirmation phrase.

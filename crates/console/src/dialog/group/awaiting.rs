@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::effect::ReviewSubject;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan::OperatorInput;
-use guard::saved_plan::{ApprovalReview, PlanId};
+use guard::saved_plan::ApprovalReview;
 use payments::ids::{ApprovalId, LogId};
 use payments::time::{Instant, Seconds, age};
 
@@ -15,14 +16,13 @@ const APPROVER_IDLE_TIMEOUT: Seconds = Seconds(60);
 /// Tracks the approval requests of a plan that its operator has confirmed.
 #[derive(Debug)]
 pub(super) struct ApprovalTracker {
-    /// The id of the plan that the approval requests refer to.
-    pub id: PlanId,
+    pub subject: ReviewSubject,
     /// The input with which the operator confirmed the plan. It is also used to run the plan once that is approved,
     /// without a second confirmation.
     pub input: OperatorInput,
     pub review: Option<ApprovalReview>,
-    /// The id of the newest audit log entry at the time when the approval requests were last read.
-    pub read_at: Option<LogId>,
+    /// The newest audit log entry, and the number of waiting requests in the poll, when the requests were last read.
+    pub read_at: Option<(Option<LogId>, usize)>,
     /// The ids of the granted approvals for which a run of the plan has already been started. Such an approval never
     /// starts another run, even if its payment was skipped.
     started: BTreeSet<ApprovalId>,
@@ -37,9 +37,9 @@ pub(super) enum ApprovalWaitAction {
 }
 
 impl ApprovalTracker {
-    pub fn new(id: PlanId, input: OperatorInput) -> Self {
+    pub fn new(subject: ReviewSubject, input: OperatorInput) -> Self {
         Self {
-            id,
+            subject,
             input,
             review: None,
             read_at: None,
@@ -88,10 +88,6 @@ impl ApprovalTracker {
                 ApprovalWaitAction::End(format!("The request was {}.", last.outcome_text()))
             }
         }
-    }
-
-    pub fn has_started_running_plan(&self) -> bool {
-        !self.started.is_empty()
     }
 
     pub fn mark_approvals_as_started(&mut self) {

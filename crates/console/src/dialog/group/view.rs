@@ -1,158 +1,218 @@
-//! Draws the pages of a plan for many payments.
+//! Draws the pages of a resume.
 
-use super::{BulkDialogPurpose, BulkPlanDialog};
+use super::{Intent, ResumeDialog};
+use crate::dialog::plan_text::{
+    approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
+    exclusion_reason_lines, no_charge_line, step_lines, subtotal_lines, truncated_list_lines,
+};
 use crate::dialog::setup_notes;
-use crate::dialog::steps::{DialogPhase, DialogWizardState, StopRequest, labelled_row};
-use crate::texts::WILL_NOT_HAPPEN_HEADING;
+use crate::dialog::steps::step_name::{APPROVAL, PHRASE, PLAN, REASON, RESULT};
+use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row};
+use crate::effect::ReviewSubject;
 use crate::ui::{Line, StyleRole};
 use crate::world::{ApproverConsoleAvailability, ConsoleData};
-use guard::saved_plan::{
-    ApprovalReview, ApprovalVerdict, PlanId, PlanStepStatus, PlanSummary, SavedPlan, Subtotal,
-};
+use crate::{decision, retry_text};
+use guard::action::recovery_step_label;
+use guard::approval::ApprovalState;
+use guard::plan::PlanAssumptions;
+use guard::plan_line::PlanLine;
+use guard::saved_plan::{DraftPlan, PlanStepStatus, SavedPlanStep};
 use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
-/// The maximum number of problems that are listed. Further problems are only counted.
-const MAX_PROBLEMS_LISTED: usize = 50;
-
-impl BulkPlanDialog {
-    /// Returns the dialog's title, the style of its frame, and the names of its steps.
-    pub(in crate::dialog) fn outline(&self) -> (String, StyleRole, &'static [&'static str]) {
-        let (title, names): (String, &[&str]) = match &self.job {
-            BulkDialogPurpose::Finish { .. } if self.needs_approval() => (
-                "Resume payments".to_owned(),
-                &["Plan", "Reason", "Type to confirm", "Approval", "Result"],
-            ),
-            BulkDialogPurpose::Finish { .. } => (
-                "Resume payments".to_owned(),
-                &["Plan", "Reason", "Type to confirm", "Result"],
-            ),
-            BulkDialogPurpose::Decide {
-                id,
-                verdict: ApprovalVerdict::Approve,
-                ..
-            } => (
-                format!("Approve plan {id}"),
-                &["Request", "Type to confirm", "Result"],
-            ),
-            BulkDialogPurpose::Decide {
-                id,
-                verdict: ApprovalVerdict::Refuse,
-                ..
-            } => (
-                format!("Refuse plan {id}"),
-                &["Request", "Reason", "Result"],
-            ),
-            BulkDialogPurpose::Decide {
-                id,
-                verdict: ApprovalVerdict::Withdraw,
-                ..
-            } => (
-                format!("Withdraw plan {id}"),
-                &["Request", "Reason", "Result"],
-            ),
+impl ResumeDialog {
+    pub(in crate::dialog) fn outline(&self, world: &ConsoleData) -> Outline {
+        let title = match self.named() {
+            Some(id) => format!("Resume · {}", world.payment_display_label(id)),
+            None => "Resume payments".to_owned(),
         };
-        (format!("{title} ·"), StyleRole::Dialog, names)
+        let waits = self
+            .draft
+            .as_ref()
+            .is_some_and(|draft| draft.standing.unapproved() > 0);
+        let (title, frame, step_names): (_, _, &[&str]) = match self.intent {
+            Intent::BreakGlass => (
+                format!("BREAK GLASS: {title}"),
+                StyleRole::Critical,
+                &[PLAN, REASON, PHRASE, RESULT],
+            ),
+            _ if waits => (
+                title,
+                StyleRole::Dialog,
+                &[PLAN, REASON, PHRASE, APPROVAL, RESULT],
+            ),
+            _ => (title, StyleRole::Dialog, &[PLAN, REASON, PHRASE, RESULT]),
+        };
+        Outline {
+            title,
+            frame,
+            step_names,
+        }
     }
 
     pub(in crate::dialog) fn page(
         &self,
         steps: &DialogWizardState,
         world: &ConsoleData,
+        width: usize,
         now: Now,
     ) -> Vec<Line> {
-        match (&steps.phase, &self.job, &self.phrase) {
-            (DialogPhase::Preparing, BulkDialogPurpose::Finish { .. }, _) => vec![
-                Line::plain("Asking the provider about each payment."),
-                Line::new(StyleRole::Info, self.progress.to_string()),
-                Line::new(StyleRole::Dim, "No payment is changed. Esc cancels."),
-            ],
-            (DialogPhase::Preparing, BulkDialogPurpose::Decide { .. }, _) => {
-                vec![Line::plain("Reading the approval requests.")]
-            }
-            (
-                DialogPhase::Plan,
-                BulkDialogPurpose::Finish {
-                    plan: Some(plan),
-                    gaps,
-                    ..
-                },
-                _,
-            ) => [
-                bulk_plan_page_lines(plan, gaps, now),
-                setup_notes::configuration_caveat_lines(world),
+        match (&steps.phase, &self.draft, &self.phrase) {
+            (DialogPhase::Preparing, ..) => self.preparing_page(),
+            (DialogPhase::Plan, Some(draft), _) => self.plan_page(draft, world, now),
+            (DialogPhase::Reason, Some(draft), _) => [
+                self.form_heading(draft),
+                steps.form.lines(&world.setup.context),
             ]
             .concat(),
-            (
-                DialogPhase::Plan,
-                BulkDialogPurpose::Decide {
-                    id,
-                    review: Some(review),
-                    ..
-                },
-                _,
-            ) => [
-                approval_review_page_lines(id, review),
-                setup_notes::configuration_caveat_lines(world),
-            ]
-            .concat(),
-            (DialogPhase::Reason, ..) => {
-                [self.totals_lines(), steps.form.lines(&world.setup.context)].concat()
-            }
-            (DialogPhase::Phrase, _, Some(phrase)) => {
-                let does = if self.is_approval_review() {
-                    "approves"
-                } else if self.needs_approval() {
-                    "asks an approver for"
-                } else {
-                    "starts"
+            (DialogPhase::Phrase, Some(draft), Some(phrase)) => {
+                let does = match self.intent {
+                    Intent::Ask => "asks an approver for",
+                    Intent::Follow => "confirms",
+                    Intent::Run | Intent::BreakGlass | Intent::Withdraw => "starts",
                 };
-                let shown = Line::new(StyleRole::Phrase, format!("   {}", phrase.display_text()));
-                let asks = "To confirm, type this line:";
                 [
-                    self.totals_lines(),
-                    steps
-                        .confirmation_prompt_lines(asks, (phrase, shown), does, now)
-                        .into(),
+                    self.form_heading(draft),
+                    steps.confirmation_prompt_lines(phrase, does, now).into(),
                 ]
                 .concat()
             }
-            (DialogPhase::Acting, ..) => self.progress_page(steps.wish),
-            (DialogPhase::Awaiting, ..) => self.awaiting_approval_page(world),
-            (DialogPhase::Result, ..) => self.result_page(world),
+            (DialogPhase::Acting, ..) => {
+                let banner = match self.intent {
+                    Intent::Ask => "SENDING THE REQUEST",
+                    Intent::Withdraw => "WITHDRAWING",
+                    Intent::Run | Intent::Follow | Intent::BreakGlass => "RUNNING",
+                };
+                self.batches.progress_page(banner, steps.wish)
+            }
+            (DialogPhase::Awaiting, ..) => self.awaiting_page(world),
+            (DialogPhase::Approved, Some(draft), _) => self.approved_page(draft),
+            (DialogPhase::Result, ..) => self.result_page(world, width, now),
             _ => Vec::new(),
         }
     }
 
-    /// Returns the lines with the plan's totals, which are shown above a form.
-    fn totals_lines(&self) -> Vec<Line> {
-        let subtotals = match &self.job {
-            BulkDialogPurpose::Finish { plan, .. } => {
-                plan.as_ref().map(|plan| plan.summary().planned.clone())
-            }
-            BulkDialogPurpose::Decide { review, .. } => {
-                review.as_ref().map(ApprovalReview::subtotals)
-            }
-        };
-        let mut lines = subtotal_lines(&subtotals.unwrap_or_default());
+    fn redrawn_line(&self) -> Option<Line> {
+        self.redrawn
+            .map(|why| Line::new(StyleRole::Info, format!(" i {why} This is a new plan.")))
+    }
+
+    fn preparing_page(&self) -> Vec<Line> {
+        let mut lines = Vec::from_iter(self.redrawn_line());
+        match self.named() {
+            Some(_) => lines.push(Line::plain("Asking the provider about this payment.")),
+            None => lines.extend([
+                Line::plain("Asking the provider about each payment."),
+                Line::new(StyleRole::Info, self.batches.progress.to_string()),
+            ]),
+        }
+        lines.push(Line::new(
+            StyleRole::Dim,
+            "No payment is changed. Esc cancels.",
+        ));
+        lines
+    }
+
+    fn plan_page(&self, draft: &DraftPlan, world: &ConsoleData, now: Now) -> Vec<Line> {
+        let summary = draft.plan.summary();
+        let mut lines = Vec::from_iter(self.redrawn_line());
+        lines.extend(standing_line(draft));
+        lines.extend(self.break_glass_line());
+        if !lines.is_empty() {
+            lines.push(Line::empty());
+        }
+        let left = format_duration(time_until(draft.plan.expires_at(), now.0));
+        match draft.plan.steps() {
+            [] => lines.push(Line::new(
+                StyleRole::Caution,
+                " ! None of these payments can be marked as paid or as failed now.",
+            )),
+            [_] => {}
+            _ => lines.push(
+                Line::new(StyleRole::Heading, "WHAT WILL HAPPEN")
+                    .append_styled(StyleRole::Dim, format!("   start within {left}")),
+            ),
+        }
+        lines.extend(subtotal_lines(&summary.planned));
+        lines.extend(excluded_payment_total_lines(summary));
+        if !draft.gaps.is_empty() {
+            let text = format!(
+                " ? {} could not be read or looked up. See below.",
+                draft.gaps.len()
+            );
+            lines.push(Line::new(StyleRole::Unknown, text));
+        }
+        if draft.standing.unapproved() > 0 {
+            lines.extend(approval_reason_lines(&summary.reasons_for_approval));
+        }
+        match draft.plan.only_step().zip(draft.assumptions.as_ref()) {
+            Some((step, wording)) => lines.extend(one_step_lines(draft, step, wording, world, now)),
+            None if draft.plan.steps().is_empty() => {}
+            None => lines.extend(many_step_lines(draft)),
+        }
+        lines.extend(exclusion_reason_lines(summary));
+        lines.extend(truncated_list_lines(&draft.gaps, StyleRole::Unknown));
+        lines.extend(setup_notes::configuration_caveat_lines(world));
+        lines
+    }
+
+    fn break_glass_line(&self) -> Option<Line> {
+        let from = self.named().and(self.waiting_request())?.break_glass_from?;
+        let text = format!(
+            "   In an incident, break-glass (b) is possible from {}.",
+            format_time_of_day(from)
+        );
+        Some(Line::new(StyleRole::Dim, text))
+    }
+
+    /// Returns the lines above a form that say what is being confirmed.
+    fn form_heading(&self, draft: &DraftPlan) -> Vec<Line> {
+        let mut lines = subtotal_lines(&draft.plan.summary().planned);
+        if self.intent == Intent::BreakGlass {
+            lines.extend([
+                Line::new(StyleRole::Critical, "!! BREAK GLASS  Nobody approved this.")
+                    .append_plain(" It rests on your look-up alone."),
+                Line::new(
+                    StyleRole::Critical,
+                    "   The audit log permanently shows, in red, your name and the incident.",
+                ),
+            ]);
+        } else {
+            lines.extend(
+                draft
+                    .plan
+                    .only_step()
+                    .map(|step| effects_line(&step.hash, &step.promises)),
+            );
+        }
         lines.push(Line::empty());
         lines
     }
 
     /// Returns the line that the operator sends to an approver.
     pub(super) fn message_for_approver(&self, world: &ConsoleData) -> Option<String> {
-        let (awaiting, plan) = (self.awaiting.as_ref()?, self.plan()?);
+        let (awaiting, plan) = (self.awaiting.as_ref()?, &self.draft.as_ref()?.plan);
         let (count, money) = plan.summary().planned_count_and_amount();
-        let payments = if count == 1 { "payment" } else { "payments" };
+        let what = match plan.only_step() {
+            Some(step) => format!(
+                "{} ({}, {money})",
+                recovery_step_label(&step.step),
+                world.payment_display_label(&step.id)
+            ),
+            None => format!("resume {count} payments ({money})"),
+        };
+        let id = match &awaiting.subject {
+            ReviewSubject::Plan(id) => id.to_string(),
+            ReviewSubject::Request(_, number) => number.to_string(),
+        };
         Some(format!(
-            "Please approve my plan to resume {count} {payments} ({money}) on {}, {}. Open \
-             `unstuck --act` and press Enter, or run `unstuck resume --approve {} --act`.",
+            "Please approve my plan to {what} on {}, {}. Open `unstuck --act` and press Enter, or run \
+             `unstuck resume --approve {id} --act`.",
             world.setup.context.environment.name,
             awaiting.input.ticket.trim(),
-            awaiting.id
         ))
     }
 
-    fn awaiting_approval_page(&self, world: &ConsoleData) -> Vec<Line> {
+    fn awaiting_page(&self, world: &ConsoleData) -> Vec<Line> {
         let Some((awaiting, message)) =
             self.awaiting.as_ref().zip(self.message_for_approver(world))
         else {
@@ -183,340 +243,155 @@ impl BulkPlanDialog {
             Line::empty(),
             Line::new(StyleRole::Heading, format!("   {message}")),
             Line::empty(),
-            Line::plain("Leave this console open. The run starts when the approval arrives."),
+            Line::plain(if self.starts_by_itself() {
+                "While this page is open, the run starts when the approval arrives."
+            } else {
+                "This step does not start by itself. Its approval lasts two minutes."
+            }),
         ];
-        if matches!(world.setup.second, ApproverConsoleAvailability::Free(_)) {
-            let practice =
-                " i Practising alone? Press q, and type :second to open the approver's console.";
+        if self.batches.has(PlanStepStatus::Done) {
+            lines.push(Line::plain(format!("So far: {}", self.batches.summary())));
+        }
+        lines.extend(self.break_glass_line());
+        if let ApproverConsoleAvailability::Free(command) = &world.setup.second {
+            let practice = format!(" i In this demo, the approver's console is: {command}");
             lines.push(Line::new(StyleRole::Info, practice));
         }
         lines
     }
 
-    fn progress_banner_label(&self) -> &'static str {
-        match &self.job {
-            BulkDialogPurpose::Finish { .. } if self.is_only_requesting_approval() => {
-                " SENDING THE REQUEST "
-            }
-            BulkDialogPurpose::Decide {
-                verdict: ApprovalVerdict::Approve,
-                ..
-            } => " APPROVING ",
-            BulkDialogPurpose::Finish { .. } | BulkDialogPurpose::Decide { .. } => " RUNNING ",
-        }
-    }
-
-    fn progress_page(&self, wish: StopRequest) -> Vec<Line> {
-        let note = match wish {
-            StopRequest::GoOn => Line::new(
-                StyleRole::Dim,
-                "Esc stops after the current batch. Nothing that was sent is undone.",
-            ),
-            StopRequest::Stop => Line::new(
-                StyleRole::Caution,
-                " ! The run stops after this batch. Press Esc again to quit.",
-            ),
-            StopRequest::Leave => Line::new(
-                StyleRole::Caution,
-                " ! Quit the console? This batch ends first, and the other payments stay as they are. Press Esc to stay or Q to quit.",
-            ),
-        };
-        let bar = Line::new(StyleRole::Write, self.progress_banner_label())
-            .append_plain(format!("  {}", self.progress));
-        let has_problems = self
-            .counts_by_status()
-            .keys()
-            .any(|status| status.needs_attention());
-        let tally = self
-            .status_count_lines()
-            .into_iter()
-            .filter(|_| has_problems);
-        let start = (self.progress.done == 0)
-            .then(|| Line::plain("The rows and their charges are read again first."));
-        let lines = std::iter::once(bar).chain(start).chain([note]);
-        lines.chain(tally).collect()
-    }
-
-    fn status_count_lines(&self) -> Vec<Line> {
-        let counts = self.counts_by_status().into_iter();
-        counts
-            .map(|(status, count)| {
-                Line::new(StyleRole::Heading, format!("{count:>6}  "))
-                    .append_styled(status_style_role(status), status.label())
+    fn approved_page(&self, draft: &DraftPlan) -> Vec<Line> {
+        let approvals = self
+            .awaiting
+            .iter()
+            .flat_map(super::ApprovalTracker::unused_granted_approvals);
+        let mut lines: Vec<Line> = approvals
+            .map(|one| {
+                Line::new(StyleRole::Good, "ok APPROVED. ").append_plain(format!(
+                    "{} was {}.",
+                    one.number,
+                    one.outcome_text()
+                ))
             })
-            .collect()
+            .collect();
+        lines.push(Line::empty());
+        lines.extend(self.form_heading(draft));
+        lines.push(
+            Line::new(StyleRole::Key, "Enter")
+                .append_plain(" asks the provider once more, and then starts the step."),
+        );
+        lines
     }
 
-    fn result_page(&self, world: &ConsoleData) -> Vec<Line> {
-        let counts = self.counts_by_status();
-        let is_complete = self.results.len() == self.progress.all;
-        let mut lines = vec![match &self.failure {
-            Some(why) => Line::new(
-                StyleRole::Unknown,
-                format!(" ? The run ended early: {why} The audit log (tab 8) shows what was done."),
-            ),
-            None if is_complete && counts.keys().eq([&PlanStepStatus::Done]) => {
-                Line::new(StyleRole::Good, "ok DONE. ")
-                    .append_plain("Every payment was changed and then verified.")
-            }
-            None if is_complete && counts.keys().eq([&PlanStepStatus::Approved]) => {
-                Line::new(StyleRole::Good, "ok APPROVED. ")
-                    .append_plain("You have nothing more to do.")
-            }
-            None if counts.contains_key(&PlanStepStatus::Withdrawn) => {
-                Line::new(StyleRole::Heading, "The request is withdrawn.")
-            }
-            None if is_complete && !counts.contains_key(&PlanStepStatus::NotAttempted) => {
-                Line::new(StyleRole::Heading, "The run has ended.")
-            }
-            None => Line::new(
-                StyleRole::Caution,
-                " ! The run stopped. Press n to continue with the rest.",
-            ),
-        }];
-        lines.extend(self.status_count_lines());
-        let next = if counts.contains_key(&PlanStepStatus::Approved) && self.is_approval_review() {
-            Some("The run starts by itself in the console of the plan's author.")
-        } else if counts.contains_key(&PlanStepStatus::Done) {
-            Some("Press e to write the incident report, or Enter to see what is left.")
-        } else {
-            None
-        };
-        lines.extend(next.map(|next| Line::new(StyleRole::Info, format!(" i {next}"))));
-        let not_attempted = self
-            .results
-            .iter()
-            .find(|report| report.result.status == PlanStepStatus::NotAttempted);
-        lines.extend(
-            not_attempted.map(|report| Line::plain(format!("   {}", report.result.detail))),
-        );
-        let mut problems: Vec<_> = self
-            .results
-            .iter()
-            .filter(|report| report.result.status.needs_attention())
-            .collect();
-        problems.sort_by_key(|report| !report.result.status.stops_plan_execution());
-        let problems = problems.iter().map(|report| {
-            format!(
-                "{}  {}: {}",
-                world.payment_display_label(&report.id),
-                report.result.status.label(),
-                report.result.detail
-            )
-        });
-        lines.extend(truncated_list_lines(
-            &problems.collect::<Vec<_>>(),
-            StyleRole::Normal,
-        ));
+    fn result_page(&self, world: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
+        let mut lines = vec![self.batches.headline()];
+        if self.intent == Intent::BreakGlass && !self.batches.has(PlanStepStatus::Skipped) {
+            lines.push(Line::new(
+                StyleRole::Critical,
+                "   This was sent without approval (break-glass).",
+            ));
+        }
+        let left = self.left_to_service();
+        if let Some(left) = left {
+            lines.extend(retry_text::new_retry_request_lines(
+                world, left.id, left.after, width, now,
+            ));
+        }
+        // The state above is current, and what was read back would go on saying that the request waits.
+        let has_command = self
+            .draft
+            .as_ref()
+            .is_some_and(|draft| draft.plan.summary().command.is_some());
+        if left.is_none() || has_command || !self.batches.has(PlanStepStatus::WaitingForService) {
+            lines.extend(self.batches.result_lines(world));
+        }
+        if self.named().is_none() {
+            lines.extend([
+                Line::empty(),
+                Line::new(StyleRole::Key, "Enter").append_plain(" leads back to the Overview."),
+            ]);
+        }
         lines
     }
 }
 
-fn status_style_role(status: PlanStepStatus) -> StyleRole {
-    match status {
-        PlanStepStatus::Done | PlanStepStatus::Approved => StyleRole::Good,
-        PlanStepStatus::WaitingForService
-        | PlanStepStatus::AwaitingApproval
-        | PlanStepStatus::Refused
-        | PlanStepStatus::Withdrawn => StyleRole::Info,
-        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => StyleRole::Caution,
-        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => StyleRole::Critical,
-        PlanStepStatus::NotKnown => StyleRole::Unknown,
-    }
-}
-
-fn subtotal_lines(subtotals: &[Subtotal]) -> Vec<Line> {
-    subtotals
-        .iter()
-        .map(|subtotal| Line::new(StyleRole::Heading, subtotal.table_row()))
-        .collect()
-}
-
-/// Returns one line for each sentence, up to `MAX_PROBLEMS_LISTED`, and then a line that counts the rest.
-fn truncated_list_lines(sentences: &[String], role: StyleRole) -> Vec<Line> {
-    let mut lines: Vec<Line> = sentences
-        .iter()
-        .take(MAX_PROBLEMS_LISTED)
-        .map(|sentence| Line::new(role, format!("   {sentence}")))
-        .collect();
-    if sentences.len() > MAX_PROBLEMS_LISTED {
-        lines.push(Line::new(
-            StyleRole::Dim,
-            format!("   and {} more", sentences.len() - MAX_PROBLEMS_LISTED),
-        ));
-    }
-    lines
-}
-
-fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
-    let heading = summary
-        .exceptions
-        .first()
-        .map(|_| Line::new(StyleRole::Caution, "NOT PART OF THE PLAN"));
-    let rows = summary
-        .exceptions
-        .iter()
-        .map(|subtotal| Line::plain(subtotal.table_row()));
-    heading.into_iter().chain(rows).collect()
-}
-
-fn exclusion_reason_lines(summary: &PlanSummary) -> Vec<Line> {
-    let examples: Vec<String> = summary
-        .exceptions
-        .iter()
-        .flat_map(|subtotal| subtotal.examples.clone())
-        .collect();
-    if examples.is_empty() {
-        return Vec::new();
-    }
-    [
-        vec![
-            Line::empty(),
-            Line::new(StyleRole::Heading, "WHY SOME ARE LEFT OUT"),
-        ],
-        truncated_list_lines(&examples, StyleRole::Dim),
-    ]
-    .concat()
-}
-
-fn approval_reason_lines(reasons: &[String]) -> impl Iterator<Item = Line> {
-    reasons
-        .iter()
-        .map(|why| labelled_row("NEEDS APPROVAL", why))
-}
-
-fn correction_lines(corrections: &[String]) -> impl Iterator<Item = Line> {
-    corrections
-        .iter()
-        .map(|what| labelled_row("CORRECTION", what))
-}
-
-fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
-    let summary = plan.summary();
-    let mut lines = vec![if plan.steps().is_empty() {
-        Line::new(
-            StyleRole::Caution,
-            " ! None of these payments can be marked as paid or as failed now.",
-        )
-    } else {
-        Line::new(StyleRole::Heading, "WHAT WILL HAPPEN").append_styled(
-            StyleRole::Dim,
-            format!(
-                "   start within {}",
-                format_duration(time_until(plan.expires_at(), now.0))
-            ),
-        )
-    }];
-    lines.extend(subtotal_lines(&summary.planned));
-    lines.extend(excluded_payment_total_lines(summary));
-    if !gaps.is_empty() {
-        lines.push(Line::new(
-            StyleRole::Unknown,
-            format!(
-                " ? {} could not be read or looked up. See below.",
-                gaps.len()
-            ),
-        ));
-    }
-    if !plan.steps().is_empty() {
-        lines.push(Line::empty());
-        lines.extend(correction_lines(&summary.corrections));
-        lines.extend(approval_reason_lines(&summary.reasons_for_approval));
-        lines.extend(summary.command.iter().map(|command| {
-            labelled_row(
-                "YOUR COMMAND",
-                format!("runs for each, starting with: {command}"),
-            )
-        }));
-        let steps = summary.application_step.iter();
-        lines.extend(
-            steps.map(|step| {
-                labelled_row("YOUR STEP", format!("is needed for each, as for {step}"))
-            }),
-        );
-        let retries = summary.retries.iter();
-        lines.extend(retries.map(|retry| labelled_row("THE CLIENT'S RETRY", retry)));
-        lines.extend([
-            labelled_row(
-                "EACH PAYMENT",
-                "is looked up again, locked, logged and verified",
-            ),
-            labelled_row("THE FIRST", "runs alone and is checked against the rules"),
-            labelled_row(
-                "THE RUN STOPS ON",
-                "a change that cannot be verified, or Esc",
-            ),
-            labelled_row(
-                WILL_NOT_HAPPEN_HEADING,
-                "no charge, no refund, nothing deleted",
-            ),
-            labelled_row(
-                "CANNOT BE UNDONE",
-                "a resumed payment stays as it is marked",
-            ),
-        ]);
-    }
-    lines.extend(exclusion_reason_lines(summary));
-    lines.extend(truncated_list_lines(gaps, StyleRole::Unknown));
-    lines
-}
-
-fn approval_review_page_lines(id: &PlanId, review: &ApprovalReview) -> Vec<Line> {
-    let Some(first) = review.requests.first() else {
-        return vec![Line::plain(
-            "This plan has no approval requests from the last day.",
-        )];
+/// Says what has become of the operator's requests for these steps.
+fn standing_line(draft: &DraftPlan) -> Option<Line> {
+    let (standing, all) = (&draft.standing, draft.plan.steps().len());
+    let request = standing.request.as_ref()?;
+    let (role, word, count) = match request.state {
+        ApprovalState::Approved => (StyleRole::Good, "ok APPROVED. ", standing.approved),
+        ApprovalState::Waiting => (StyleRole::Info, " i WAITING. ", standing.waiting),
+        _ => {
+            let text = format!(
+                "Previous request {}: {}.",
+                request.number,
+                request.outcome_text()
+            );
+            return Some(Line::new(StyleRole::Caution, " ! ").append_plain(text));
+        }
     };
-    let mut lines = vec![
-        labelled_row(
-            "REQUESTED BY",
-            format!(
-                "{} (database role {}), ticket {}",
-                first.operator,
-                first.session_user,
-                first.ticket.as_deref().unwrap_or("none")
-            ),
-        ),
-        labelled_row("REASON", id.strip_from_reason(&first.reason)),
-    ];
-    lines.extend(approval_reason_lines(&review.reasons_for_approval()));
-    lines.push(Line::empty());
-    if let Some(missing) = review.unsent_approval_request_count() {
-        let text = format!(" ! {missing} payments of this plan have no request yet.");
-        lines.push(Line::new(StyleRole::Caution, text));
-    }
-    if review.waiting_requests().next().is_some() {
-        lines.push(
-            Line::new(StyleRole::Heading, "WHAT WILL HAPPEN").append_styled(
-                StyleRole::Dim,
-                "   approving reads each charge at the provider again",
-            ),
-        );
-        lines.extend(subtotal_lines(&review.subtotals()));
-        lines.extend(correction_lines(&review.corrections()));
+    let what = if count == all {
+        "This plan is".to_owned()
     } else {
-        lines.push(labelled_row(
-            "STATE",
-            format!("nothing is waiting; {}", first.outcome_text()),
-        ));
+        format!("{count} of {all} payments:")
+    };
+    Some(Line::new(role, word).append_plain(format!("{what} {}.", request.outcome_text())))
+}
+
+fn one_step_lines(
+    draft: &DraftPlan,
+    step: &SavedPlanStep,
+    wording: &PlanAssumptions,
+    world: &ConsoleData,
+    now: Now,
+) -> Vec<Line> {
+    let mut lines = vec![Line::empty()];
+    lines.extend(step_lines(&step.step, &step.hash, &step.promises, wording));
+    // A step that finishes the record says in that line what the client's retry gets.
+    if !step
+        .promises
+        .iter()
+        .any(|line| matches!(line, PlanLine::RecordDone { .. }))
+    {
+        lines.extend(retry_lines(draft));
     }
-    lines.extend(review.first_planned_command().map(|command| {
+    if decision::plan_leaves_resume_to_service(&step.promises) {
+        let own = decision::application_instruction_lines(world, &step.id, now);
+        if own.is_empty() {
+            lines.extend(application_step_line(draft));
+        }
+        lines.extend(own);
+        lines.extend(decision::enable_direct_writes_hint_line(world, &step.id));
+    }
+    lines
+}
+
+fn many_step_lines(draft: &DraftPlan) -> Vec<Line> {
+    let summary = draft.plan.summary();
+    let mut lines = vec![Line::empty()];
+    lines.extend(correction_lines(&summary.corrections));
+    lines.extend(summary.command.iter().map(|command| {
         labelled_row(
-            "A COMMAND",
+            "YOUR COMMAND",
             format!("runs for each, starting with: {command}"),
         )
     }));
-    if let Some(stated) = review.requester_summary() {
-        if stated.planned != review.subtotals() {
-            lines.push(
-                Line::new(StyleRole::Heading, "THE WHOLE PLAN")
-                    .append_styled(StyleRole::Dim, "   as its author saw it"),
-            );
-            let planned = stated.planned.iter();
-            lines.extend(planned.map(|subtotal| Line::plain(subtotal.table_row())));
-        }
-        lines.extend(excluded_payment_total_lines(stated));
-        lines.extend(exclusion_reason_lines(stated));
-    }
+    lines.extend(application_step_line(draft));
+    lines.extend(retry_lines(draft));
+    lines.push(no_charge_line());
     lines
+}
+
+fn application_step_line(draft: &DraftPlan) -> Option<Line> {
+    let step = draft.plan.summary().application_step.as_ref()?;
+    Some(labelled_row(
+        "YOUR STEP",
+        format!("is needed for each, as for {step}"),
+    ))
+}
+
+fn retry_lines(draft: &DraftPlan) -> impl Iterator<Item = Line> {
+    let retries = draft.plan.summary().retries.iter();
+    retries.map(|retry| labelled_row("THE CLIENT'S RETRY", retry))
 }

@@ -1,32 +1,19 @@
 //! The result page, which shows each planned change beside its verification.
 
-use crate::dialog::second::PlanDialogOperatorChoice;
 use crate::dialog::steps::FinishedAction;
 use crate::sides::{PlannedEffectExpectation, planned_and_verified_effect_lines};
 use crate::ui::{Line, StyleRole};
-use guard::action::RequestedAction;
 use guard::log::Outcome;
-use guard::plan::planned_external_command;
-use guard::plan_line::{PlanEffectVerification, PlanLine};
+use guard::plan_line::PlanEffectVerification;
 use payments::environment::Environment;
 
 pub fn result_page_lines(
-    (way, request): (PlanDialogOperatorChoice, RequestedAction),
     title: &str,
     finished: &FinishedAction,
-    promises: &[PlanLine],
     environment: &Environment,
     width: usize,
 ) -> Vec<Line> {
-    let what = match way {
-        PlanDialogOperatorChoice::Act => title,
-        PlanDialogOperatorChoice::BreakGlass => "Resume without approval (break-glass)",
-        PlanDialogOperatorChoice::Ask => "Approval requested",
-        PlanDialogOperatorChoice::Approve => "Approved",
-        PlanDialogOperatorChoice::Refuse => "Refused",
-        PlanDialogOperatorChoice::TakeBack => "Withdrawn",
-    };
-    let mut lines = vec![result_headline(what, finished, promises)];
+    let mut lines = vec![result_headline(title, finished)];
     if let Some(more) = advice_for_action_outcome(&finished.outcome) {
         lines.push(Line::plain(format!("   {more}")));
     }
@@ -47,31 +34,11 @@ pub fn result_page_lines(
     if let Some(trouble) = &finished.trouble {
         lines.push(Line::new(StyleRole::Unknown, format!(" ? {trouble}")));
     }
-    if let Some(evidence) = &finished.evidence {
-        let kept = if evidence.id.is_some() {
-            "stored"
-        } else {
-            "NOT STORED: kept for this session only"
-        };
-        lines.push(Line::new(
-            StyleRole::Dim,
-            format!(
-                "   Response from {}: {} ({kept})",
-                evidence.provider,
-                evidence.outcome.as_str()
-            ),
-        ));
-    }
     lines.push(Line::empty());
-    let closing = match (way, request) {
-        (PlanDialogOperatorChoice::Act | PlanDialogOperatorChoice::BreakGlass, _) => {
-            format!(
-                "{}: writing is off again. It was enabled only for this action.",
-                environment.kind.banner_label()
-            )
-        }
-        _ => "Nothing was charged, and nothing about the payment was changed.".to_owned(),
-    };
+    let closing = format!(
+        "{}: writing is off again. It was enabled only for this action.",
+        environment.kind.banner_label()
+    );
     lines.push(Line::new(StyleRole::Dim, closing));
     if let Outcome::Done {
         detail: Some(detail),
@@ -79,35 +46,21 @@ pub fn result_page_lines(
     } = &finished.outcome
     {
         // This is informational. The verification decides whether the change happened.
-        let who = finished
-            .evidence
-            .as_ref()
-            .map_or("The database", |evidence| evidence.provider.as_str());
         lines.push(Line::new(
             StyleRole::Dim,
-            format!("{who} reported: {detail}"),
+            format!("The database reported: {detail}"),
         ));
     }
     lines
 }
 
-fn result_headline(what: &str, finished: &FinishedAction, promises: &[PlanLine]) -> Line {
+fn result_headline(what: &str, finished: &FinishedAction) -> Line {
     let was_rejected = finished
         .read_back
         .iter()
         .any(|(_, message)| matches!(message, PlanEffectVerification::No(_)));
-    let runs_command = planned_external_command(promises).is_some();
     let word = finished.outcome.as_str();
     let line = match &finished.outcome {
-        Outcome::Done { .. } if was_rejected && runs_command => {
-            return Line::new(
-                StyleRole::Critical,
-                "!! The decision was stored, but a step failed. ",
-            )
-            .append_plain(
-                "Read the lines below. The command is not run again without a new plan.",
-            );
-        }
         Outcome::Done { .. } if was_rejected => {
             return Line::new(
                 StyleRole::Critical,

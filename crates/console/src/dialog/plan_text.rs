@@ -1,0 +1,127 @@
+//! The parts of a plan that its operator and its approver both read.
+
+use super::steps::labelled_row;
+use crate::texts::{NEEDS_APPROVAL_NOTICE, WILL_NOT_HAPPEN_HEADING};
+use crate::ui::{Line, StyleRole};
+use guard::action::records_a_charge;
+use guard::plan::{PlanAssumptions, planned_external_command};
+use guard::plan_line::PlanLine;
+use guard::saved_plan::{PlanSummary, Subtotal};
+use payments::ids::PlanHash;
+
+/// The maximum number of problems that are listed. Further problems are only counted.
+const MAX_PROBLEMS_LISTED: usize = 50;
+
+/// Lists the effects of one step in order, with what it relies on and what it guarantees.
+pub(super) fn step_lines(
+    step: &str,
+    hash: &PlanHash,
+    promises: &[PlanLine],
+    wording: &PlanAssumptions,
+) -> Vec<Line> {
+    let mut lines = vec![
+        Line::new(StyleRole::Heading, "WHAT WILL HAPPEN, IN ORDER").append_styled(
+            StyleRole::Dim,
+            format!("    plan {}", hash.short_plan_hash()),
+        ),
+    ];
+    let effects = promises.iter().zip(1..);
+    lines.extend(
+        effects.map(|(promise, nth)| Line::plain(format!(" {nth}  {}", promise.description()))),
+    );
+    lines.push(Line::empty());
+    lines.push(labelled_row("RELIES ON", wording.relies_on.join(" · ")));
+    let runs_team_code = planned_external_command(promises).is_some()
+        || promises.contains(&PlanLine::ApplicationMayRefund);
+    if records_a_charge(step) && !runs_team_code {
+        lines.push(no_charge_line());
+    } else {
+        lines.extend([
+            labelled_row(WILL_NOT_HAPPEN_HEADING, &wording.will_not),
+            labelled_row("CANNOT BE UNDONE", &wording.cannot_undo),
+            labelled_row("IF A STEP FAILS", &wording.if_it_fails),
+        ]);
+    }
+    lines
+}
+
+/// Returns the one guarantee of a plan that cannot charge.
+pub(super) fn no_charge_line() -> Line {
+    Line::new(
+        StyleRole::Dim,
+        "unstuck charges and refunds nothing, and a resume cannot be undone.",
+    )
+}
+
+/// Names the effects of one step in one line, for the top of a form.
+pub(super) fn effects_line(hash: &PlanHash, promises: &[PlanLine]) -> Line {
+    let effects: Vec<String> = promises.iter().map(PlanLine::description).collect();
+    Line::new(StyleRole::Dim, format!("plan {}: ", hash.short_plan_hash()))
+        .append_plain(effects.join("; "))
+}
+
+pub(super) fn subtotal_lines(subtotals: &[Subtotal]) -> Vec<Line> {
+    subtotals
+        .iter()
+        .map(|subtotal| Line::new(StyleRole::Heading, subtotal.table_row()))
+        .collect()
+}
+
+/// Returns one line for each sentence, up to `MAX_PROBLEMS_LISTED`, and then a line that counts the rest.
+pub(super) fn truncated_list_lines(sentences: &[String], role: StyleRole) -> Vec<Line> {
+    let mut lines: Vec<Line> = sentences
+        .iter()
+        .take(MAX_PROBLEMS_LISTED)
+        .map(|sentence| Line::new(role, format!("   {sentence}")))
+        .collect();
+    if sentences.len() > MAX_PROBLEMS_LISTED {
+        lines.push(Line::new(
+            StyleRole::Dim,
+            format!("   and {} more", sentences.len() - MAX_PROBLEMS_LISTED),
+        ));
+    }
+    lines
+}
+
+pub(super) fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
+    let heading = summary
+        .exceptions
+        .first()
+        .map(|_| Line::new(StyleRole::Caution, "NOT PART OF THE PLAN"));
+    let rows = summary
+        .exceptions
+        .iter()
+        .map(|subtotal| Line::plain(subtotal.table_row()));
+    heading.into_iter().chain(rows).collect()
+}
+
+pub(super) fn exclusion_reason_lines(summary: &PlanSummary) -> Vec<Line> {
+    let examples: Vec<String> = summary
+        .exceptions
+        .iter()
+        .flat_map(|subtotal| subtotal.examples.clone())
+        .collect();
+    if examples.is_empty() {
+        return Vec::new();
+    }
+    [
+        vec![
+            Line::empty(),
+            Line::new(StyleRole::Heading, "WHY SOME ARE LEFT OUT"),
+        ],
+        truncated_list_lines(&examples, StyleRole::Dim),
+    ]
+    .concat()
+}
+
+pub(super) fn approval_reason_lines(reasons: &[String]) -> impl Iterator<Item = Line> {
+    reasons
+        .iter()
+        .map(|why| labelled_row(NEEDS_APPROVAL_NOTICE, why))
+}
+
+pub(super) fn correction_lines(corrections: &[String]) -> impl Iterator<Item = Line> {
+    corrections
+        .iter()
+        .map(|what| labelled_row("CORRECTION", what))
+}

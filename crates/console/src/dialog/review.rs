@@ -1,0 +1,305 @@
+//! The dialog in which approval requests are read, and then approved, refused or withdrawn.
+//!
+//! All checks are in `guard::approval`. The engine repeats them on a new look-up before anything is sent.
+
+use super::batches::Batches;
+use super::form::FieldName;
+use super::steps::{DialogPhase, DialogWizardState, refusal_needing_new_plan};
+use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
+use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
+use crate::msg::BulkTaskResponse;
+use crate::out::{DialogToOpen, UiRequests};
+use crate::world::ConsoleData;
+use guard::action::RequestedAction;
+use guard::approval::{self, ApprovalRequest, ApprovalState};
+use guard::plan::{ConfirmationPhrase, StepRefusal};
+use guard::saved_plan::{ApprovalReview, ApprovalVerdict};
+use payments::time::{Now, Seconds, format_time_of_day};
+
+mod view;
+
+/// The longest time between two batches of requests of one plan.
+const MAX_BATCH_DURATION: Seconds = Seconds(30);
+
+const RELOAD_ADVICE: &str = "Nothing was sent. Press n to reload the request.";
+
+#[derive(Debug)]
+pub struct ReviewDialog {
+    subject: ReviewSubject,
+    review: Option<ApprovalReview>,
+    verdict: ApprovalVerdict,
+    /// The confirmation phrase, if any request is waiting.
+    pub(super) phrase: Option<ConfirmationPhrase>,
+    pub(super) batches: Batches,
+}
+
+impl ReviewDialog {
+    pub fn new(subject: ReviewSubject) -> Self {
+        Self {
+            subject,
+            review: None,
+            verdict: ApprovalVerdict::Approve,
+            phrase: None,
+            batches: Batches::default(),
+        }
+    }
+
+    pub(super) fn read(&self, steps: &DialogWizardState) -> UiRequests {
+        Effect::Group(steps.run, BulkPaymentTask::Review(self.subject.clone())).into()
+    }
+
+    fn waiting(&self) -> impl Iterator<Item = &ApprovalRequest> {
+        self.review
+            .iter()
+            .flat_map(ApprovalReview::waiting_requests)
+    }
+
+    fn only_request(&self) -> Option<&ApprovalRequest> {
+        self.review.as_ref()?.only_request()
+    }
+
+    /// Returns the number of requests that the plan needs and its author has not stored.
+    fn unsent(&self) -> Option<usize> {
+        let count = self.review.as_ref()?.unsent_approval_request_count();
+        count.filter(|_| matches!(self.subject, ReviewSubject::Plan(_)))
+    }
+
+    fn is_still_arriving(&self, world: &ConsoleData, now: Now) -> bool {
+        let requests = self.review.iter().flat_map(|review| &review.requests);
+        let newest = requests.map(|one| one.at).max();
+        self.unsent().is_some()
+            && newest
+                .is_some_and(|at| MAX_BATCH_DURATION.after(at) > world.database_time_for_ages(now))
+    }
+
+    /// Checks that this operator may give the verdict. A single request is approved only after she has seen that her
+    /// own look-up leads to the same step.
+    fn check(
+        &self,
+        verdict: ApprovalVerdict,
+        world: &ConsoleData,
+        now: Now,
+    ) -> Result<(), StepRefusal> {
+        let context = &world.setup.context;
+        let Some(first) = self.waiting().next() else {
+            return Err(StepRefusal::new(
+                "No request is waiting for approval.",
+                "There is nothing to decide.",
+            ));
+        };
+        if verdict == ApprovalVerdict::Withdraw {
+            return approval::withdraw_approval_request(first, "", context).map(drop);
+        }
+        approval::refuse_approval_request(first, "", context, world.database_time_for_ages(now))?;
+        match (verdict, self.only_request(), world.records.get(&first.id)) {
+            (ApprovalVerdict::Approve, Some(_), _) if world.look_up.is_some() => Err(
+                StepRefusal::new("The provider has not answered yet.", "Wait a moment."),
+            ),
+            (ApprovalVerdict::Approve, Some(request), Some(record)) => {
+                approval::approval_phrase(request, record, context).map(drop)
+            }
+            (ApprovalVerdict::Approve, Some(_), None) => Err(StepRefusal::new(
+                "You have not looked the payment up.",
+                "Press l.",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Handles the keys that are specific to a review. Returns `None` for other keys.
+    pub(super) fn on_command(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        command: Command,
+        now: Now,
+    ) -> Option<UiRequests> {
+        let verdict = match (command, &steps.phase) {
+            (Command::Row(RowCommand::Back), DialogPhase::Plan) => {
+                return Some(DialogToOpen::Nothing.into());
+            }
+            (Command::Row(RowCommand::LookUp), _) => {
+                return Some(DialogToOpen::LookUp(vec![self.only_request()?.id.clone()]).into());
+            }
+            (Command::Guard(PlanDialogCommand::Again), _) => {
+                return Some(DialogToOpen::Review(self.subject.clone()).into());
+            }
+            (Command::Guard(PlanDialogCommand::PreviousField), DialogPhase::Phrase) => {
+                steps.go_to_phase(DialogPhase::Plan);
+                return Some(UiRequests::none());
+            }
+            _ if !steps.on_screen.is_visible_long_enough(now) => return None,
+            (Command::Guard(PlanDialogCommand::Approve), DialogPhase::Plan) => {
+                ApprovalVerdict::Approve
+            }
+            (Command::Guard(PlanDialogCommand::Refuse), DialogPhase::Plan) => {
+                ApprovalVerdict::Refuse
+            }
+            (Command::Guard(PlanDialogCommand::TakeBack), DialogPhase::Plan) => {
+                ApprovalVerdict::Withdraw
+            }
+            _ => return None,
+        };
+        Some(self.choose(verdict, steps, world, now))
+    }
+
+    /// Opens the page for a verdict. This sends nothing.
+    fn choose(
+        &mut self,
+        verdict: ApprovalVerdict,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        if self.is_still_arriving(world, now) {
+            return UiRequests::info_notice(
+                "Its author is still sending this plan. Wait a moment.",
+                now,
+            );
+        }
+        let blocked = world.action_blocked_reason(RequestedAction::Resume, now);
+        if let Some(why) =
+            blocked.or_else(|| Some(self.check(verdict, world, now).err()?.to_string()))
+        {
+            return UiRequests::show_caution_notice(why, now);
+        }
+        self.verdict = verdict;
+        match verdict {
+            ApprovalVerdict::Approve => {
+                // Text that was typed for a refusal must not be logged with the approval.
+                steps.form.show_fields(&[]);
+                steps.go_to_phase(DialogPhase::Phrase);
+            }
+            ApprovalVerdict::Refuse => {
+                steps.show_reason_form(&[(
+                    FieldName::Remark,
+                    "Why do you refuse? (optional; the requester sees it)",
+                )]);
+            }
+            ApprovalVerdict::Withdraw => {
+                steps
+                    .show_reason_form(&[(FieldName::Remark, "Why do you withdraw it? (optional)")]);
+            }
+        }
+        UiRequests::none()
+    }
+
+    /// Sends the verdict, once its page is complete.
+    pub(super) fn next(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        let Some(review) = self
+            .review
+            .clone()
+            .filter(|_| steps.on_screen.is_visible_long_enough(now))
+        else {
+            return UiRequests::none();
+        };
+        let ruling = match world.action_blocked_reason(RequestedAction::Resume, now) {
+            Some(why) => Err(StepRefusal::new(why, "Nothing was sent.")),
+            None => review.approve_refuse_or_withdraw(
+                self.verdict,
+                &steps.form.operator_input(),
+                &world.setup.context,
+            ),
+        };
+        match ruling {
+            Ok(ruling) => {
+                let count = ruling.requests().len();
+                self.batches
+                    .start(steps, BulkPaymentTask::Decide(Box::new(ruling)), count)
+            }
+            Err(refused) => {
+                steps.show_refusal(refused);
+                UiRequests::none()
+            }
+        }
+    }
+
+    pub(super) fn refuse_if_expired(
+        &self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) {
+        // The database's clock keeps running while the snapshot is stale.
+        let at = world.latest_poll.estimated_database_time(now);
+        let end = self.waiting().map(|one| one.expires_at).max();
+        if let Some(end) = end.filter(|end| at > *end && steps.is_awaiting_confirmation()) {
+            let why = format!(
+                "The request expired at {} without a decision.",
+                format_time_of_day(end)
+            );
+            steps.show_refusal(StepRefusal::new(why, RELOAD_ADVICE));
+        }
+    }
+
+    /// Rereads requests that have changed, and stops a verdict on requests that were decided in the meantime.
+    pub(super) fn on_poll(
+        &self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        let decided = self
+            .waiting()
+            .next()
+            .and_then(|_| decided_request(&self.subject, world));
+        match (&steps.phase, decided) {
+            (DialogPhase::Plan, _) if decided.is_some() || self.is_still_arriving(world, now) => {
+                self.read(steps)
+            }
+            (DialogPhase::Reason | DialogPhase::Phrase, Some(request)) => {
+                let why = format!("{}: {}.", request.number, request.outcome_text());
+                steps.show_refusal(StepRefusal::new(why.clone(), RELOAD_ADVICE));
+                UiRequests::show_caution_notice(why, now)
+            }
+            _ => UiRequests::none(),
+        }
+    }
+
+    /// Handles a response from the engine. A response that does not belong to the current phase is ignored.
+    pub(super) fn on_response(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        msg: BulkTaskResponse,
+        now: Now,
+    ) -> UiRequests {
+        match (msg, &steps.phase) {
+            (BulkTaskResponse::Requests(read), DialogPhase::Preparing | DialogPhase::Plan) => {
+                let waits = read.waiting_requests().next().is_some();
+                self.phrase = waits.then(|| read.confirmation_phrase(&world.setup.context));
+                let is_first = self.review.replace(read).is_none();
+                steps.go_to_phase(DialogPhase::Plan);
+                let may_decide = world
+                    .action_blocked_reason(RequestedAction::Resume, now)
+                    .is_none()
+                    && self.check(ApprovalVerdict::Refuse, world, now).is_ok();
+                if let Some(request) = self.only_request().filter(|_| is_first && may_decide) {
+                    return DialogToOpen::LookUp(vec![request.id.clone()]).into();
+                }
+            }
+            (BulkTaskResponse::Failed(why), DialogPhase::Preparing) => {
+                steps.show_refusal(refusal_needing_new_plan(why));
+            }
+            (msg, DialogPhase::Acting) => return self.batches.on_response(steps, msg),
+            _ => {}
+        }
+        UiRequests::none()
+    }
+}
+
+/// Returns a request of the subject if the latest poll shows that none of them waits any more.
+pub(super) fn decided_request<'w>(
+    subject: &ReviewSubject,
+    world: &'w ConsoleData,
+) -> Option<&'w ApprovalRequest> {
+    let listed = world.snapshot()?.approvals.value()?.iter();
+    let mut own = listed.filter(|one| subject.includes(one));
+    let first = own.clone().next();
+    first.filter(|_| own.all(|one| one.state != ApprovalState::Waiting))
+}
