@@ -8,6 +8,7 @@ use console::effect::{BulkPaymentTask, DialogRunNumber};
 use console::keys::key::{Chord, Key};
 use console::model::QuitState;
 use console::msg::{BulkTaskResponse, PlanDialogResponse};
+use console::place::{ConsolePage, ScreenId};
 use console::texts::{PASTE_DISABLED_NOTICE, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE};
 use console::{Effect, Msg, WriteMode, update};
 use guard::plan::PLAN_EXPIRED_MESSAGE;
@@ -65,9 +66,10 @@ fn phase(console: &Console) -> &DialogPhase {
 }
 
 /// The first three records marked.
-fn three_marked(look: &str) -> Console {
+pub fn three_marked(look: &str) -> Console {
     let mut console = Console::with(incident(), look, WriteMode::On);
     console.each = Some(captured);
+    console.holds_runs = true;
     console.keys("2 j j ");
     console
 }
@@ -365,4 +367,24 @@ fn enter_closes_a_plan_without_steps() {
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
     assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));
+}
+
+#[test]
+fn a_plan_that_cannot_charge_has_one_fixed_sentence_and_its_result_leads_to_the_overview() {
+    let mut console = planned("dark");
+    console.shows("charges and refunds nothing");
+    for gone in [
+        "EACH PAYMENT",
+        "THE FIRST",
+        "THE RUN STOPS ON",
+        "NOT HAPPEN",
+        "CANNOT BE UNDONE",
+    ] {
+        console.shows_not(gone);
+    }
+    let mut console = running("dark");
+    end_run(&mut console, [PlanStepStatus::Done; 3]);
+    console.shows_not("report").keys("<Enter>");
+    assert!(console.model.dialog.is_none());
+    assert_eq!(console.model.place, ConsolePage::Screen(ScreenId::OVERVIEW));
 }

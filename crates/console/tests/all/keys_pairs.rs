@@ -82,5 +82,5 @@ fn no_pair_of_keys_changes_anything_with_marks() {
 #[test]
 #[ignore = "belongs to the deep tier"]
 fn no_pair_of_keys_changes_anything_in_the_guard() {
-    no_pair_changes_anything(&["2an", "2ao", "2ao<Enter>"]);
+    no_pair_changes_anything(&["2an", "2ao", "2ao<Enter>", "2ar", "2ah"]);
 }

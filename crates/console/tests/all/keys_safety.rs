@@ -13,7 +13,7 @@ use crate::support::samples::incident;
 /// Every place a key can be pressed in: keys that lead there from the start.
 const PLACES: &[&str] = &[
     "", "2", "3", "4", "5", "5<Enter>", "6", "8", "2<Enter>", "2a", "2<Del>", "?", "2/", ":",
-    "2an", "2ao", "2 ", "2 a", "2 ar", "7", "7/", "2v",
+    "2an", "2ao", "2 ", "2 a", "2 ar", "2ar", "7", "7/", "2v",
 ];
 
 #[test]

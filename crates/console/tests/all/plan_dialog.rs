@@ -2,9 +2,7 @@
 
 use console::dialog::Dialog;
 use console::msg::{Msg, PlanDialogResponse};
-use console::texts::{
-    PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, TYPED_TOO_FAST_NOTICE, WILL_NOT_HAPPEN_HEADING,
-};
+use console::texts::{PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, TYPED_TOO_FAST_NOTICE};
 use guard::log::Outcome;
 use guard::plan::PLAN_EXPIRED_MESSAGE;
 use payments::answer::DatabaseQueryOutcome;
@@ -19,12 +17,19 @@ use crate::support::samples::{incident, stuck_records};
 /// Up to the phrase step of a resume of the oldest stuck record.
 pub fn at_the_phrase() -> Console {
     let mut console = Console::showing(incident());
-    console.keys("2<Enter>alar<Enter>");
+    console.keys("2<Enter>ar<Enter>");
     console
         .write("look-up shows it captured once")
         .keys("<Tab>")
         .write("INC-2291")
         .keys("<Enter>");
+    console
+}
+
+/// Up to the phrase step of a hold of the same record.
+pub fn hold_at_the_phrase() -> Console {
+    let mut console = Console::showing(incident());
+    console.keys("2<Enter>ao<Enter>keeping the sweeper off for now<Enter>INC-2291<Enter>");
     console
 }
 
@@ -57,7 +62,7 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
         "NEXT  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
     );
     console.keys("ar");
-    shows(&console, WILL_NOT_HAPPEN_HEADING);
+    shows(&console, "WHAT WILL HAPPEN, IN ORDER");
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
     console
@@ -73,8 +78,8 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     console.write("0").keys("<Enter>");
     assert_eq!((console.acts, console.lookups), (1, 1));
     shows(&console, "ok DONE");
-    shows(&console, "VERIFIED");
-    shows(&console, "ok yes  SUCCEEDED, stored charge is");
+    shows(&console, "Verified:");
+    shows(&console, "ch_77ab");
     shows_not(&console, "WRITE");
     console.wait(2);
     console.keys("<Enter><Esc>");
@@ -123,41 +128,153 @@ fn a_newer_version_refuses_the_plan_aloud() {
 
 #[test]
 fn a_record_that_changed_between_poll_and_enter_is_refused_at_the_check() {
-    let mut console = at_the_phrase();
-    console.write(PHRASE);
-    let id = stuck_records().remove(0).id;
-    console
-        .records
-        .get_mut(&id)
-        .expect("a record")
-        .detail
-        .record
-        .attempt = Some(payments::ids::Attempt(4));
-    console
-        .records
-        .get_mut(&id)
-        .expect("a record")
-        .detail
-        .record
-        .version = Version::new("e".repeat(64));
-    let mut frozen = incident();
-    frozen.db_now = Seconds(60).after(frozen.db_now);
-    console.poll(frozen);
-    console.keys("<Enter>");
-    assert_eq!(console.acts, 0);
-    shows(&console, "attempt 3 -> 4");
-    shows(&console, "Press n for a new plan");
+    for (mut console, why) in [
+        (
+            at_the_phrase(),
+            "The record changed after the plan was made",
+        ),
+        (hold_at_the_phrase(), "attempt 3 -> 4"),
+    ] {
+        console.write(PHRASE);
+        let id = stuck_records().remove(0).id;
+        let record = &mut console
+            .records
+            .get_mut(&id)
+            .expect("a record")
+            .detail
+            .record;
+        record.attempt = Some(payments::ids::Attempt(4));
+        record.version = Version::new("e".repeat(64));
+        let mut frozen = incident();
+        frozen.db_now = Seconds(60).after(frozen.db_now);
+        console.poll(frozen);
+        console.keys("<Enter>").shows("REFUSED.").shows(why);
+        assert!(console.changes().is_empty());
+    }
 }
 
 #[test]
 fn a_plan_ends_with_its_life() {
+    for mut console in [at_the_phrase(), hold_at_the_phrase()] {
+        console.write(PHRASE);
+        console.wait(121);
+        shows(&console, PLAN_EXPIRED_MESSAGE);
+        console.poll(incident());
+        console.keys("<Enter>");
+        assert_eq!(console.acts, 0);
+    }
+}
+
+/// Lets the plan on screen expire while the database answers.
+fn let_expire(console: &mut Console) {
+    for _ in 0..11 {
+        console.now.0 += chrono::TimeDelta::seconds(11);
+        console.poll_now();
+        console.send(Msg::Wake);
+        console.settle();
+    }
+}
+
+#[test]
+fn an_expired_plan_is_drawn_again_and_keeps_its_reason_but_not_its_phrase() {
     let mut console = at_the_phrase();
     console.write(PHRASE);
-    console.wait(121);
-    shows(&console, PLAN_EXPIRED_MESSAGE);
-    console.poll(incident());
-    console.keys("<Enter>");
+    let_expire(&mut console);
+    console
+        .shows(PLAN_EXPIRED_MESSAGE)
+        .shows("WHAT WILL HAPPEN, IN ORDER");
+    console
+        .keys("<Enter>")
+        .shows("look-up shows it captured once")
+        .shows("INC-2291");
+    console.keys("<Enter><Enter>").shows(PHRASE_INCOMPLETE_HINT);
     assert_eq!(console.acts, 0);
+    console.write(PHRASE).keys("<Enter>").shows("ok DONE");
+}
+
+#[test]
+fn a_console_that_nobody_watches_stops_drawing_its_plan_again() {
+    let mut console = at_the_phrase();
+    for _ in 0..8 {
+        let_expire(&mut console);
+    }
+    let plans = console.effects.iter().filter(|one| one.contains("PlanOne"));
+    assert_eq!(plans.count(), 6);
+    console
+        .shows("REFUSED.")
+        .keys("n<Enter>")
+        .shows("look-up shows it captured once");
+}
+
+#[test]
+fn a_resume_asks_the_provider_by_itself() {
+    let mut console = Console::showing(incident());
+    console
+        .keys("2<Enter>a")
+        .shows("asks the provider, then shows the plan");
+    console
+        .keys("r")
+        .shows("ch_77ab")
+        .shows("WHAT WILL HAPPEN, IN ORDER");
+    assert_eq!(console.acts, 0);
+}
+
+#[test]
+fn enter_goes_on_to_an_empty_ticket_and_only_then_is_it_an_error() {
+    let mut console = Console::showing(incident());
+    console.keys("2ar<Enter>look-up shows it captured once<Enter>");
+    console.shows("> _").shows_not("not a valid");
+    console.keys("<Enter>").shows("The ticket is not a valid");
+}
+
+#[test]
+fn the_next_plan_has_the_last_reason_until_another_is_typed_and_a_note_has_none() {
+    let mut console = at_the_phrase();
+    console.write(PHRASE).keys("<Enter><Enter>");
+    console.keys("an<Enter>").shows_not("captured once");
+    console.each = Some(crate::bulk::captured);
+    console
+        .keys("<Esc>Jar<Enter>")
+        .shows("> look-up shows it captured once_")
+        .shows("INC-2291");
+    console.write("another").shows("> another_");
+}
+
+#[test]
+fn the_marked_payments_are_escalated_with_one_form() {
+    let mut console = crate::bulk::three_marked("dark");
+    console
+        .keys("ah")
+        .shows("3 marked payments")
+        .shows("Escalate to (leave empty");
+    console
+        .keys("<Enter>")
+        .shows_not("The reason has")
+        .keys("<Enter>")
+        .shows("The reason has 0");
+    assert_eq!(console.acts, 0);
+    console
+        .keys("two charges at the provider<Enter>")
+        .shows("3 of 3 are escalated");
+    let escalated = stuck_records()
+        .into_iter()
+        .take(3)
+        .map(|one| format!("hand_over {}", one.id));
+    assert_eq!(console.changes(), escalated.collect::<Vec<_>>());
+    assert!(console.model.world.marks.is_empty());
+}
+
+#[test]
+fn escalating_stops_at_the_first_payment_that_fails_and_keeps_the_marks() {
+    let mut console = crate::bulk::three_marked("dark");
+    console.verdict = Some(Outcome::Conflict {
+        why: "Somebody else was first.".into(),
+    });
+    console.keys("ahlee<Enter>two charges at the provider<Enter>");
+    console
+        .shows("0 of 3 are escalated")
+        .shows("Somebody else was first.");
+    assert_eq!((console.acts, console.model.world.marks.len()), (1, 3));
 }
 
 #[test]
@@ -176,8 +293,23 @@ fn not_found_is_not_proof() {
 }
 
 #[test]
-fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
+fn a_resume_whose_outcome_is_not_known_is_never_repeated() {
     let mut console = at_the_phrase();
+    console.verdict = Some(Outcome::Unknown {
+        why: "The connection was lost after sending.".into(),
+        intent: Some(LogId(9920)),
+    });
+    console.write(PHRASE).keys("<Enter>");
+    console
+        .shows("? NOT KNOWN")
+        .shows("Do NOT repeat it")
+        .keys("r<Enter>");
+    assert_eq!(console.changes().len(), 1);
+}
+
+#[test]
+fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
+    let mut console = hold_at_the_phrase();
     console.verdict = Some(Outcome::Unknown {
         why: "the connection was lost after sending".into(),
         intent: Some(LogId(9920)),
@@ -207,7 +339,7 @@ fn hold_note_and_escalate_go_through_the_same_flow() {
         .write("same pattern as the record before")
         .keys("<Enter>");
     shows(&console, "ok DONE");
-    console.keys("<Enter>ah<Enter>");
+    console.keys("<Enter>ah");
     console
         .write("lee")
         .keys("<Tab>")
@@ -321,10 +453,10 @@ fn down_and_enter_work_in_the_menu_and_a_refused_field_has_the_cursor() {
 }
 
 #[test]
-fn the_main_job_takes_ten_keys_besides_reason_ticket_and_phrase() {
+fn the_main_job_takes_nine_keys_besides_reason_ticket_and_phrase() {
     let mut console = Console::showing(incident());
     console
-        .keys("<Enter><Enter>lar<Enter>")
+        .keys("<Enter><Enter>ar<Enter>")
         .write("the look-up shows one charge")
         .keys("<Tab>")
         .write("INC-1");
@@ -333,7 +465,7 @@ fn the_main_job_takes_ten_keys_besides_reason_ticket_and_phrase() {
         .write("prod shop-eu 7Q4K91 EUR 128.40")
         .keys("<Enter>")
         .shows("ok DONE");
-    assert_eq!((console.lookups, console.acts), (1, 1));
+    assert_eq!(console.acts, 1);
 }
 
 #[test]

@@ -6,14 +6,14 @@ use console::{Effect, update};
 use guard::log::Outcome;
 use payments::ids::LogId;
 
-use crate::plan_dialog::{PHRASE, at_the_phrase};
+use crate::plan_dialog::{PHRASE, at_the_phrase, hold_at_the_phrase};
 use crate::support::assertions::shows;
 use crate::support::console::Console;
 use crate::support::samples::incident;
 
 #[test]
 fn leaving_while_something_was_sent_asks_first() {
-    let mut console = at_the_phrase();
+    let mut console = hold_at_the_phrase();
     console.write(PHRASE);
     console.key(console::keys::key::Key::Enter.into());
     // The check is answered, the act is not.
@@ -48,6 +48,23 @@ fn leaving_while_something_was_sent_asks_first() {
         console.model.last_outcome.is_some(),
         "the shell prints it after the terminal is restored"
     );
+}
+
+#[test]
+fn leaving_while_one_payment_is_resumed_asks_first_and_waits_for_its_result() {
+    let mut console = at_the_phrase();
+    console.holds_runs = true;
+    console.write(PHRASE).keys("<Enter>").shows("RUNNING");
+    console
+        .keys("<C-c><C-c>")
+        .shows("Quit the console?")
+        .keys("<Esc>");
+    console.send(Msg::Terminate);
+    assert_eq!(console.model.leave, QuitState::WhenSettled);
+    let ended = PlanDialogResponse::Group(console::msg::BulkTaskResponse::Ended);
+    console.send(Msg::Guard(console.model.last_run, ended));
+    assert_eq!(console.model.leave, QuitState::Now);
+    assert!(console.model.last_summary.is_some());
 }
 
 #[test]

@@ -100,6 +100,7 @@ fn a_recording_shows_at_every_moment_what_was_shown() {
 fn a_run_over_several_records_is_recorded_without_what_was_typed() {
     let mut console = recorded(incident());
     console.each = Some(crate::bulk::captured);
+    console.holds_runs = true;
     console.keys("2 j j al");
     console
         .keys("<Esc>ar<Enter>")
@@ -139,7 +140,7 @@ fn nothing_that_was_typed_and_nobody_s_words_are_in_a_recording() {
         .keys("<Enter>");
     assert_eq!(console.acts, 1, "the real console gets this far");
     console
-        .keys("yy<Enter><Esc>ah<Enter>")
+        .keys("yy<Enter><Esc>ah")
         .write("Marguerite")
         .keys("<Tab>")
         .write("she waits for a call back");

@@ -313,7 +313,15 @@ const EXAMPLES: &[Example] = &[
         console
     }),
     ("resume: plan", |look| looked_up(look, "ar")),
-    ("resume: refused before a look-up", |look| at(look, "2ar")),
+    ("resume: refused after one empty look-up", |look| {
+        let mut console = at(look, "2");
+        console.provider = LookupOutcome::NotFound {
+            absence: AbsenceCertainty::Consistent,
+            why: "no charge with this key".into(),
+        };
+        console.keys("ar");
+        console
+    }),
     ("resume: reason not enough", |look| {
         let mut console = looked_up(look, "ar<Enter>");
         console
@@ -393,15 +401,14 @@ const EXAMPLES: &[Example] = &[
     ("resume: it was refused", |look| {
         approval::came_to(look, ApprovalState::Refused)
     }),
-    ("request: before a look-up", approval::reads_it),
-    ("request: after a look-up", approval::looked_up_too),
+    ("request: after a look-up", approval::reads_it),
     ("request: approve", |look| {
-        let mut console = approval::looked_up_too(look);
+        let mut console = approval::reads_it(look);
         console.keys("A").write("approve prod shop");
         console
     }),
     ("request: approved", |look| {
-        let mut console = approval::looked_up_too(look);
+        let mut console = approval::reads_it(look);
         console
             .keys("A")
             .write(&format!("approve {}", approval::PHRASE))
@@ -419,14 +426,22 @@ const EXAMPLES: &[Example] = &[
         console
     }),
     ("request: hostile text", approval::hostile_request),
-    ("resume: approved, but not looked up again", |look| {
-        let mut console = approval::approved(look);
-        console.keys("2ar");
+    ("request: a retry", |look| {
+        let mut console = approval::asked_to_retry();
+        console.model.world.setup.look = samples::look(look);
+        approval::log_in_as(&mut console, "lee");
+        console.keys("8<Enter>");
+        console
+    }),
+    ("resume: a retry is approved", |look| {
+        let mut console = approval::asked_to_retry();
+        approval::meanwhile_lee(&mut console, approval::APPROVE);
+        console.model.world.setup.look = samples::look(look);
         console
     }),
     ("resume: approved", |look| {
         let mut console = approval::approved(look);
-        console.keys("2<Enter>alar");
+        console.keys("2<Enter>ar");
         console
     }),
     ("break glass", |look| {
@@ -440,7 +455,7 @@ const EXAMPLES: &[Example] = &[
         console
     }),
     ("escalate: words", |look| {
-        let mut console = at(look, "2ah<Enter>");
+        let mut console = at(look, "2ah");
         console
             .write("lee")
             .keys("<Tab>")

@@ -1,18 +1,18 @@
 //! The approver: finding the request, reading the whole plan, the own look-up, and a yes or a no.
 
-use console::dialog::Dialog;
 use console::texts::{
     PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE,
     WILL_NOT_HAPPEN_HEADING,
 };
-use console::{Model, Msg, WriteMode};
+use console::{Msg, WriteMode};
 use guard::approval::ApprovalState;
 use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{Operator, Version};
 
 use super::{only_enter_sends, sent, shows, shows_not};
-use crate::support::approval::{PHRASE, REASON, asked, log_in_as, looked_up_too, reads_it};
+use crate::support::approval::{PHRASE, REASON, asked, asked_to_retry, log_in_as, reads_it};
 use crate::support::console::Console;
+use crate::support::samples::stuck_records;
 
 fn yes() -> String {
     format!("approve {PHRASE}")
@@ -21,34 +21,17 @@ fn yes() -> String {
 #[test]
 fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     let mut console = reads_it("dark");
-    shows(
-        &console,
-        "ASKED BY              dana (database user ops_dana)",
-    );
-    shows(&console, REASON);
-    shows(&console, "INC-2291");
-    shows(&console, "none yet (press l)");
-    shows(
-        &console,
-        "A  approve  off: The latest look-up was made by dana.",
-    );
     for line in [
+        "dana (database role ops_dana), ticket INC-2291",
+        REASON,
+        "YOUR LOOK-UP          FOUND at",
         "WHAT WILL HAPPEN, IN ORDER",
         "take the lease (attempt 3 -> 4)",
-        WILL_NOT_HAPPEN_HEADING,
         "PLAN HASH",
     ] {
         shows(&console, line);
     }
-    console.keys("A");
-    shows(
-        &console,
-        "! The latest look-up was made by dana. Look the payment up yourself.",
-    );
-    console.keys("al");
-    shows(&console, "Looked up: charged but not recorded.");
-    shows(&console, "Request ap_12");
-    shows(&console, "your look-up at");
+    assert_eq!(console.lookups, 1);
     console
         .keys("A")
         .write(yes().strip_suffix('0').expect("the last digit"))
@@ -57,37 +40,94 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     assert_eq!(sent(&console), Vec::<&str>::new());
     console.write("0").keys("<Enter>");
     assert_eq!(sent(&console), ["approve"]);
-    shows(&console, "ok DONE  Approved: log au_9921.");
-    shows(&console, "ok yes  approved by lee at");
-    shows(&console, "Your approval changed nothing yet.");
+    shows(&console, "ok APPROVED.");
+    shows(&console, "approved by lee at");
+    shows(&console, "Nothing has changed yet.");
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
+}
+
+#[test]
+fn a_step_that_may_charge_is_read_in_full_also_under_the_id_of_another_plan() {
+    let mut console = asked_to_retry();
+    log_in_as(&mut console, "lee");
+    console.keys("8<Enter>");
+    let whole = [
+        "may CHARGE with the SAME provider key",
+        WILL_NOT_HAPPEN_HEADING,
+        "RELIES ON",
+        "CANNOT BE UNDONE",
+        "IF A STEP FAILS",
+        "STATE WHEN REQUESTED",
+        "PLAN HASH",
+    ];
+    for line in whole
+        .into_iter()
+        .chain(["This may charge the customer", "YOUR LOOK-UP"])
+    {
+        shows(&console, line);
+    }
+    let requests = &mut record_facts(&mut console).approvals;
+    let mut cover = requests[0].clone();
+    (cover.number.0, cover.action) = (13, "adopt".to_owned());
+    cover.plan.as_mut().expect("a plan").group = Some(guard::saved_plan::PlanSummary::default());
+    requests.insert(0, cover);
+    console.keys("<Esc>");
+    console.poll_now();
+    let id = stuck_records().remove(0).id;
+    let open = console::out::DialogToOpen::Approval(id, payments::ids::ApprovalId(13));
+    let effects = console.model.apply_ui_requests(open.into(), console.now);
+    console.answer_all(effects);
+    shows(
+        &console,
+        "ap_12 does not belong in a plan for many payments",
+    );
+    for line in whole {
+        shows(&console, line);
+    }
+}
+
+#[test]
+fn a_request_of_an_earlier_release_has_no_plan_id_and_is_approved() {
+    let mut console = asked("dark");
+    REASON.clone_into(&mut record_facts(&mut console).approvals[0].reason);
+    log_in_as(&mut console, "lee");
+    console.keys("8<Enter>A").write(&yes()).keys("<Enter>");
+    assert_eq!(sent(&console), ["approve"]);
+}
+
+#[test]
+fn nothing_is_approved_before_the_provider_has_answered() {
+    let mut console = reads_it("dark");
+    console.key(console::keys::key::Chord::from_char('l'));
+    console.key(console::keys::key::Chord::from_char('A'));
+    shows(&console, "The provider has not answered yet.");
+    assert!(!screen_has_phrase(&console));
 }
 
 #[test]
 fn a_no_needs_enter_only_and_its_words_reach_whoever_asked() {
     let mut console = reads_it("dark");
     console.keys("R");
-    shows(&console, "Reason for refusing (optional");
+    shows(&console, "Why do you refuse? (optional");
     console.write("ask the customer first").keys("<Enter>");
     assert_eq!(sent(&console), ["refuse"]);
-    shows(&console, "ok yes  refused by lee at");
+    shows(&console, "refused by lee at");
     log_in_as(&mut console, "dana");
     console.keys("8<Enter>");
-    shows(&console, "ap_12 REFUSED");
+    shows(&console, "STATE                 refused by lee");
     shows(&console, "ask the customer first");
-    shows(&console, "Talk to the approver who refused it");
+    shows(&console, "who refused it");
     console.keys("A");
-    shows(&console, "The request is already refused.");
+    shows(&console, "No request is waiting for approval.");
 }
 
 #[test]
 fn no_key_answers_but_enter_on_a_finished_page() {
     only_enter_sends(|| reads_it("dark"), None);
-    only_enter_sends(|| looked_up_too("dark"), None);
     let page = |keys: &'static str, text: String| {
         move || {
-            let mut console = looked_up_too("dark");
+            let mut console = reads_it("dark");
             console.keys(keys).write(&text);
             console
         }
@@ -107,7 +147,7 @@ fn no_key_answers_but_enter_on_a_finished_page() {
 
 #[test]
 fn a_yes_takes_no_paste_and_no_burst() {
-    let mut console = looked_up_too("dark");
+    let mut console = reads_it("dark");
     console.keys("A");
     console.send(Msg::Paste(yes()));
     shows(&console, PASTE_DISABLED_NOTICE);
@@ -123,7 +163,7 @@ fn a_yes_takes_no_paste_and_no_burst() {
 fn nobody_decides_about_their_own_plan_and_takes_it_back_instead() {
     let mut console = asked("dark");
     console.keys("8<Enter>");
-    shows(&console, "off: You cannot approve or refuse your own plan.");
+    shows(&console, "You cannot approve or refuse your own plan.");
     console.keys("AR");
     shows(
         &console,
@@ -136,7 +176,7 @@ fn nobody_decides_about_their_own_plan_and_takes_it_back_instead() {
     );
     console.keys("<Enter>");
     assert_eq!(sent(&console), ["withdraw"]);
-    shows(&console, "ok yes  withdrawn by dana at");
+    shows(&console, "withdrawn by dana at");
     // Another person cannot take it back.
     let mut console = reads_it("dark");
     console.keys("w");
@@ -150,7 +190,7 @@ fn the_same_name_at_another_login_and_the_same_login_under_another_name_decide_n
         console.model.world.setup.context.operator = Operator::new(name);
         console.model.world.setup.context.role = role.to_owned();
         console.keys("8<Enter>R");
-        shows(&console, "off: ");
+        shows(&console, "It cannot be approved.");
         console.keys("<Enter>");
         assert_eq!(sent(&console), Vec::<&str>::new(), "{name} {role}");
     }
@@ -166,9 +206,8 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
                     absence: AbsenceCertainty::Consistent,
                     why: "none".into(),
                 };
-                console.keys("al");
             },
-            "A  approve  off: ",
+            "It cannot be approved.",
         ),
         (
             |console| record_facts(console).detail.record.version = Version::new("e".repeat(64)),
@@ -188,7 +227,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         ),
     ];
     for (spoil, says) in spoils {
-        let mut console = looked_up_too("dark");
+        let mut console = reads_it("dark");
         console.keys("<Esc>8<Enter>");
         spoil(&mut console);
         console.keys("<Esc>");
@@ -220,20 +259,18 @@ fn screen_has_phrase(console: &Console) -> bool {
 
 #[test]
 fn a_record_that_changes_between_reading_and_enter_is_not_approved() {
-    let mut console = looked_up_too("dark");
+    let mut console = reads_it("dark");
     console.keys("A").write(&yes());
     record_facts(&mut console).detail.record.version = Version::new("e".repeat(64));
     console.keys("<Enter>");
-    shows(
-        &console,
-        "REFUSED. The record changed since the plan was made.",
-    );
+    shows(&console, "REFUSED.");
+    shows(&console, "The record changed since the plan was made.");
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
 
 #[test]
 fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
-    let mut console = looked_up_too("dark");
+    let mut console = reads_it("dark");
     console.keys("A").write(&yes());
     let request = &mut record_facts(&mut console).approvals[0];
     request.state = ApprovalState::Withdrawn;
@@ -241,7 +278,7 @@ fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
     console.poll_now();
     shows(&console, "ap_12: withdrawn by dana");
     console.keys("<Enter>");
-    let mut console = looked_up_too("dark");
+    let mut console = reads_it("dark");
     console.wait(1_800);
     shows(&console, "expired at 14:33");
     console.poll_now();
@@ -252,8 +289,8 @@ fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
     record_facts(&mut console).approvals[0].state = ApprovalState::Withdrawn;
     console.poll_now();
     console.settle();
-    shows(&console, "ap_12 WITHDRAWN");
-    shows(&console, "can no longer be approved or refused");
+    shows(&console, "STATE                 withdrawn by");
+    shows(&console, "It can no longer be");
 }
 
 #[test]
@@ -267,7 +304,7 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         hash.clone(),
     ] {
         console.keys(&format!(":approve {typed}<Enter>"));
-        shows(&console, "Request ap_12");
+        shows(&console, "Approve ap_12");
         console.keys("<Esc>");
     }
     for (typed, says) in [
@@ -298,7 +335,7 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
     record_facts(&mut console).approvals[1].state = ApprovalState::Refused;
     console.poll_now();
     console.keys(&format!(":approve {short}<Enter>"));
-    shows(&console, "Request ap_12");
+    shows(&console, "Approve ap_12");
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
 
@@ -310,21 +347,6 @@ fn a_console_that_only_reads_shows_the_request_and_answers_nothing() {
     console.keys("8<Enter>R");
     shows(&console, READ_ONLY_NOTICE);
     console.keys("<Enter>");
-    shows_not(&console, "Reason for refusing");
+    shows_not(&console, "Why do you refuse?");
     assert_eq!(sent(&console), Vec::<&str>::new());
-}
-
-#[test]
-fn leaving_the_menu_goes_back_to_the_request_and_leaving_the_request_does_not_come_back() {
-    let mut console = reads_it("dark");
-    console.keys("a<Esc>");
-    shows(&console, "Request ap_12");
-    console.keys("<Esc>");
-    assert!(console.model.dialog.is_none());
-    console.keys("2al");
-    assert!(console.model.dialog.is_none(), "{:?}", open(&console.model));
-}
-
-fn open(model: &Model) -> Option<&Dialog> {
-    model.dialog.as_ref()
 }

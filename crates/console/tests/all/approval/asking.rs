@@ -2,65 +2,153 @@
 
 use console::Msg;
 use console::effect::DialogRunNumber;
-use console::msg::{OperatorActionResult, PlanDialogResponse};
+use console::msg::{BulkTaskResponse, PlanDialogResponse};
 use console::texts::{NEEDS_APPROVAL_NOTICE, PASTE_DISABLED_NOTICE};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
 use guard::plan::PLAN_EXPIRED_MESSAGE;
-use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{LogId, Version};
 
 use super::{only_enter_sends, sent, shows, shows_not};
+use crate::bulk;
 use crate::support::approval::{
-    PHRASE, REASON, about_to_ask, approved, asked, came_to, log_in_as, looked_up, result_of_asking,
-    unanswered,
+    APPROVE, PHRASE, REASON, about_to_ask, approved, asked, asked_to_retry, came_to, log_in_as,
+    looked_up, meanwhile_lee, result_of_asking, strict, unanswered,
 };
 use crate::support::console::Console;
 use crate::support::samples::{incident, stuck_records};
 
-const ASK_AGAIN: &str = "Resume again to make a new request.";
+const ADOPTED: [&str; 1] = ["adopt shop-eu/ord-88213-7Q4K91"];
 
 #[test]
-fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
+fn a_plan_is_asked_for_and_runs_when_it_is_approved() {
     let mut console = looked_up("dark");
     console.keys("2<Enter>ar");
-    shows(&console, &format!("! {NEEDS_APPROVAL_NOTICE}"));
+    shows(&console, NEEDS_APPROVAL_NOTICE);
     shows(
         &console,
         "prod is production, where every EUR amount needs it.",
     );
-    shows(&console, "Asking changes nothing.");
     shows_not(&console, "WRITE");
     console
         .keys("<Enter>")
         .write(REASON)
-        .keys("<Tab>")
-        .write("INC-2291")
-        .keys("<Enter>");
-    shows(&console, "NOTHING IS CHANGED.");
-    shows(&console, "never dana or database user");
+        .keys("<Enter>INC-2291<Enter>")
+        .write(PHRASE);
+    shows(&console, "Enter asks an approver for the plan");
     assert_eq!(console.acts, 0);
     console.keys("<Enter>");
-    assert_eq!((console.acts, sent(&console)), (1, vec!["ask"]));
-    shows(&console, "ok DONE  Approval requested: log au_9921.");
-    shows(&console, "ok yes  ap_12: waiting since");
-    shows(&console, "ok yes  version");
-    shows(&console, "Ask an approver to type :approve ");
-    console.keys("<Enter>");
-    shows(&console, "ap_12: waiting since");
-    console.keys("ar");
-    shows(&console, "i ap_12 waiting since");
-    shows(&console, "where you can withdraw it");
-    console.keys("<Enter>");
-    shows(
-        &console,
-        "waiting for approval (see tab 8). Nothing was sent.",
-    );
-    assert_eq!(console.acts, 1);
+    assert_eq!(sent(&console), ["ask"]);
+    shows(&console, "WAITING FOR AN APPROVER");
+    assert!(console.changes().is_empty());
+    meanwhile_lee(&mut console, APPROVE);
+    shows(&console, "ok DONE");
+    assert_eq!(console.changes(), ADOPTED);
 }
 
 #[test]
-fn no_key_sends_a_request_but_enter_on_the_page_that_says_what_is_sent() {
+fn a_plan_that_already_waits_is_followed_without_sending_anything() {
+    let mut console = asked("dark");
+    console
+        .keys("2<Enter>ar")
+        .shows("This plan is waiting since");
+    console.keys("<Enter>").shows(REASON).keys("<Enter>");
+    console
+        .write(PHRASE)
+        .keys("<Enter>")
+        .shows("WAITING FOR AN APPROVER");
+    assert_eq!(console.acts, 0);
+    meanwhile_lee(&mut console, APPROVE);
+    assert_eq!(console.changes(), ADOPTED);
+}
+
+#[test]
+fn a_plan_that_is_approved_while_it_is_confirmed_is_shown_again_first() {
+    let mut console = asked("dark");
+    console.keys("2<Enter>ar<Enter><Enter>").write(PHRASE);
+    meanwhile_lee(&mut console, APPROVE);
+    console
+        .shows("This plan is approved by lee")
+        .keys("<Enter>");
+    assert_eq!(console.acts, 0);
+}
+
+#[test]
+fn a_refusal_or_escape_ends_the_wait_and_nothing_runs() {
+    let mut console = result_of_asking("dark");
+    meanwhile_lee(&mut console, "8<Enter>Rask the customer<Enter>");
+    console
+        .shows("The request was refused by lee")
+        .shows("ask the customer");
+    assert!(console.changes().is_empty());
+    let mut console = result_of_asking("dark");
+    console.keys("<Esc>").shows("The request is withdrawn.");
+    assert_eq!(sent(&console), ["ask", "withdraw"]);
+}
+
+/// dana has asked for approval of the three marked payments, and waits.
+fn asked_for_three() -> Console {
+    let mut console = bulk::three_marked("dark");
+    console.holds_runs = false;
+    strict(&mut console);
+    console
+        .keys("ar<Enter>")
+        .write(REASON)
+        .keys("<Enter>INC-2291<Enter>");
+    console.write(bulk::PHRASE).keys("<Enter>");
+    assert_eq!(sent(&console), ["ask"; 3]);
+    console
+}
+
+#[test]
+fn a_console_that_is_reopened_after_the_approval_says_so_and_says_running() {
+    let mut console = asked_for_three();
+    log_in_as(&mut console, "dana");
+    meanwhile_lee(
+        &mut console,
+        &format!("8<Enter>Aapprove {}<Enter>", bulk::PHRASE),
+    );
+    console
+        .keys("2 j j ar")
+        .shows("This plan is approved by lee")
+        .shows("WRITE (this plan only)");
+    console
+        .shows_not(NEEDS_APPROVAL_NOTICE)
+        .shows_not("Approval");
+    console
+        .keys("<Enter>")
+        .shows(&format!("> {REASON}_"))
+        .shows("INC-2291");
+    console
+        .keys("<Enter>")
+        .write(bulk::PHRASE)
+        .shows("Enter starts the plan");
+    console.key(console::keys::key::Key::Enter.into());
+    console.shows("RUNNING").shows_not("SENDING THE REQUEST");
+    console.settle();
+    assert_eq!(console.changes().len(), 3);
+}
+
+#[test]
+fn one_payment_of_a_waiting_plan_withdraws_only_its_own_request() {
+    let mut console = asked_for_three();
+    console
+        .keys("qUgar<Enter><Enter>")
+        .write(PHRASE)
+        .keys("<Enter><Esc>");
+    assert_eq!(sent(&console), ["ask", "ask", "ask", "withdraw"]);
+}
+
+#[test]
+fn a_plan_for_many_has_no_break_glass() {
+    let mut console = asked_for_three();
+    console.wait(660);
+    console.poll_now();
+    console.keys("b").shows("Break-glass is for one payment.");
+}
+
+#[test]
+fn no_key_sends_a_request_but_enter_after_the_phrase() {
     only_enter_sends(
         || {
             let mut console = looked_up("dark");
@@ -96,15 +184,12 @@ fn a_record_that_changes_while_it_is_read_is_not_asked_about() {
     frozen.db_now = console.now.0;
     console.poll(frozen);
     console.keys("<Enter>");
-    shows(
-        &console,
-        "REFUSED. The record changed after the plan was made",
-    );
+    shows(&console, "The record changed after the plan was made");
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
 
 #[test]
-fn the_page_that_says_what_is_sent_ends_with_the_plan() {
+fn an_expired_plan_is_not_asked_for() {
     let mut console = about_to_ask("dark");
     console.wait(121);
     shows(&console, PLAN_EXPIRED_MESSAGE);
@@ -117,31 +202,26 @@ fn the_page_that_says_what_is_sent_ends_with_the_plan() {
 fn an_answer_of_another_run_changes_nothing() {
     let mut console = about_to_ask("dark");
     let old = DialogRunNumber(console.model.last_run.0 - 1);
-    let acted = OperatorActionResult {
-        outcome: Outcome::Done {
-            log: Some(LogId(1)),
-            detail: None,
-        },
-        evidence: None,
-        after: Ok(None),
-    };
-    console.send(Msg::Guard(old, PlanDialogResponse::Acted(Box::new(acted))));
-    shows(&console, "NOTHING IS CHANGED.");
+    console.holds_runs = true;
+    console.keys("<Enter>");
+    console.send(Msg::Guard(
+        old,
+        PlanDialogResponse::Group(BulkTaskResponse::Ended),
+    ));
     console.send(Msg::Guard(old, PlanDialogResponse::Checked(Ok(None))));
-    shows(&console, "NOTHING IS CHANGED.");
+    shows(&console, "SENDING THE REQUEST");
 }
 
 #[test]
-fn a_request_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
+fn a_request_whose_outcome_is_not_known_is_never_repeated() {
     let mut console = about_to_ask("dark");
     console.verdict = Some(Outcome::Unknown {
         why: "the connection was lost after sending".into(),
         intent: Some(LogId(9920)),
     });
     console.keys("<Enter>");
-    shows(&console, "? UNKNOWN");
-    shows(&console, "log shows: not done.");
-    shows_not(&console, "Ask an approver");
+    shows(&console, "? NOT KNOWN");
+    shows_not(&console, "WAITING FOR AN APPROVER");
     assert_eq!(sent(&console), ["ask"]);
 }
 
@@ -149,76 +229,43 @@ fn a_request_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
 fn what_is_approved_is_acted_on_after_a_look_up_of_ones_own() {
     let mut console = approved("dark");
     console.keys("2<Enter>ar");
-    shows(&console, "REFUSED. The latest look-up was made by lee.");
-    shows(&console, "i ap_12: approved by lee at");
-    console.keys("<Esc>al");
-    shows(&console, "i       ap_12: approved by lee at");
-    console.keys("ar");
-    shows(&console, "ok ap_12 approved by lee at");
+    shows(&console, "This plan is approved by lee at");
     shows(&console, "WRITE (this plan only)");
+    let newest = &console.records[&stuck_records().remove(0).id].evidence[0];
+    assert_eq!(newest.operator.as_str(), "dana");
     console.keys("<Enter>");
     shows(&console, REASON);
     console.keys("<Enter>").write(PHRASE).keys("<Enter>");
-    shows(&console, "ok yes  SUCCEEDED, stored charge is");
-    let acts: Vec<&String> = console
-        .effects
-        .iter()
-        .filter(|effect| effect.contains(", adopt "))
-        .collect();
-    assert_eq!(acts.len(), 1, "{:?}", console.effects);
+    shows(&console, "ok DONE");
+    assert_eq!(console.changes(), ADOPTED);
 }
 
 #[test]
 fn an_approval_that_runs_out_on_screen_is_over() {
     let mut console = approved("dark");
-    console.keys("2<Enter>alar<Enter><Enter>").write(PHRASE);
-    let acts = console.acts;
+    console.wait(30);
+    console.keys("2<Enter>ar<Enter><Enter>").write(PHRASE);
     // The plan is younger than its two minutes; the approval is not.
-    console.wait(101);
-    shows(&console, "The approval of ap_12 expired at");
+    console.wait(80);
+    shows(&console, "The approval has expired.");
     console.poll_now();
-    console.keys("<Enter>");
-    assert_eq!(console.acts, acts);
-    console.keys("alar");
+    console.keys("<Enter>ar");
+    assert!(console.changes().is_empty());
     shows(&console, "Previous request ap_12: approved by lee at");
     shows(&console, "but not carried out before");
 }
 
 #[test]
-fn what_came_to_nothing_is_shown_with_who_and_why_and_the_way_out() {
-    for (state, says, way) in [
-        (
-            ApprovalState::Refused,
-            "refused by lee at 14:0",
-            "who refused it, or escalate the record.",
-        ),
-        (
-            ApprovalState::Withdrawn,
-            "withdrawn by lee at 14:0",
-            ASK_AGAIN,
-        ),
-        (ApprovalState::Expired, "expired at 14:33", ASK_AGAIN),
-        (
-            ApprovalState::Lapsed,
-            "but not carried out before",
-            ASK_AGAIN,
-        ),
+fn what_came_to_nothing_is_shown_with_who_and_why() {
+    for (state, says) in [
+        (ApprovalState::Refused, "refused by lee at 14:0"),
+        (ApprovalState::Withdrawn, "withdrawn by lee at 14:0"),
+        (ApprovalState::Expired, "expired at 14:3"),
+        (ApprovalState::Lapsed, "approved by lee at 14:0"),
     ] {
         let console = came_to("dark", state);
-        shows(
-            &console,
-            &format!(
-                "Previous request ap_12: {}",
-                if state == ApprovalState::Lapsed {
-                    "approved"
-                } else {
-                    says
-                }
-            ),
-        );
-        shows(&console, says);
-        shows(&console, way);
-        shows(&console, "asks for your reason, then for approval");
+        shows(&console, &format!("Previous request ap_12: {says}"));
+        shows(&console, NEEDS_APPROVAL_NOTICE);
     }
 }
 
@@ -292,46 +339,87 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
     assert_eq!(console.acts, acts);
     console.write(PHRASE).keys("<Enter>");
     assert_eq!(console.acts, acts + 1);
-    shows(&console, "ok DONE  Resume without approval (break-glass)");
+    shows(&console, "without approval (break-glass)");
+    assert_eq!(console.changes(), ADOPTED);
+}
+
+#[test]
+fn break_glass_from_the_waiting_page_begins_with_a_new_plan() {
+    let mut console = result_of_asking("dark");
+    console.wait(660);
+    console.poll_now();
+    console.keys("b").shows("WHAT WILL HAPPEN, IN ORDER");
+    console.keys("bINC-7<Enter>").write(PHRASE).keys("<Enter>");
+    assert_eq!(console.changes(), ADOPTED);
+}
+
+#[test]
+fn break_glass_does_not_pass_a_refusal_that_the_console_has_not_seen() {
+    let mut console = unanswered("dark");
+    console.keys("bINC-7<Enter>").write(PHRASE);
+    console.poll_now();
+    let record = console.records.get_mut(&stuck_records().remove(0).id);
+    record.expect("a record").approvals[0].state = ApprovalState::Refused;
+    console.keys("<Enter>").shows("Break-glass needs a request");
+    assert!(console.changes().is_empty() && sent(&console).is_empty());
 }
 
 #[test]
 fn a_retry_request_is_asked_for_and_nobody_goes_on_alone() {
-    let mut console = Console::showing(incident());
-    console.provider = LookupOutcome::NotFound {
-        absence: AbsenceCertainty::Consistent,
-        why: "no charge with this key".into(),
-    };
-    console.keys("2<Enter>al");
-    console.wait(360);
-    console.poll(incident());
-    console.keys("al");
-    // Two look-ups six minutes apart agree; both are stored.
-    shows(&console, "with the same key. This needs approval.");
-    console.keys("ar");
-    shows(&console, "may CHARGE with the SAME provider key");
-    shows(
-        &console,
-        "This may charge the customer, so it always needs approval.",
-    );
-    console
-        .keys("<Enter>")
-        .write("two look-ups found nothing")
-        .keys("<Tab>")
-        .write("INC-2291")
-        .keys("<Enter><Enter>");
+    let mut console = asked_to_retry();
     assert_eq!(sent(&console), ["ask"]);
-    console.keys("<Enter>ar");
-    shows(&console, "Break-glass is not available");
-    console.keys("b");
-    shows(&console, "Break-glass can only mark a payment as paid");
+    console
+        .keys("b")
+        .shows("Break-glass can only mark a payment as paid");
+    console
+        .keys("qar")
+        .shows("may CHARGE with the SAME provider key");
+    console.shows("This may charge the customer, so it always needs approval.");
+    console
+        .keys("b")
+        .shows("Break-glass can only mark a payment as paid");
     assert_eq!(console.acts, 1);
 }
 
+fn approved_to_retry() -> Console {
+    let mut console = asked_to_retry();
+    meanwhile_lee(&mut console, APPROVE);
+    console.shows("ok APPROVED.");
+    console
+}
+
 #[test]
-fn the_result_of_asking_offers_what_to_tell_whom() {
+fn an_approved_retry_starts_only_with_an_enter_that_follows_its_page() {
+    for key in super::keys() {
+        let mut console = approved_to_retry();
+        console.send(Msg::Key(console::keys::key::Key::Enter.into()));
+        console.wait(5);
+        console.poll_now();
+        console.settle();
+        assert!(console.changes().is_empty());
+        console.key(key);
+        console.settle();
+        let starts = key == console::keys::key::Key::Enter.into();
+        assert_eq!(console.changes().len(), usize::from(starts), "{key}");
+    }
+}
+
+#[test]
+fn an_approved_retry_does_not_start_after_two_minutes() {
+    let mut console = approved_to_retry();
+    console.wait(121);
+    console.poll_now();
+    console.shows("The approval has expired.").keys("<Enter>");
+    assert!(console.changes().is_empty());
+}
+
+#[test]
+fn the_waiting_page_offers_what_to_tell_whom() {
     let mut console = result_of_asking("dark");
     console.keys("y");
     let copied = console.copied.last().expect("a copy");
-    assert!(copied.contains("ap_12: waiting since"), "{copied}");
+    assert!(
+        copied.contains("unstuck resume --approve ap_12 --act"),
+        "{copied}"
+    );
 }

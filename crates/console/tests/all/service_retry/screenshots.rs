@@ -4,13 +4,11 @@ use std::fmt::Write as _;
 
 use ::console::msg::Msg;
 use guard::approval::ResumeRequestState;
-use payments::evidence::{AbsenceCertainty, LookupOutcome};
 
 use super::{console, finish, id, requested_retry, shows, turns, with};
-use crate::support::approval::log_in_as;
+use crate::support::approval::{APPROVE, asked_to_retry, meanwhile_lee};
 use crate::support::console::Console;
 use crate::support::rendered::rendered;
-use crate::support::samples::incident;
 
 const STATES: [ResumeRequestState; 7] = [
     ResumeRequestState::Waiting,
@@ -38,47 +36,10 @@ fn check(name: &str, examples: impl IntoIterator<Item = (String, Console)>) {
 
 /// A console on which dana has just handed the record back, with lee's yes: the result page.
 fn made() -> Console {
-    const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
-    const LOOK: &str = "al";
-    let mut console = Console::showing(incident());
-    console.provider = LookupOutcome::NotFound {
-        absence: AbsenceCertainty::Consistent,
-        why: "no charge with this key".into(),
-    };
-    console.keys("2<Enter>").keys(LOOK);
-    console.wait(310);
-    console.poll_now();
-    console
-        .keys(LOOK)
-        .keys("ar<Enter>")
-        .write("two look-ups found nothing")
-        .keys("<Tab>")
-        .write("INC-2291");
-    console.keys("<Enter><Enter>");
-    log_in_as(&mut console, "lee");
-    console
-        .keys("8<Enter>")
-        .keys(LOOK)
-        .keys("A")
-        .write(&format!("approve {PHRASE}"))
-        .keys("<Enter>");
-    log_in_as(&mut console, "dana");
-    console
-        .keys("2<Enter>")
-        .keys(LOOK)
-        .keys("ar<Enter><Enter>")
-        .write(PHRASE)
-        .keys("<Enter>");
-    assert_eq!(
-        console
-            .effects
-            .iter()
-            .filter(|e| e.contains("hand_back"))
-            .count(),
-        1,
-        "{:?}",
-        console.effects
-    );
+    let mut console = asked_to_retry();
+    meanwhile_lee(&mut console, APPROVE);
+    console.keys("<Enter>");
+    assert_eq!(console.changes(), ["hand_back shop-eu/ord-88213-7Q4K91"]);
     let resumes = console.records[&id()].resumes.clone();
     console.poll(with(&resumes, console.now.0));
     console.settle();

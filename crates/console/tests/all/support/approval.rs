@@ -11,6 +11,7 @@ use guard::plan::GuardedCallArguments;
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordWithHistory;
 use guard::server::DatabaseServerInfo;
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{ApprovalId, EvidenceId, Operator, PlanHash, RecordId, ResumeId};
 use payments::policy::ApprovalLimits;
 use payments::time::{Instant, Now, Seconds};
@@ -79,7 +80,7 @@ pub fn asked(look: &str) -> Console {
     at(database, look)
 }
 
-/// At the page that says what goes to a second person.
+/// With the phrase typed that sends the plan to a second person.
 pub fn about_to_ask(look: &str) -> Console {
     let mut console = looked_up(look);
     console
@@ -87,7 +88,8 @@ pub fn about_to_ask(look: &str) -> Console {
         .write(REASON)
         .keys("<Tab>")
         .write("INC-2291")
-        .keys("<Enter>");
+        .keys("<Enter>")
+        .write(PHRASE);
     console
 }
 
@@ -98,7 +100,7 @@ pub fn result_of_asking(look: &str) -> Console {
     console
 }
 
-/// lee's console in front of dana's request.
+/// lee's console in front of dana's request, after the look-up that opening it makes.
 pub fn reads_it(look: &str) -> Console {
     let mut console = asked(look);
     log_in_as(&mut console, "lee");
@@ -136,13 +138,6 @@ pub fn hostile_request(look: &str) -> Console {
     console
 }
 
-/// The same, after lee's own look-up.
-pub fn looked_up_too(look: &str) -> Console {
-    let mut console = reads_it(look);
-    console.keys("al");
-    console
-}
-
 /// dana's plan for the same record, where somebody has refused, withdrawn or let lapse what was asked.
 pub fn came_to(look: &str, state: ApprovalState) -> Console {
     let mut console = asked(look);
@@ -165,13 +160,13 @@ pub fn unanswered(look: &str) -> Console {
     let mut console = asked(look);
     console.wait(660);
     console.poll_now();
-    console.keys("2<Enter>alar");
+    console.keys("2<Enter>ar");
     console
 }
 
 /// lee has said yes, and dana is back.
 pub fn approved(look: &str) -> Console {
-    let mut console = looked_up_too(look);
+    let mut console = reads_it(look);
     console
         .keys("A")
         .write(&format!("approve {PHRASE}"))
@@ -179,6 +174,37 @@ pub fn approved(look: &str) -> Console {
     log_in_as(&mut console, "dana");
     console
 }
+
+/// dana has asked to let the service retry, after two look-ups that found nothing, and waits.
+pub fn asked_to_retry() -> Console {
+    let mut console = Console::showing(incident());
+    console.provider = LookupOutcome::NotFound {
+        absence: AbsenceCertainty::Consistent,
+        why: "no charge with this key".into(),
+    };
+    console.keys("2<Enter>l");
+    console.wait(310);
+    console.poll_now();
+    console.keys("ar<Enter>two look-ups found nothing<Enter>INC-2291<Enter>");
+    console.write(PHRASE).keys("<Enter>");
+    console
+}
+
+/// lee types these keys at another console, while this one stays as it is until its next poll.
+pub fn meanwhile_lee(console: &mut Console, keys: &str) {
+    let mut lee = Console::showing(incident());
+    lee.model.world.setup = console.model.world.setup.clone();
+    (lee.records, lee.now) = (console.records.clone(), console.now);
+    (lee.provider, lee.each) = (console.provider.clone(), console.each);
+    log_in_as(&mut lee, "lee");
+    lee.keys(keys);
+    (console.records, console.now) = (lee.records, lee.now);
+    console.poll_now();
+    console.settle();
+}
+
+/// The keys with which the request for the oldest record is approved.
+pub const APPROVE: &str = "8<Enter>Aapprove prod shop-eu 7Q4K91 EUR 128.40<Enter>";
 
 /// What dana writes.
 pub const REASON: &str = "look-up shows it captured once";

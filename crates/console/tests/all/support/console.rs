@@ -1,6 +1,9 @@
 //! Drives a model whose effects get simulated responses. It takes keys and returns screen
 //! snapshots.
 
+#[path = "console/engine.rs"]
+mod engine;
+
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -18,9 +21,7 @@ use console::{ConsoleSettings, Model, Msg, WriteMode, update};
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
 use guard::record_facts::RecordWithHistory;
-use guard::saved_plan::{
-    BulkTaskProgress, PlanOrigin, ProposedRecoveryStep, SavedPlan, exclude_unbatchable_steps,
-};
+use guard::saved_plan::BulkTaskProgress;
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::trend::SignalCountHistory;
@@ -53,6 +54,8 @@ pub struct Console {
     pub each: Option<fn(&Record) -> LookupOutcome>,
     /// What the database will say to an action.
     pub verdict: Option<Outcome>,
+    /// Whether a confirmed plan gets no response, so that a test can report its results.
+    pub holds_runs: bool,
     /// Records as the database has them.
     pub records: BTreeMap<RecordId, RecordWithHistory>,
     /// Every effect so far, in words.
@@ -154,6 +157,7 @@ impl Console {
             },
             each: None,
             verdict: None,
+            holds_runs: false,
             records,
             effects: vec![],
             store: MockStore::default(),
@@ -310,7 +314,14 @@ impl Console {
             for effect in std::mem::take(&mut self.wished) {
                 self.answer(effect);
             }
+            self.start_look_up();
         }
+    }
+
+    /// Answers effects that did not come from a message.
+    pub fn answer_all(&mut self, effects: Vec<Effect>) {
+        self.wished.extend(effects);
+        self.settle();
     }
 
     /// Lets the moment pass for which a look-up waits after its key.
@@ -430,7 +441,7 @@ impl Console {
                 ));
             }
             Effect::Group(run, BulkPaymentTask::LookUp(ids)) => self.look_up_group(run, ids),
-            Effect::Group(run, BulkPaymentTask::Plan(ids)) => self.plan_group(run, &ids),
+            Effect::Group(run, task) => self.run_task(run, task),
             Effect::Copy(text) => {
                 self.copied.push(text);
                 self.send(Msg::Notice("Copied.".into()));
@@ -448,7 +459,6 @@ impl Console {
             | Effect::Redraw
             | Effect::PollNow
             | Effect::Refused(_)
-            | Effect::Group(..)
             | Effect::Report(..)
             | Effect::Acknowledge(_) => {}
         }
@@ -515,26 +525,15 @@ impl Console {
         }
     }
 
-    fn plan_group(&mut self, run: DialogRunNumber, ids: &[RecordId]) {
-        let context = self.model.world.setup.context.clone();
-        let mut proposals = Vec::new();
-        for id in ids {
-            let evidence = self.records.contains_key(id).then(|| self.look_up(id));
-            if let Some((facts, evidence)) = self.read(id).zip(evidence) {
-                proposals.push(ProposedRecoveryStep::new(
-                    facts, evidence, &context, self.now,
-                ));
-            }
-        }
-        exclude_unbatchable_steps(&mut proposals);
-        let plan = SavedPlan::new(
-            PlanOrigin::new("payments", &context),
-            &proposals,
-            &context,
-            self.now,
-        );
-        let planned = BulkTaskResponse::Planned(Box::new(plan), Vec::new());
-        self.send(Msg::Guard(run, PlanDialogResponse::Group(planned)));
+    /// Returns the calls that the database got to change a record, in words.
+    pub fn changes(&self) -> Vec<&str> {
+        let calls = self
+            .effects
+            .iter()
+            .filter_map(|one| one.strip_prefix("Act("));
+        calls
+            .filter_map(|call| call.split_once(", ")?.1.strip_suffix(')'))
+            .collect()
     }
 
     fn change(&mut self, id: &RecordId, action: &str, charge: Option<ProviderRef>) {
@@ -675,6 +674,8 @@ fn name(effect: &Effect) -> String {
         Effect::Acknowledge(sent) => format!("Acknowledge({})", sent.database_command().key),
         Effect::Refused(event) => format!("Refused({})", event.what),
         Effect::Open(id) => format!("Open({id})"),
+        Effect::Group(run, BulkPaymentTask::Apply(_)) => format!("Apply({})", run.0),
+        Effect::Group(run, BulkPaymentTask::Decide(_)) => format!("Decide({})", run.0),
         Effect::Group(run, task) => format!("Group({}, {task:?})", run.0),
         Effect::Report(range, _) => format!("Report({range:?})"),
         Effect::Export(files) => format!("Export({})", files.len()),
