@@ -16,9 +16,6 @@ use crate::support::pty::{Ended, Pty};
 use crate::support::shop::{Shop, Stuck, by_hand};
 use crate::support::terminal::{Terminal, step};
 
-/// The page can show an approval before this notice arrives, and the notice would then replace that of a look-up.
-const APPROVAL_NOTICE: &str = r"ap_\d+ for \S+: approved by lee at";
-
 const OPERATOR: &[&str] = &["unstuck_operator"];
 const APPROVER: &[&str] = &["unstuck_approver"];
 const BOTH: &[&str] = &["unstuck_operator", "unstuck_approver"];
@@ -104,30 +101,27 @@ fn resume(pty: &mut Pty, shows: &str) {
     step(pty, shows);
 }
 
-/// From the plan to the request that is stored; the beginning of the plan's hash.
+/// From the plan to the page that waits for the approver; the beginning of the plan's hash.
 #[track_caller]
 fn ask(pty: &mut Pty) -> String {
     resume(pty, NEEDS_APPROVAL_NOTICE);
     pty.press(Key::Enter);
-    step(pty, "at least 15 needed");
+    step(pty, "Ticket or incident");
     pty.type_text("the pod died after the charge");
-    // The second time in a session the ticket is there already.
-    if !pty.screen().contains("INC-1") {
-        pty.press(Key::Tab);
-        pty.type_text("INC-1");
-    }
+    pty.press(Key::Tab);
+    pty.type_text("INC-1");
+    let hash = pty.wait_for("plan [0-9a-f]{6}").replace("plan ", "");
     pty.press(Key::Enter);
-    step(pty, "NOTHING IS CHANGED");
-    pty.press(Key::Enter);
-    step(pty, r"ok DONE +Approval requested");
-    pty.wait_for(r"ok yes +ap_\d+: waiting since");
-    let output = pty.screen();
-    let hash = Regex::new(":approve ([0-9a-f]{6})")
-        .expect("a pattern")
-        .captures(&output)
-        .expect("a hash")[1]
-        .to_owned();
-    pty.press(Key::Enter);
+    confirm(pty, ACT);
+    step(pty, "WAITING FOR AN APPROVER +The request is open");
+    hash
+}
+
+/// The same, and then back to the record while the request stays open.
+#[track_caller]
+fn ask_and_close(pty: &mut Pty) -> String {
+    let hash = ask(pty);
+    pty.press(Key::Char('q'));
     pty.wait_for("TIMELINE|WHAT HAPPENED");
     hash
 }
@@ -154,7 +148,7 @@ fn open_the_request(pty: &mut Pty, hash: &str) {
     pty.press(Key::Char(':'));
     pty.type_text(&format!("approve {hash}"));
     pty.press(Key::Enter);
-    step(pty, "WAITING");
+    step(pty, "STATE +waiting since");
 }
 
 #[track_caller]
@@ -188,40 +182,29 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
     tokio::task::spawn_blocking(move || {
         let (mut kim, mut lee) = (kim.sit(), lee.sit());
         open_the_record(&mut kim, &order);
-        look_up(&mut kim);
-        let hash = ask(&mut kim);
+        let hash = ask_and_close(&mut kim);
         // kim is an approver, too; not of this.
         open_the_request(&mut kim, &hash);
-        kim.wait_for("off: You cannot approve or refuse your own plan");
+        kim.wait_for("You cannot approve or refuse your own plan");
         kim.press(Key::Char('A'));
         kim.wait_for("! You cannot approve or refuse your own plan");
         kim.press(Key::Escape);
         open_the_record(&mut kim, &order);
 
         open_the_request(&mut lee, &hash);
-        lee.wait_for("YOUR LOOK-UP +none yet");
-        lee.press(Key::Char('A'));
-        lee.wait_for("! The latest look-up was made by kim");
-        look_up(&mut lee);
-        step(&mut lee, "your look-up at");
+        step(&mut lee, "YOUR LOOK-UP +CAPTURED at");
         lee.press(Key::Char('A'));
         confirm(&mut lee, YES);
-        step(&mut lee, "ok DONE +Approved");
-        lee.wait_for("ok yes +approved by lee at");
+        step(&mut lee, "(?s)ok APPROVED.*approved by lee at");
 
         kim.wait_for("approved by lee at");
         kim.wait_for("order ord_1");
-        resume(&mut kim, "The latest look-up was made by lee");
-        kim.press(Key::Escape);
-        look_up(&mut kim);
-        kim.wait_for("NEXT +resume");
-        resume(&mut kim, r"ok ap_\d+ approved by lee");
+        resume(&mut kim, "This plan is approved by lee");
         kim.press(Key::Enter);
         step(&mut kim, "the pod died after the charge");
         kim.press(Key::Enter);
         confirm(&mut kim, ACT);
-        step(&mut kim, "ok DONE +Resume");
-        kim.wait_for("ok yes +SUCCEEDED");
+        step(&mut kim, "(?s)ok DONE.*Verified: .*SUCCEEDED");
         leave(kim);
         leave(lee);
     })
@@ -251,7 +234,8 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
     ] {
         assert_eq!(seen.get(one), Some(&1), "{seen:?}");
     }
-    assert_eq!(seen.get("outcome lookup found"), Some(&3), "{seen:?}");
+    // Each of the three dialogs asks the provider when it opens, and again when it is confirmed.
+    assert_eq!(seen.get("outcome lookup found"), Some(&6), "{seen:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -287,21 +271,13 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         let hash = ask(&mut kim);
         open_the_request(&mut lee, &hash);
         lee.wait_for("may CHARGE with the SAME provider key");
-        look_up(&mut lee);
-        step(&mut lee, "your look-up at");
+        step(&mut lee, r"YOUR LOOK-UP +NOT.FOUND at");
         lee.press(Key::Char('A'));
         confirm(&mut lee, YES);
-        step(&mut lee, "ok DONE +Approved");
-        kim.wait_for(APPROVAL_NOTICE);
-        look_up(&mut kim);
-        kim.wait_for("NEXT");
-        resume(&mut kim, r"ok ap_\d+ approved by lee");
+        step(&mut lee, "ok APPROVED");
+        step(&mut kim, "Enter asks the provider once more");
         kim.press(Key::Enter);
-        step(&mut kim, "the pod died after the charge");
-        kim.press(Key::Enter);
-        confirm(&mut kim, ACT);
-        step(&mut kim, "ok DONE +Resume");
-        kim.wait_for(r"ok yes +hb_\d+: waiting");
+        step(&mut kim, r"(?s)ok STORED.*hb_\d+ by kim: waiting");
         leave(kim);
         leave(lee);
     })
@@ -344,15 +320,13 @@ async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
     let (kim, lee) = tokio::task::spawn_blocking(move || {
         let (mut kim, mut lee) = (kim.sit(), lee.sit());
         open_the_record(&mut kim, &order);
-        look_up(&mut kim);
-        let hash = ask(&mut kim);
+        let hash = ask_and_close(&mut kim);
         open_the_request(&mut lee, &hash);
         lee.press(Key::Char('R'));
-        step(&mut lee, "Reason for refusing");
+        step(&mut lee, "Why do you refuse");
         lee.type_text("the customer says otherwise");
         lee.press(Key::Enter);
-        step(&mut lee, "ok DONE +Refused");
-        lee.wait_for("ok yes +refused by lee at");
+        step(&mut lee, "(?s)The request is refused.*refused by lee at");
         kim.wait_for("refused by lee at");
         // The glass does not help against a no.
         resume(
@@ -366,13 +340,15 @@ async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
     })
     .await
     .unwrap();
-    shop.run("SELECT unstuck.set_limit('approval_wait_s', 3)")
+    shop.run("SELECT unstuck.set_limit('approval_wait_s', 5)")
         .await;
     tokio::task::spawn_blocking(move || {
         let (mut kim, lee) = (kim, lee);
         kim.wait_for("TIMELINE|WHAT HAPPENED");
         ask(&mut kim);
-        kim.wait_for(r"expired at \S+ without a");
+        kim.wait_for(r"expired at \S+ without a|Nobody answered the request in time");
+        kim.press(Key::Escape);
+        step(&mut kim, "TIMELINE|WHAT HAPPENED");
         resume(&mut kim, "Previous request ap_2: expired at");
         leave(kim);
         leave(lee);
@@ -416,22 +392,23 @@ async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
     tokio::task::spawn_blocking(move || {
         let mut kim = kim.sit();
         open_the_record(&mut kim, &order);
-        look_up(&mut kim);
-        ask(&mut kim);
+        ask_and_close(&mut kim);
         // Taken back from the plan that waits.
-        resume(&mut kim, "opens the request, where you can withdraw it");
+        resume(&mut kim, "This plan is waiting since");
         kim.press(Key::Char('w'));
-        step(&mut kim, "w +withdraw +then");
+        step(&mut kim, "w withdraws it");
         kim.press(Key::Char('w'));
         step(&mut kim, "Enter withdraws the request");
         kim.press(Key::Enter);
-        step(&mut kim, "ok DONE +Withdrawn");
-        kim.wait_for("ok yes +withdrawn by kim at");
+        step(
+            &mut kim,
+            "(?s)The request is withdrawn.*withdrawn by kim at",
+        );
         kim.press(Key::Enter);
         kim.wait_for("TIMELINE|WHAT HAPPENED");
-        ask(&mut kim);
+        ask_and_close(&mut kim);
         std::thread::sleep(Duration::from_secs(3));
-        resume(&mut kim, "act without approval");
+        resume(&mut kim, r"break-glass \(b\) is possible");
         kim.press(Key::Char('b'));
         step(&mut kim, "BREAK GLASS");
         kim.type_text("INC-7");
@@ -440,7 +417,7 @@ async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
         kim.press(Key::Enter);
         confirm(&mut kim, ACT);
         step(&mut kim, "ok DONE");
-        kim.wait_for("ok yes +SUCCEEDED");
+        kim.wait_for("(?s)Verified: .*SUCCEEDED");
         kim.press(Key::Enter);
         // The log is read less often than the rest.
         loop {
@@ -498,8 +475,7 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
         let here = pat;
         let (mut kim, mut pat) = (kim.sit(), here.sit());
         open_the_record(&mut kim, &order);
-        look_up(&mut kim);
-        let hash = ask(&mut kim);
+        let hash = ask_and_close(&mut kim);
         let line = here.check(&[]);
         assert!(
             line.contains("1 plan is waiting for approval (oldest "),
@@ -510,7 +486,7 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
         assert_eq!(json["waiting_for_approval"], 1, "{json}");
         open_the_request(&mut pat, &hash);
         pat.press(Key::Char('R'));
-        step(&mut pat, "Reason for refusing");
+        step(&mut pat, "Why do you refuse");
         pat.press(Key::Enter);
         step(&mut pat, "REFUSED");
         leave(kim);

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use console::texts::{
     CONFIRMATION_PHRASE_MATCHES_HINT, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT,
-    WILL_NOT_HAPPEN_HEADING,
 };
 use regex::Regex;
 
@@ -72,7 +71,7 @@ fn sentence_says_where_to_go(pty: &mut Pty) -> char {
     '2'
 }
 
-/// Look up, resume and type the phrase; gives the order it was about.
+/// Resume and type the phrase; gives the order it was about.
 #[track_caller]
 fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     pty.press(Key::Char(screen));
@@ -85,20 +84,10 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
 
     pty.press(Key::Char('a'));
     step(pty, NOTHING_SENT_NOTICE);
-    assert!(
-        pty.screen().contains("Look the payment up first"),
-        "resume says why it cannot be done yet:\n{}",
-        pty.screen()
-    );
-    pty.press(Key::Char('l'));
-    step(pty, "Looked up: charged but not recorded");
-    pty.wait_for("NEXT +resume");
-
-    pty.press(Key::Char('a'));
-    step(pty, "r +Resume +mark as paid.*no new charge");
+    step(pty, "r +Resume +asks the provider");
     pty.press(Key::Char('r'));
     step(pty, "NO new charge");
-    pty.wait_for(WILL_NOT_HAPPEN_HEADING);
+    pty.wait_for("payment becomes SUCCEEDED");
     pty.press(Key::Enter);
     step(pty, "Reason");
     pty.type_text("the pod died after the charge");
@@ -131,9 +120,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     pty.press(Key::Enter);
 
     step(pty, "ok DONE");
-    pty.wait_for("PLANNED +VERIFIED");
-    pty.wait_for("(?s)payment becomes SUCCEEDED.*ok yes +SUCCEEDED");
-    pty.wait_for("record done.*ok yes +done, 201");
+    pty.wait_for("(?s)Verified: .*SUCCEEDED.*201");
     pty.press(Key::Enter);
     pty.wait_for("Payment SUCCEEDED");
     (order, before)

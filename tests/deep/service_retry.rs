@@ -201,46 +201,32 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.press(Key::Tab);
     first.type_text("INC-1");
     first.press(Key::Enter);
-    step(&mut first, "NOTHING IS CHANGED");
-    first.press(Key::Enter);
-    step(&mut first, r"alone\? Type :second");
-    let output = first.screen();
-    let hash = Regex::new(":approve ([0-9a-f]{6})")
-        .expect("a pattern")
-        .captures(&output)
-        .expect("a hash")[1]
-        .to_owned();
-    first.press(Key::Enter);
+    let hash = first.wait_for("plan [0-9a-f]{6}").replace("plan ", "");
+    confirm(&mut first, r"demo shop-kw \S+ KWD [\d.]+");
+    step(&mut first, "(?s)WAITING FOR AN APPROVER.*demo --join");
 
     second.wait_for("plan is waiting for approval|asks for approval");
     second.press(Key::Char(':'));
     second.type_text(&format!("approve {hash}"));
     second.press(Key::Enter);
-    step(&mut second, "WAITING");
-    look_up(&mut second);
-    step(&mut second, "your look-up at");
+    step(&mut second, "YOUR LOOK-UP +NOT.FOUND at");
     second.press(Key::Char('A'));
     confirm(&mut second, r"approve demo shop-kw \S+ KWD [\d.]+");
-    step(&mut second, "ok DONE +Approved");
+    step(&mut second, "ok APPROVED");
     assert_eq!(
         provider.charges_that_may_move_money(&order),
         0,
         "a yes charges nothing"
     );
 
-    // The page can show the approval before this notice, which would then replace that of the look-up.
-    first.wait_for(r"ap_\d+ for \S+: approved by second at");
-    look_up(&mut first);
-    first.wait_for("NEXT");
-    first.press(Key::Char('a'));
-    step(&mut first, NOTHING_SENT_NOTICE);
-    first.press(Key::Char('r'));
-    step(&mut first, r"ok ap_\d+ approved by second");
+    step(&mut first, "Enter asks the provider once more");
+    assert_eq!(
+        provider.charges_that_may_move_money(&order),
+        0,
+        "it does not start by itself"
+    );
     first.press(Key::Enter);
-    step(&mut first, "two look-ups found nothing");
-    first.press(Key::Enter);
-    confirm(&mut first, r"demo shop-kw \S+ KWD [\d.]+");
-    step(&mut first, "ok DONE +Resume");
+    step(&mut first, "ok STORED|ok DONE");
     // The page follows it to the end, and reads the record back.
     first.wait_for(r"ok FINISHED +hb_1, by recoverer at");
     first.wait_for("at most ONE charge, with key");

@@ -176,8 +176,6 @@ fn escalate(pty: &mut Pty) {
     pty.press(Key::Char('a'));
     step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('h'));
-    step(pty, "Escalate");
-    pty.press(Key::Enter);
     step(pty, "Escalate to .*leave empty");
     pty.press(Key::Tab);
     pty.type_text("customer asks, provider does not answer");

@@ -139,7 +139,7 @@ async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
         .env("UNSTUCK_OPERATOR", "kim")
         .start();
     resume_in(&mut console);
-    console.wait_for("ok DONE +The decision is stored");
+    console.wait_for("(?s)ok STORED.*Waiting for your service");
     console.wait_for(r"\[schemas.till.finish\]");
     let untrue = Regex::new("(?i)does not confirm it|charging|recoverer|retry").unwrap();
     assert!(!untrue.is_match(&console.screen()), "{}", console.screen());

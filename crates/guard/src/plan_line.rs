@@ -7,9 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
 use payments::application::ExternalResumeCommand;
-use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId, Version,
-};
+use payments::ids::{ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
 use payments::time::{self, Instant, Seconds};

@@ -217,12 +217,8 @@ impl HeadlessConsole {
         let group = self
             .model
             .plan_dialog_if_open()
-            .and_then(PlanDialog::bulk_plan_dialog);
-        group
-            .expect("a group plan")
-            .counts_by_status()
-            .into_iter()
-            .collect()
+            .and_then(PlanDialog::batches);
+        group.expect("a group plan").counts().into_iter().collect()
     }
 
     /// Nothing is on its way any more.

@@ -1,6 +1,6 @@
 //! One database and one provider, records made for one action each, and what is true of a record afterwards.
 
-use console::effect::BulkPaymentTask;
+use console::effect::{BulkPaymentTask, ReviewSubject};
 use console::msg::BulkTaskResponse;
 use demo::cluster::DatabaseLogin;
 use demo::provider::{MockChargeBehaviour, ProviderControl};
@@ -258,11 +258,11 @@ impl Fixture {
     pub async fn plan(&mut self, payments: &[Stuck]) -> Order {
         let ids = payments.iter().map(|stuck| stuck.id.clone()).collect();
         let last = self.kim.1.run_group(BulkPaymentTask::Plan(ids)).await.pop();
-        let Some(BulkTaskResponse::Planned(plan, gaps)) = last else {
+        let Some(BulkTaskResponse::Planned(draft)) = last else {
             panic!("no plan: {last:?}")
         };
-        assert_eq!(plan.steps().len(), payments.len(), "{gaps:?} {plan:?}");
-        Order::Apply(plan)
+        assert_eq!(draft.plan.steps().len(), payments.len(), "{draft:?}");
+        Order::Apply(Box::new(draft.plan))
     }
 
     /// Requests the approval of a plan, and gives it.
@@ -273,7 +273,10 @@ impl Fixture {
         Box::pin(worker::apply(&mut self.kim.1, (**plan).clone())).await;
         let (id, _) = plan.encode().expect("an id");
         let approver = &mut self.lee.1;
-        let last = approver.run_group(BulkPaymentTask::Review(id)).await.pop();
+        let last = approver
+            .run_group(BulkPaymentTask::Review(ReviewSubject::Plan(id)))
+            .await
+            .pop();
         let Some(BulkTaskResponse::Requests(review)) = last else {
             panic!("no requests: {last:?}")
         };

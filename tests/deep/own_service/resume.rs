@@ -3,9 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
-use ::console::texts::{
-    CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT, WILL_NOT_HAPPEN_HEADING,
-};
+use ::console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 use serde_json::json;
 use tokio::task::block_in_place;
 
@@ -41,7 +39,7 @@ fn resume_in_console(operator: &Operator) {
     console.press(Key::Char('a'));
     read_step(&mut console, "r +Resume +mark as paid");
     console.press(Key::Char('r'));
-    read_step(&mut console, WILL_NOT_HAPPEN_HEADING);
+    read_step(&mut console, "payment becomes SUCCEEDED with ch_4");
     console.press(Key::Enter);
     read_step(&mut console, "Ticket or incident");
     console.type_text("the worker died after the charge");
@@ -54,9 +52,10 @@ fn resume_in_console(operator: &Operator) {
     read_step(&mut console, CONFIRMATION_PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 
-    read_step(&mut console, "ok DONE +Resume");
-    console.wait_for("payment becomes SUCCEEDED with ch_4 +ok yes");
-    console.wait_for("ok yes +done, 201");
+    read_step(
+        &mut console,
+        "(?s)ok DONE.*Verified: .*SUCCEEDED.*ch_4.*201",
+    );
     console.press(Key::Enter);
     console.wait_for("Payment SUCCEEDED");
     console.press(Key::Char('1'));

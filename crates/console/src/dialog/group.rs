@@ -232,6 +232,9 @@ impl ResumeDialog {
             (Command::App(AppCommand::Copy), DialogPhase::Awaiting) => {
                 Effect::Copy(self.message_for_approver(world)?).into()
             }
+            (Command::App(AppCommand::Actions), _) => {
+                DialogToOpen::Menu(self.named()?.clone()).into()
+            }
             (Command::Guard(PlanDialogCommand::Again), _) => self.plan_the_rest(steps, world, now),
             (Command::Guard(PlanDialogCommand::TakeBack), _) => match self.waiting_request() {
                 Some(request) => DialogToOpen::Review(self.subject_of(request)).into(),

@@ -234,7 +234,7 @@ fn the_next_plan_has_the_last_reason_until_another_is_typed_and_a_note_has_none(
     console.keys("an<Enter>").shows_not("captured once");
     console.each = Some(crate::bulk::captured);
     console
-        .keys("<Esc>Jar<Enter>")
+        .keys("<Esc><Esc>gar<Enter>")
         .shows("> look-up shows it captured once_")
         .shows("INC-2291");
     console.write("another").shows("> another_");

@@ -1,6 +1,8 @@
 //! Which payments a group plan covers, what confirms it, and what it may arm.
 
-use guard::plan::{OperatorInput, StepRefusal};
+use guard::action::RequestedAction;
+use guard::approval::ApprovalState;
+use guard::plan::{OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_facts::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use guard::saved_plan::{
@@ -18,6 +20,8 @@ use payments::samples::{
 };
 use payments::time::{Now, Seconds};
 use proptest::prelude::*;
+
+use crate::samples::approval_of;
 
 /// The `nth` stuck record over `money`, with a look-up that found its own charge captured.
 fn facts(nth: usize, money: &Money) -> RecordWithHistory {
@@ -128,6 +132,77 @@ fn the_phrase_sums_each_currency_separately() {
             .confirmation_phrase(&sample_operator_context())
             .display_text(),
         "prod 3 EUR 2.01 JPY 1200"
+    );
+}
+
+#[test]
+fn the_phrase_of_one_step_names_its_payment() {
+    let (all, context) = (euros(1), sample_operator_context());
+    let own = plan_requested_action(
+        RequestedAction::Resume,
+        &all[0],
+        &context,
+        Now(sample_now()),
+    )
+    .unwrap();
+    assert_eq!(
+        plan(&all).confirmation_phrase(&context),
+        *own.confirmation_phrase()
+    );
+}
+
+/// A payment that needs approval, with this operator's request of eleven minutes ago.
+fn requested(nth: usize, state: ApprovalState) -> RecordWithHistory {
+    let mut record = facts(nth, &Money::new(90_000_000, "EUR"));
+    let own = plan_requested_action(
+        RequestedAction::Resume,
+        &record,
+        &sample_operator_context(),
+        Now(sample_now()),
+    );
+    let mut request = approval_of(&own.unwrap(), state, 660);
+    "look-ups show them captured [plan 0123456789abcdef]".clone_into(&mut request.reason);
+    request.break_glass_from = Some(Seconds(60).before(sample_now()));
+    record.approvals = vec![request];
+    record
+}
+
+#[test]
+fn break_glass_arms_only_a_single_step_whose_request_has_waited() {
+    let confirm = |all: &[RecordWithHistory], incident: &str| {
+        let plan = plan(all);
+        let input = OperatorInput {
+            incident: incident.to_owned(),
+            ..operator_input(&plan)
+        };
+        plan.confirm_by_phrase(input, &sample_operator_context(), Now(sample_now()))
+    };
+    let mut all = [0, 1].map(|nth| requested(nth, ApprovalState::Waiting));
+    assert!(confirm(&all, "INC-7").is_err());
+    assert!(confirm(&all[..1], "soon").is_err());
+    let ordinary = next(&confirm(&all[..1], "").unwrap(), 0, &all[0]);
+    assert!(matches!(ordinary, Ok(PlanStepNextAction::AwaitApproval(_))));
+    let glass = confirm(&all[..1], "INC-7").unwrap();
+    let Ok(PlanStepNextAction::Act(armed)) = next(&glass, 0, &all[0]) else {
+        panic!("the step is not armed")
+    };
+    assert_eq!(armed.database_command().incident.as_deref(), Some("INC-7"));
+    all[0].approvals[0].break_glass_from = Some(Seconds(1).after(sample_now()));
+    assert!(next(&glass, 0, &all[0]).is_err());
+    assert!(next(&glass, 0, &requested(0, ApprovalState::Refused)).is_err());
+}
+
+#[test]
+fn a_plan_that_is_drawn_again_is_logged_under_the_id_that_was_approved() {
+    let all = [0, 1].map(|nth| requested(nth, ApprovalState::Approved));
+    let Ok(PlanStepNextAction::Act(armed)) = next(&confirmed(plan(&all)), 0, &all[0]) else {
+        panic!("the step is not armed")
+    };
+    assert!(
+        armed
+            .database_command()
+            .reason
+            .ends_with(" [plan 0123456789abcdef]")
     );
 }
 

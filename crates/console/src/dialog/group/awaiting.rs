@@ -21,8 +21,8 @@ pub(super) struct ApprovalTracker {
     /// without a second confirmation.
     pub input: OperatorInput,
     pub review: Option<ApprovalReview>,
-    /// The newest audit log entry, and the number of waiting requests in the poll, when the requests were last read.
-    pub read_at: Option<(Option<LogId>, usize)>,
+    /// The newest audit log entry, and the time of the newest decision in the poll, when the requests were last read.
+    pub read_at: Option<(Option<LogId>, Option<Instant>)>,
     /// The ids of the granted approvals for which a run of the plan has already been started. Such an approval never
     /// starts another run, even if its payment was skipped.
     started: BTreeSet<ApprovalId>,

@@ -7,7 +7,6 @@ use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
 use crate::out::UiRequests;
 use crate::world::ConsoleData;
 use guard::action::{RequestedAction, records_a_charge};
-use guard::approval::ApprovalState;
 use guard::plan::{OperatorInput, StepRefusal};
 use guard::saved_plan::{ApprovalVerdict, ConfirmedPlan};
 use payments::time::Now;
@@ -153,12 +152,7 @@ impl ResumeDialog {
             awaiting.subject = subject;
         }
         let newest = snapshot.log.value().and_then(|log| Some(log.first()?.id));
-        let seen = (
-            newest,
-            listed
-                .filter(|one| one.state == ApprovalState::Waiting)
-                .count(),
-        );
+        let seen = (newest, listed.filter_map(|one| one.decided_at).max());
         if awaiting.read_at.replace(seen) == Some(seen) && awaiting.review.is_some() {
             return UiRequests::none();
         }

@@ -67,7 +67,7 @@ impl SingleRecordDialog {
                 [heading(plan), steps.form.lines(context)].concat()
             }
             (DialogPhase::Reason, None) => {
-                let what = Line::plain("This logs an owner and your note. It changes no payment.");
+                let what = Line::plain("Enter logs an owner and your note. It changes no payment.");
                 [vec![what, Line::empty()], steps.form.lines(context)].concat()
             }
             (DialogPhase::Phrase, Some(plan)) => [

@@ -24,7 +24,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     for line in [
         "dana (database role ops_dana), ticket INC-2291",
         REASON,
-        "YOUR LOOK-UP          FOUND at",
+        "YOUR LOOK-UP          CAPTURED at",
         "WHAT WILL HAPPEN, IN ORDER",
         "take the lease (attempt 3 -> 4)",
         "PLAN HASH",
@@ -280,7 +280,7 @@ fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
     console.keys("<Enter>");
     let mut console = reads_it("dark");
     console.wait(1_800);
-    shows(&console, "expired at 14:33");
+    shows(&console, "expired at 14:34");
     console.poll_now();
     console.keys("<Enter>");
     assert_eq!(sent(&console), Vec::<&str>::new());
