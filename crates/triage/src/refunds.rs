@@ -10,7 +10,6 @@ use payments::money::Totals;
 use crate::case::SupportCase;
 use crate::verdict::{
     ChargeToRefund, Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict,
-    SupportNextStep,
 };
 
 /// The reason why none of an order's charges is listed on the refund sheet.
@@ -122,11 +121,7 @@ fn refund_rows_for_order(
 ) -> Result<Vec<RefundSheetRow>, RefundExclusionReason> {
     let sure = answer.confidence == Confidence::High;
     match answer.verdict {
-        DoubleChargeVerdict::ChargedTwice
-            if sure
-                && answer.next == SupportNextStep::RefundOne
-                && !answer.to_refund.is_empty() =>
-        {
+        DoubleChargeVerdict::ChargedTwice if !answer.certain_refunds().is_empty() => {
             let refund = |back: &ChargeToRefund| {
                 let provider =
                     provider_of_charge(case, &back.charge).ok_or(RefundExclusionReason::InDoubt)?;
@@ -139,7 +134,7 @@ fn refund_rows_for_order(
                     keep: answer.balance.keep.clone(),
                 })
             };
-            answer.to_refund.iter().map(refund).collect()
+            answer.certain_refunds().iter().map(refund).collect()
         }
         DoubleChargeVerdict::ChargedOnce
         | DoubleChargeVerdict::NotCharged

@@ -165,6 +165,14 @@ impl OrderVerdict {
     pub fn order_number(&self) -> Option<&OrderId> {
         self.order_code.as_ref().or(self.order.as_ref())
     }
+
+    /// Returns the charges that may be refunded without a person's check. Only these go on a sheet or are marked on a page.
+    pub fn certain_refunds(&self) -> &[ChargeToRefund] {
+        let is_certain = self.verdict == DoubleChargeVerdict::ChargedTwice
+            && self.confidence == Confidence::High
+            && self.next == SupportNextStep::RefundOne;
+        if is_certain { &self.to_refund } else { &[] }
+    }
 }
 
 impl SupportCaseVerdict {

@@ -286,7 +286,7 @@ fn the_refund_list_names_the_charge_to_refund_and_the_one_to_keep_and_one_key_wr
         "dark",
         WriteMode::On,
     );
-    console.store = MockStore::telling("twice");
+    console.store = MockStore::telling("deleted");
     let mut case = console.store.cases.remove(&oldest()).unwrap();
     case.found = vec![payment(4).id];
     for row in case.payments.iter_mut().flatten() {

@@ -670,7 +670,7 @@ fn a_plan_shows_the_result_of_the_rehearsal() {
 
 #[test]
 fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
-    let console = answered("dark", "twice");
+    let console = answered("dark", "deleted");
     let page = rendered(&console, 80, 24);
     let marked = |advice: &str| {
         let line = page
@@ -685,12 +685,12 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
     assert!(
         has_text(
             &page,
-            &format!("NEXT  refund {} (EUR 128.40)", marked("REFUND"))
+            &format!("NEXT  refund {} (USD 100.00)", marked("REFUND"))
         ),
         "{page}"
     );
     assert!(
-        has_text(&page, "due EUR 128.40") && has_text(&page, "kept EUR 256.80"),
+        has_text(&page, "due USD 100.00") && has_text(&page, "kept USD 200.00"),
         "{page}"
     );
     assert!(page.contains("REPLY"), "{page}");
@@ -703,6 +703,14 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
     ] {
         assert!(!page.contains(hedge), "{hedge}:\n{page}");
     }
+}
+
+#[test]
+fn a_double_charge_that_is_not_proven_is_escalated_and_names_no_refund() {
+    let console = answered("dark", "twice");
+    shows(&console, "it is not confirmed");
+    shows(&console, "NEXT  escalate it");
+    shows_not(&console, "REFUND");
 }
 
 #[test]

@@ -72,13 +72,14 @@ fn advice(charge: &Charge, verdict: &SupportCaseVerdict) -> Option<Advice> {
     let mut owing = verdict
         .orders
         .iter()
-        .filter(|one| !one.to_refund.is_empty());
-    if (verdict.charges_to_refund()).any(|owed| charge.has_id(&owed.charge)) {
-        Some(Advice::Refund)
+        .filter(|one| !one.certain_refunds().is_empty());
+    let order = owing.find(|one| one.charges.iter().any(|id| charge.has_id(id)))?;
+    let is_owed = (order.certain_refunds().iter()).any(|owed| charge.has_id(&owed.charge));
+    Some(if is_owed {
+        Advice::Refund
     } else {
-        let is_kept = owing.any(|one| one.charges.iter().any(|id| charge.has_id(id)));
-        is_kept.then_some(Advice::Keep)
-    }
+        Advice::Keep
+    })
 }
 
 /// Describes the state of a charge from the customer's point of view.

@@ -10,7 +10,7 @@ use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
 use crate::verdict::{
     ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict,
-    SupportCaseVerdict, SupportNextStep,
+    OrderVerdict, SupportCaseVerdict, SupportNextStep,
 };
 
 /// How much attention something on the page needs.
@@ -63,11 +63,16 @@ pub enum NextStep<'a> {
 impl<'a> NextStep<'a> {
     /// Chooses the step. The recovery table refuses a payment that was charged twice, so the refund comes first.
     pub fn choose(verdict: &'a SupportCaseVerdict, step: Option<&'a RecoveryStep>) -> Self {
-        let refunds: Vec<&ChargeToRefund> = verdict.charges_to_refund().collect();
+        let refunds: Vec<&ChargeToRefund> = verdict
+            .orders
+            .iter()
+            .flat_map(OrderVerdict::certain_refunds)
+            .collect();
         match step {
-            _ if verdict.next == SupportNextStep::RefundOne && !refunds.is_empty() => {
-                Self::Refund(refunds)
+            _ if verdict.next == SupportNextStep::RefundOne && refunds.is_empty() => {
+                Self::Answer(SupportNextStep::Escalate)
             }
+            _ if verdict.next == SupportNextStep::RefundOne => Self::Refund(refunds),
             Some(RecoveryStep::LookUpFirst { .. })
                 if verdict.next == SupportNextStep::TellCustomer =>
             {
@@ -83,7 +88,8 @@ impl PurchaseSummary {
     pub fn new(case: &SupportCase, verdict: &SupportCaseVerdict) -> Self {
         let (tone, state, meaning) = headline(verdict);
         let cause = (verdict.cause).filter(|cause| *cause != DoubleChargeCause::Unknown);
-        let needs_person = verdict.next == SupportNextStep::Escalate;
+        let needs_person =
+            NextStep::choose(verdict, None) == NextStep::Answer(SupportNextStep::Escalate);
         let reason = verdict.because.first().filter(|_| needs_person);
         Self {
             tone,

@@ -26,7 +26,11 @@ pub(super) fn next_step_lines(
         ])];
     }
     if world.setup.team.seat == ConsoleUserRole::Support {
-        return vec![line(for_support(verdict.next))];
+        let next = match NextStep::choose(verdict, None) {
+            NextStep::Answer(next) => next,
+            NextStep::Refund(_) | NextStep::Recover(_) => verdict.next,
+        };
+        return vec![line(for_support(next))];
     }
     let step = world.next_recovery_step(id, now);
     match NextStep::choose(verdict, step.as_ref()) {

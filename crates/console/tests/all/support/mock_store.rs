@@ -123,6 +123,9 @@ fn parse_case(name: &str) -> SupportCase {
         "twice" => {
             include_str!("../../../../../tests/fixtures/triage/shared/01-new-key-per-attempt.toml")
         }
+        "deleted" => {
+            include_str!("../../../../../tests/fixtures/triage/shared/03-record-deleted.toml")
+        }
         "hold" => include_str!("../../../../../tests/fixtures/triage/shared/04-hold-only.toml"),
         "latent" => {
             include_str!("../../../../../tests/fixtures/triage/shared/05-latent-double.toml")
