@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::next::SupportNextStep;
-use crate::verdict::DoubleChargeVerdict;
+use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
 use payments::balance::{Books, UnpaidAttemptState};
 use payments::calibration::LookUpCalibrationResult;
@@ -118,6 +118,11 @@ pub struct NearbyCustomerOrder {
     pub payment: PaymentRow,
     /// The verdict on that order, or `None` until the order has been looked up at the provider.
     pub verdict: Option<DoubleChargeVerdict>,
+    /// The confidence in that verdict. Bundles of earlier releases lack it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub confidence: Option<Confidence>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<ChargedOnceNote>,
     /// The ids of the other order's charges that were captured and not refunded.
     pub charges: Vec<ProviderRef>,
 }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use super::case::{Charge, RecommendedRecoveryStep, SupportCase, money_if_known};
 use crate::verdict::{
-    ChargedOnceNote, Confidence, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
+    ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict, SupportNextStep,
 };
 use payments::evidence::{ChargeStatusClass, OrderChargeSearchCoverage};
 use payments::ids::ProviderRef;
@@ -23,7 +23,7 @@ pub fn customer_reply_text(
     triage: &SupportCaseVerdict,
     language: &ReplyLanguage,
 ) -> String {
-    let message = choose_reply_kind(case, triage);
+    let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
     let made: Option<Vec<Instant>> = triage
         .charges
         .iter()
@@ -88,6 +88,9 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
         return CustomerReplyKind::Found;
     }
+    if listed && let Some(kind) = reply_despite_loose_end(case, triage) {
+        return kind;
+    }
     if !listed
         || is_unproven
         || triage.confidence == Confidence::Low
@@ -112,7 +115,7 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
                     CustomerReplyKind::Checking
                 }
                 _ if !partial_refunds(case, triage).is_empty() => CustomerReplyKind::PartBack,
-                (_, Confidence::High) => CustomerReplyKind::Refunded,
+                (_, Confidence::High) => reply_for_refunded_charge(case, triage),
                 (_, Confidence::Medium | Confidence::Low) => CustomerReplyKind::Checking,
             }
         }
@@ -144,6 +147,43 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
             | DoubleChargeVerdict::NotKnown,
             _,
         ) => CustomerReplyKind::Checking,
+    }
+}
+
+/// Returns the reply for a case that goes to a person only because of a loose end. Its charges are certain, so the
+/// customer need not wait for that person.
+fn reply_despite_loose_end(
+    case: &SupportCase,
+    triage: &SupportCaseVerdict,
+) -> Option<CustomerReplyKind> {
+    let has_whole_charges = (triage.orders.iter()).all(|order| order.charges.len() <= 1)
+        && partial_refunds(case, triage).is_empty();
+    let has_refund = triage.orders.iter().any(|order| !order.refunded.is_empty());
+    match (triage.loose_end.filter(|_| has_whole_charges)?, triage.verdict) {
+        (
+            LooseEnd::RepeatedOrder,
+            DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders,
+        ) if !has_refund => Some(CustomerReplyKind::RepeatedOrder),
+        (LooseEnd::UnbookedRefund, DoubleChargeVerdict::ChargedOnce) if has_refund => {
+            Some(reply_for_refunded_charge(case, triage))
+        }
+        (LooseEnd::RepeatedOrder | LooseEnd::UnbookedRefund, _) => None,
+    }
+}
+
+/// Returns the reply for a purchase that is paid once after another charge was refunded. That was a double charge
+/// only if it took at least the price, which a card verification does not.
+fn reply_for_refunded_charge(case: &SupportCase, triage: &SupportCaseVerdict) -> CustomerReplyKind {
+    let amounts = refunded_amount(triage).zip(amount_for_reply(case, triage));
+    let was_double = triage.orders.len() == 1
+        && triage.charges.len() == 1
+        && amounts.is_some_and(|(refunded, kept)| {
+            refunded.currency == kept.currency && refunded.minor >= kept.minor
+        });
+    if was_double {
+        CustomerReplyKind::TwiceRefunded
+    } else {
+        CustomerReplyKind::Refunded
     }
 }
 
@@ -225,6 +265,7 @@ fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<M
         let same = parts.all(|other| other.as_ref() == Some(&first))
             && partial_refunds(case, triage).is_empty();
         let is_sure = triage.confidence == Confidence::High
+            || triage.loose_end.is_some()
             || triage.verdict == DoubleChargeVerdict::PaidNotRecorded;
         return (same && is_sure).then_some(first);
     }

@@ -96,6 +96,15 @@ pub enum Confidence {
     Low,
 }
 
+/// Something that a person still has to settle, although every charge is known with high confidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LooseEnd {
+    /// The customer has paid several orders of one amount, and may have wanted only one.
+    RepeatedOrder,
+    /// The provider has refunded a charge in full, and our database does not show that.
+    UnbookedRefund,
+}
+
 /// The verdict on one support case: whether the customer was charged twice, why, and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SupportCaseVerdict {
@@ -121,6 +130,9 @@ pub struct SupportCaseVerdict {
     /// The verdict on each order that the support case asks about, most urgent first.
     #[serde(default)]
     pub orders: Vec<OrderVerdict>,
+    /// The loose end, if it alone explains the next step and the confidence. Only the reply uses it.
+    #[serde(skip)]
+    pub loose_end: Option<LooseEnd>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -242,6 +254,7 @@ pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
         });
         // One tenant saw another tenant's data, which always needs escalation.
         triage.next = SupportNextStep::Escalate;
+        triage.loose_end = None;
     }
     if triage.confidence == Confidence::Low {
         triage.next = SupportNextStep::Escalate;

@@ -38,6 +38,8 @@ pub(super) fn judge_other_purchases(
         if !can_be_asked || its_keys.iter().any(|key| !key.evidence.is_empty()) {
             let (_, triage) = answer_support_question(&alone, &its_keys, context, now);
             nearby.verdict = Some(triage.verdict);
+            nearby.confidence = Some(triage.confidence);
+            nearby.note = triage.note;
             nearby.charges = triage.charges;
         }
     }

@@ -35,12 +35,21 @@ pub(super) enum CustomerReplyKind {
     AllBack,
     ShownTwice,
     Twice,
+    TwiceRefunded,
     Nothing,
     TwoOrders,
+    RepeatedOrder,
     PaidNotShown,
     Found,
     Checking,
 }
+
+/// The texts that a file may lack, each with the text that is used in its place.
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 3] = [
+    (CustomerReplyKind::Found, CustomerReplyKind::Checking),
+    (CustomerReplyKind::TwiceRefunded, CustomerReplyKind::Refunded),
+    (CustomerReplyKind::RepeatedOrder, CustomerReplyKind::TwoOrders),
+];
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -57,17 +66,10 @@ pub struct ReplyLanguage {
 
 impl ReplyLanguage {
     fn parse(code: &str, file: &str) -> Result<Self, String> {
-        let mut language = Self {
+        let language = Self {
             code: code.to_owned(),
             ..toml::from_str(file).map_err(|why| why.to_string())?
         };
-        // Files that were written for earlier releases lack this text.
-        if let Some(checking) = language.texts.get(&CustomerReplyKind::Checking).cloned() {
-            language
-                .texts
-                .entry(CustomerReplyKind::Found)
-                .or_insert(checking);
-        }
         language
             .format_date(Instant::UNIX_EPOCH, None)
             .ok_or("`date` is not a valid date format. Use one such as \"%-d %B %Y\"")?;
@@ -81,12 +83,13 @@ impl ReplyLanguage {
             );
         }
         for message in CustomerReplyKind::VARIANTS {
+            let message = language.kind_or_stand_in(*message);
             let full = language.render_reply(
-                *message,
+                message,
                 Some(Money::new(1, "EUR")),
                 language.format_date(Instant::UNIX_EPOCH, None),
             );
-            let bare = language.render_reply(*message, None, None);
+            let bare = language.render_reply(message, None, None);
             if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
                 return Err(format!(
                     "`texts.{message}` must have text outside [ ], and may use {{amount}} \
@@ -95,6 +98,16 @@ impl ReplyLanguage {
             }
         }
         Ok(language)
+    }
+
+    /// Returns the kind whose text is used. A file that was written for an earlier release lacks the newer texts, and
+    /// an older one that is also true takes the place of each.
+    pub(super) fn kind_or_stand_in(&self, kind: CustomerReplyKind) -> CustomerReplyKind {
+        let stand_in = STAND_INS.iter().find(|(newer, _)| *newer == kind);
+        match stand_in {
+            Some((_, older)) if !self.texts.contains_key(&kind) => *older,
+            Some(_) | None => kind,
+        }
     }
 
     /// Formats a date for a reply. `UTC` in the language's date format is replaced with the name of the time zone.

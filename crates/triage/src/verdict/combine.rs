@@ -9,7 +9,7 @@ use super::next::{SupportFollowUpAction, next};
 use super::remark::Remark;
 use super::to_refund::charges_to_refund;
 use super::{
-    Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
+    Confidence, DoubleChargeVerdict, LooseEnd, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
     payer, unattributed,
 };
 use crate::case::{LoggedApiRequest, money_if_known};
@@ -88,7 +88,7 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
     };
     let case = case_facts.case;
     let remarks = [
-        nearby::remarks(case, one.verdict),
+        nearby::remarks(case, &one),
         payer::remarks(case, &paid, one.verdict),
         one.remarks,
     ]
@@ -107,7 +107,10 @@ fn several_paid_purchases(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> Purc
         };
     }
     let duplicate = explain_possible_duplicate_order(paid).map(|why| {
-        (Remark::lead(why).needs(SupportFollowUpAction::Person)).at_most(Confidence::Medium)
+        Remark::lead(why)
+            .needs(SupportFollowUpAction::Person)
+            .at_most(Confidence::Medium)
+            .only_about(LooseEnd::RepeatedOrder)
     });
     let count = Remark::lead(format!("{} purchases were paid, each once.", paid.len()));
     PurchaseVerdict {
@@ -128,6 +131,7 @@ fn case_verdict_from_purchase_verdict(
     too_much: Totals,
 ) -> SupportCaseVerdict {
     let (next, confidence) = (next(&one.needs()), one.confidence());
+    let loose_end = one.loose_end();
     let mut because = one.because();
     because.truncate(MAX_REASON_SENTENCES);
     let mut charges = one.charges;
@@ -145,6 +149,7 @@ fn case_verdict_from_purchase_verdict(
         missing: Vec::new(),
         too_much,
         orders,
+        loose_end,
     }
 }
 

@@ -7,7 +7,7 @@ use super::cause::{self, DoubleChargedPurchase};
 use super::next::SupportFollowUpAction;
 use super::remark::{Place, Remark, sentence};
 use super::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, caveats, exits, findings,
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, caveats, exits, findings,
     labels, note, order, other_method, proof, unattributed,
 };
 use payments::balance::{Balance, Charged, DoubtKind, FindingKind, OpenEnd, Role};
@@ -55,6 +55,14 @@ impl PurchaseVerdict {
             .iter()
             .filter_map(|remark| remark.need)
             .collect()
+    }
+
+    /// Returns the loose end that every need and every limit on the confidence is about, if there is one.
+    pub(super) fn loose_end(&self) -> Option<LooseEnd> {
+        let mut open = (self.remarks.iter())
+            .filter(|remark| remark.need.is_some() || remark.confidence != Confidence::High);
+        let first = open.next()?.loose_end;
+        first.filter(|_| open.all(|remark| remark.loose_end == first))
     }
 
     /// Returns each sentence once, the decisive ones first.

@@ -6,7 +6,7 @@ use super::doubts::{self, MAX_FRESH_LOOKUP_AGE};
 use super::next::SupportFollowUpAction as Need;
 use super::remark::Remark;
 use super::{
-    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, note,
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, findings, note,
 };
 use crate::case::RecommendedRecoveryStep;
 use payments::balance::{
@@ -254,11 +254,11 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
         (Some(why), Some(at)) if !why.contains(&at) => format!("{why} Check again at {at}."),
         (why, _) => why.clone().unwrap_or_default(),
     };
-    // A worker is running or a look-up is needed, so the state may change at any moment.
-    let confidence = if matches!(need, Need::Lookup | Need::Time) {
-        Confidence::Medium
+    let remark = Remark::lead(text).needs(need);
+    // While a worker is running or a look-up is needed, the state may change at any moment.
+    Some(if matches!(need, Need::Lookup | Need::Time) {
+        remark.at_most(Confidence::Medium)
     } else {
-        Confidence::High
-    };
-    Some(Remark::lead(text).needs(need).at_most(confidence))
+        remark.only_about(findings::unbooked_refund(ticket))
+    })
 }

@@ -6,7 +6,7 @@ use super::charge_state::ChargeStateSource;
 use super::conclude::Ticket;
 use super::next::SupportFollowUpAction as Need;
 use super::remark::{Place, Remark, sentence};
-use super::{Confidence, DoubleChargeVerdict, contradictions};
+use super::{Confidence, DoubleChargeVerdict, LooseEnd, contradictions};
 use crate::case::PaymentRow;
 use payments::balance::{Charged, Discrepancy, FindingKind, OpenEnd, Role};
 use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, Refund, RefundState};
@@ -114,7 +114,9 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
             said.needs(Need::Person)
         }
         FindingKind::NotRefunded | FindingKind::OtherCharge => said.needs(Need::Person),
-        FindingKind::Refunded => not_shown()?.needs(Need::Person),
+        FindingKind::Refunded => not_shown()?
+            .needs(Need::Person)
+            .only_about(unbooked_refund(ticket)),
         FindingKind::RefundedStillOpen if has_no_money => {
             not_shown()?.needs(ticket.person_unless_resumable())
         }
@@ -138,6 +140,23 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
         | FindingKind::RefundedStillOpen
         | FindingKind::SeveralCharges => return None,
     })
+}
+
+/// Returns the loose end of a purchase whose rows differ from the provider only by refunds of whole charges.
+pub(super) fn unbooked_refund(ticket: Ticket<'_, '_>) -> Option<LooseEnd> {
+    let is_whole_refund = |one: &Discrepancy| {
+        let charge = one.entry.and_then(|index| ticket.purchase.charges.get(index));
+        matches!(one.kind, FindingKind::Refunded | FindingKind::RefundedStillOpen)
+            && charge.is_some_and(|LinkedCharge { seen, .. }| {
+                // A reversal without a refunded amount may be a released hold or a bounced debit.
+                seen.source == ChargeStateSource::Provider
+                    && seen.charge.is_fully_refunded()
+                    && seen.charge.money.refunded.is_some_and(|minor| minor > 0)
+                    && seen.charge.money.captured != Some(0)
+            })
+    };
+    let all = &ticket.balance.discrepancies;
+    (!all.is_empty() && all.iter().all(is_whole_refund)).then_some(LooseEnd::UnbookedRefund)
 }
 
 fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {

@@ -3,13 +3,14 @@
 //! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
 
 use super::cause::format_optional_time;
+use super::conclude::PurchaseVerdict;
 use super::next::SupportFollowUpAction;
 use super::remark::Remark;
-use super::{Confidence, DoubleChargeVerdict};
+use super::{ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd};
 use crate::case::{NearbyCustomerOrder, SupportCase};
 use payments::ids::ProviderRef;
 
-pub(super) fn remarks(case: &SupportCase, verdict: DoubleChargeVerdict) -> Vec<Remark> {
+pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> {
     let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
     // Skip orders that are already part of the case, as when a customer asks about all their
     // orders.
@@ -62,13 +63,21 @@ pub(super) fn remarks(case: &SupportCase, verdict: DoubleChargeVerdict) -> Vec<R
         let sentence = format!("{opening} {finding}");
         // A verdict that already needs action is not delayed by another order.
         let is_all_clear = matches!(
-            verdict,
+            own.verdict,
             DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::NotCharged
         );
+        // A payment without an order may be a second charge of this purchase.
+        let is_separate = row.order.is_some() && nearby.charges.iter().all(|id| !own.charges.contains(id));
+        let is_charged_once = matches!(
+            nearby.verdict,
+            Some(DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::PaidNotRecorded)
+        ) && nearby.confidence == Some(Confidence::High) && charges.len() == 1
+            && nearby.note != Some(ChargedOnceNote::Refunded);
         all.push(match need.filter(|_| is_all_clear) {
             Some(need) => Remark::lead(sentence)
                 .needs(need)
-                .at_most(Confidence::Medium),
+                .at_most(Confidence::Medium)
+.only_about((is_separate && is_charged_once).then_some(LooseEnd::RepeatedOrder)),
             None => Remark::detail(sentence),
         });
     }

@@ -1,7 +1,7 @@
 //! One thing that a ticket has to say or ask for, besides its verdict.
 
-use super::Confidence;
 use super::next::SupportFollowUpAction;
+use super::{Confidence, LooseEnd};
 
 /// A sentence, a need, a limit on the confidence, or several of these. A remark never changes the verdict.
 #[derive(Debug, Clone)]
@@ -11,6 +11,8 @@ pub(super) struct Remark {
     pub text: String,
     pub need: Option<SupportFollowUpAction>,
     pub confidence: Confidence,
+    /// What the need and the limit are about, if they cast no doubt on the charges.
+    pub loose_end: Option<LooseEnd>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +31,7 @@ impl Remark {
             text: text.into(),
             need: None,
             confidence: Confidence::High,
+            loose_end: None,
         }
     }
 
@@ -53,6 +56,13 @@ impl Remark {
 
     pub(super) fn at_most(self, confidence: Confidence) -> Self {
         Self { confidence, ..self }
+    }
+
+    pub(super) fn only_about(self, loose_end: impl Into<Option<LooseEnd>>) -> Self {
+        Self {
+            loose_end: loose_end.into(),
+            ..self
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use payments::time::Instant;
 use triage::case::{Charge, PaymentRow, SettlementLine, SupportCase};
 use triage::reply::*;
 use triage::verdict::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict,
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
     SupportNextStep,
 };
 
@@ -71,6 +71,7 @@ fn every() -> Vec<SupportCaseVerdict> {
                         missing: Vec::new(),
                         too_much: payments::money::Totals::default(),
                         orders: Vec::new(),
+ loose_end: None,
                     });
                 }
             }
@@ -276,11 +277,35 @@ fn what_was_refunded_in_part_is_reported_by_what_is_left() {
     );
     let two = reported(&[(5_000, 2_000), (5_000, 3_000)], None);
     assert!(two.contains("EUR 50.00, is charged"), "{two}");
-    let whole = reported(&[(5_000, 0), (5_000, 5_000)], None);
-    assert!(
-        whole.contains("charged once, EUR 50.00") && whole.contains("other amount"),
-        "{whole}"
-    );
+}
+
+#[test]
+fn only_a_refunded_charge_of_the_price_was_a_double_charge() {
+    let double = reported(&[(5_000, 0), (5_000, 5_000)], None);
+    assert!(double.contains("only one charge remains, EUR 50.00"), "{double}");
+    let verification = reported(&[(5_000, 0), (100, 100)], None);
+    assert!(!verification.contains("more than once"), "{verification}");
+}
+
+#[test]
+fn a_file_of_an_earlier_release_answers_with_its_own_texts() {
+    let is_newer = |line: &&str| {
+        ["found ", "twice_refunded ", "repeated_order "].iter().any(|key| line.starts_with(key))
+    };
+    let lines = include_str!("../../replies/en.toml").lines();
+    let file: Vec<&str> = lines.filter(|line| !is_newer(line)).collect();
+    let mut languages = ReplyLanguages::default();
+    languages.add("ours", &file.join("\n")).unwrap();
+    let ours = languages.find_by_code("ours").unwrap();
+
+    let (case, triage) = judged(&[(5_000, 0), (5_000, 5_000)], None);
+    let text = customer_reply_text(&case, &triage, ours);
+    assert!(text.contains("The other amount was already refunded"), "{text}");
+
+    let (case, mut triage) = judged(&[(5_000, 0)], None);
+    triage.loose_end = Some(LooseEnd::RepeatedOrder);
+    let text = customer_reply_text(&case, &triage, ours);
+    assert!(text.contains("each was for a separate purchase"), "{text}");
 }
 
 #[test]

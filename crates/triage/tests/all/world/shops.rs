@@ -6,6 +6,7 @@
 
 mod examples;
 mod look_up;
+mod replies;
 mod shop;
 
 use std::collections::BTreeSet;

@@ -243,7 +243,7 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
             .collect();
         judge(&read, &operations)
     };
-    let (case, taken) = answer(Fate::Stuck);
+    let (_, taken) = answer(Fate::Stuck);
     assert_says(
         &taken,
         DoubleChargeVerdict::ChargedOnce,
@@ -251,7 +251,6 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
         "order SO-1001",
     );
     assert_eq!(taken.charges, [ProviderRef::new("pi_0")]);
-    assert_claims_nothing(&case, &taken);
     assert_says(
         &answer(Fate::Declined).1,
         DoubleChargeVerdict::ChargedOnce,

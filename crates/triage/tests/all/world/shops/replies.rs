@@ -1,0 +1,136 @@
+//! The replies for a repeated order and for a double charge that was refunded.
+
+use super::look_up::{Operation, judge};
+use super::reply;
+use super::shop::{ASKED, Fate, Shop, VISIT};
+use payments::balance::{Books, RefundBooking};
+use payments::evidence::ChargeStatusClass;
+use payments::ids::ProviderRef;
+use payments::payment::PaymentStatus;
+use triage::case::{Charge, NearbyCustomerOrder, PayerCharges, SupportCase, file};
+use triage::reply::{ReplyLanguages, customer_reply_text};
+use triage::verdict::{SupportCaseVerdict, SupportNextStep, decide_support_case_verdict};
+
+const REPEATED_ORDER: &str = "EUR 49.00 each. They belong to separate orders";
+const REFUNDED: &str = "already refunded in full, so only one charge remains, EUR 49.00";
+const NOT_KNOWN: &str = "We cannot yet say";
+
+#[track_caller]
+fn assert_replies((case, triage): &(SupportCase, SupportCaseVerdict), words: &str) {
+    let text = reply(case, triage);
+    assert!(text.contains(words), "{text}\n{triage:#?}");
+    let languages = ReplyLanguages::default();
+    let vietnamese = customer_reply_text(case, triage, languages.find_by_code("vi").unwrap());
+    assert_eq!(vietnamese.contains("49,00 EUR"), words != NOT_KNOWN, "{vietnamese}");
+    assert!(!(text + &vietnamese).contains("SO-"), "no order is named");
+}
+
+/// Answers for a paid order whose customer ordered again for the same amount.
+fn with_second_order(
+    fate: Fate,
+    vary: impl FnOnce(&mut SupportCase, &mut Vec<Operation>),
+) -> (SupportCase, SupportCaseVerdict) {
+    let mut shop = Shop::empty(Fate::Paid);
+    shop.add_order(Fate::Paid, 4_900, VISIT);
+    shop.add_order(fate, 4_900, VISIT - 95);
+    let mut read = shop.read(ASKED);
+    read.nearby = vec![NearbyCustomerOrder {
+        payment: shop.read(1).payments.unwrap().remove(0),
+        ..NearbyCustomerOrder::default()
+    }];
+    let mut operations = shop.operations(ASKED);
+    operations.extend(shop.operations(1));
+    vary(&mut read, &mut operations);
+    judge(&read, &operations)
+}
+
+#[test]
+fn two_orders_of_one_amount_are_explained_and_still_go_to_a_person() {
+    for fate in [Fate::Paid, Fate::Stuck] {
+        let answer = with_second_order(fate, |_, _| {});
+        assert_replies(&answer, REPEATED_ORDER);
+        assert_eq!(answer.1.next, SupportNextStep::Escalate);
+
+        let bundle = file::case_to_masked_json(&answer.0).unwrap();
+        let case = triage::bundle::parse_evidence_bundle(&bundle).unwrap().case;
+        let triage = decide_support_case_verdict(&case);
+        assert_replies(&(case, triage), REPEATED_ORDER);
+    }
+}
+
+#[test]
+fn a_second_order_that_is_not_certain_is_not_explained() {
+    assert_replies(&with_second_order(Fate::PaidTwice, |_, _| {}), NOT_KNOWN);
+    let not_looked_up = with_second_order(Fate::Paid, |_, operations| {
+        operations[1].evidence.clear();
+    });
+    assert_replies(&not_looked_up, NOT_KNOWN);
+    let without_order = with_second_order(Fate::Paid, |read, _| {
+        read.nearby[0].payment.order = None;
+    });
+    assert_replies(&without_order, NOT_KNOWN);
+}
+
+#[test]
+fn a_look_alike_that_only_the_provider_knows_may_be_a_second_charge() {
+    let (mut case, _) = with_second_order(Fate::Paid, |_, _| {});
+    let third = Charge {
+        provider_ref: Some(ProviderRef::new("pi_third")),
+        order: None,
+        ..case.charges.as_ref().unwrap()[0].clone()
+    };
+    case.payer = Some(PayerCharges {
+        charges: vec![third],
+        ..PayerCharges::default()
+    });
+    let triage = decide_support_case_verdict(&case);
+    assert_replies(&(case, triage), NOT_KNOWN);
+}
+
+/// Answers for an order with two rows, of which the second is paid. The first has this status, and its charge is of
+/// this class.
+fn with_extra_charge(
+    status: PaymentStatus,
+    class: ChargeStatusClass,
+    refund_booking: RefundBooking,
+) -> (SupportCase, SupportCaseVerdict) {
+    let mut shop = Shop::empty(Fate::DeclinedThenPaid);
+    shop.add_order(Fate::DeclinedThenPaid, 4_900, VISIT);
+    shop.add_older_orders();
+    shop.rows[0].status = status;
+    (shop.charges[0].class, shop.charges[0].is_declined) = (class, false);
+    let mut read = shop.read(ASKED);
+    for row in read.payments.iter_mut().flatten() {
+        row.books = Some(Books {
+            refund_booking,
+            ..Books::default()
+        });
+    }
+    judge(&read, &shop.operations(ASKED))
+}
+
+#[test]
+fn a_refunded_double_charge_is_explained_whatever_its_row_says() {
+    for status in [PaymentStatus::Succeeded, PaymentStatus::Pending, PaymentStatus::Failed] {
+        for booking in [RefundBooking::None, RefundBooking::Whole, RefundBooking::Any] {
+            let answer = with_extra_charge(status.clone(), ChargeStatusClass::Reversed, booking);
+            assert_replies(&answer, REFUNDED);
+        }
+    }
+}
+
+#[test]
+fn an_unbooked_refund_still_goes_to_a_person() {
+    let (_, triage) =
+        with_extra_charge(PaymentStatus::Succeeded, ChargeStatusClass::Reversed, RefundBooking::Any);
+    assert_eq!(triage.next, SupportNextStep::Escalate);
+}
+
+#[test]
+fn a_pending_refund_or_a_chargeback_is_not_called_refunded() {
+    for class in [ChargeStatusClass::Refunding, ChargeStatusClass::ChargedBack] {
+        let (case, triage) = with_extra_charge(PaymentStatus::Succeeded, class, RefundBooking::Any);
+        let text = reply(&case, &triage);
+        assert!(!text.contains("already refunded"), "{text}");
+    }
+}
