@@ -220,12 +220,10 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
         })
         .await;
     }
-    assert_answer(
-        &shop.ticket("second"),
-        "charged_once",
-        "hand_over",
-        "pi_first",
-    );
+    let ticket = shop.ticket("second");
+    assert_answer(&ticket, "charged_once", "hand_over", "pi_first");
+    let reply = ticket["customer_text"].to_string();
+    assert!(reply.contains("separate orders"), "{ticket}");
     assert_answer(
         &shop.ticket("usual1"),
         "charged_once",

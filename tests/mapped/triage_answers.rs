@@ -171,6 +171,23 @@ async fn an_orders_number_wins_over_row_ids_and_lists_carry_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_order_number_is_found_without_its_prefix_and_with_other_separators() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run(
+            "UPDATE shop.orders SET code = 'R' || (101435 + id);
+             UPDATE shop.payments SET id = 101438 WHERE id = 16",
+        )
+        .await;
+    for text in ["#101438", "R-101438", "r 101 438", "my order r 101 438 was charged twice"] {
+        let answer = ask(&place, text, "charged_once", "tell_customer", "pi_other");
+        assert_eq!(answer["order_code"], "R101438", "{text}");
+        assert_eq!(answer["unused_terms"], json!([]), "{text}");
+    }
+    ask(&place, "S-101438", "not_known", "hand_over", "Nothing was found");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_reply_names_the_day_in_the_shops_zone() {
     let (mut ground, _stripe, place) = shop().await;
     ground

@@ -56,7 +56,7 @@ impl Desk {
             SupportScreenRequest::Find(search_number, clue) => {
                 let (text, paid) = match clue {
                     SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
-                    SearchTerm::Respelled(_) => {
+                    SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_) => {
                         return TicketScreenResponse::Found(search_number, Ok(vec![]));
                     }
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),

@@ -7,17 +7,20 @@ use super::reading::{ReadOnlyConnection, SqlParameter};
 use super::rows::{Field, ResultRowReader};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::ids::RecordId;
+use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
-use triage::search_term::{AmountAndDateTerm, SearchTerm, alternative_id_spellings};
+use triage::search_term::{AmountAndDateTerm, SearchTerm, TypedOrderNumber, alternative_id_spellings};
 use triage::verdict::DoubleChargeCause;
 use triage::zone::ShopTimeZone;
 
 /// How many payments of one amount are read for one day.
 const MAX_AMOUNT_MATCHES_PER_DAY: i64 = 200;
+
+/// How many of the newest paid orders show the prefixes of a shop's order numbers.
+const ORDER_NUMBER_SAMPLE: usize = 200;
 
 fn search_text_parameter(text: &str) -> SqlParameter {
     SqlParameter::Text(text.trim().replace('\0', ""))
@@ -61,9 +64,15 @@ impl PgStore {
         let mut found = match clue {
             SearchTerm::Id(id) => self.search_by_id(id).await,
             SearchTerm::Respelled(id) => self.search_by_alternative_id_spellings(id).await,
+            SearchTerm::OrderNumber(number) => return self.search_by_order_number(number).await,
             SearchTerm::Hint(hint) => self.search_by_email_or_card_digits(hint).await,
             SearchTerm::Paid(paid) => self.search_by_amount(paid).await,
         }?;
+        self.add_names(&mut found).await?;
+        Ok(found)
+    }
+
+    async fn add_names(&self, found: &mut [PaymentSearchMatch]) -> Result<(), StoreError> {
         let ids: Vec<_> = found
             .iter()
             .map(|one| (one.payment.as_ref(), one.order.as_ref()))
@@ -72,7 +81,7 @@ impl PgStore {
         for (one, names) in found.iter_mut().zip(names) {
             one.names = names;
         }
-        Ok(found)
+        Ok(())
     }
 
     /// Returns the newest payments of the customer of an idempotency record. There are none if the table mapping names
@@ -157,6 +166,30 @@ impl PgStore {
             return Ok(all);
         }
         self.search_by_email_or_card_digits(id).await
+    }
+
+    /// Searches for an order by each spelling that the numbers of the newest orders suggest.
+    async fn search_by_order_number(
+        &self,
+        number: &TypedOrderNumber,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        let rows = match self.newest_paid_payments(number.sample, ORDER_NUMBER_SAMPLE).await {
+            Err(StoreError::CannotAnswer { .. }) => Vec::new(),
+            rows => rows?,
+        };
+        let ids: Vec<_> = rows.iter().map(|row| (None, row.order.as_ref())).collect();
+        let names = self.customer_details_by_ids(&ids).await?;
+        let known = (names.iter().zip(&rows))
+            .filter_map(|(names, row)| names.order_code.as_ref().or(row.order.as_ref()));
+        let spellings = number.spellings(known.map(OrderId::as_str));
+        let mut all = Vec::new();
+        for spelling in spellings {
+            let mut found = self.search_by_id(&spelling).await?;
+            self.add_names(&mut found).await?;
+            found.retain(|one| one.is_found_by_order_number(&spelling));
+            all.extend(found);
+        }
+        Ok(all)
     }
 
     async fn search_by_amount(

@@ -59,10 +59,13 @@ impl PaymentSearchMatch {
     /// Returns the reason why this search result may be another customer's payment. `asked` is the search text.
     pub fn weak_match_reason(&self, asked: &str) -> Option<&'static str> {
         let is_number = asked.trim().bytes().all(|byte| byte.is_ascii_digit());
+        let has_other_digits = |code: &OrderId| {
+            code.as_str().trim_start_matches(|c: char| !c.is_ascii_digit()) != asked.trim()
+        };
         match self.matched {
             SearchMatchKind::Id
                 if is_number
-                    && self.names.order_code.is_some()
+                    && self.names.order_code.as_ref().is_some_and(has_other_digits)
                     && self.is_found_by_row_id(asked) =>
             {
                 Some("That is no order number, and only an internal id equals it")

@@ -16,13 +16,15 @@ use payments::time::Instant;
 mod amount;
 mod day;
 mod hint;
+mod order_number;
 mod tidy;
 mod words;
 
 pub use amount::SearchedAmount;
 pub use day::SearchPeriod;
+pub use order_number::TypedOrderNumber;
 use tidy::normalise_pasted_text;
-use words::{CandidateIdInMessage, extract_id_words, extract_long_numbers};
+use words::{CandidateIdInMessage, extract_id_words, extract_long_numbers, extract_order_numbers};
 
 /// The maximum number of words of a message that are also searched for in other spellings.
 const MAX_WORDS_WITH_SPELLING_VARIANTS: usize = 3;
@@ -37,6 +39,8 @@ pub enum SearchTerm {
     Id(String),
     /// The search term is an id that the database may store in another letter case, or with a leading `#`.
     Respelled(String),
+    /// An order number that the database may store with a prefix, or with other separators.
+    OrderNumber(TypedOrderNumber),
     /// An e-mail address, or the last four digits of a card.
     Hint(String),
     Paid(AmountAndDateTerm),
@@ -119,14 +123,16 @@ pub struct SearchTermQueue {
     words: Vec<CandidateIdInMessage>,
     /// The word of the customer's message that is currently being searched for.
     current: Option<CandidateIdInMessage>,
-    /// The id for which the current search tries other spellings, such as a different letter case.
-    respelling: Option<String>,
+    /// The current search term, unless it is the whole text.
+    term: Option<SearchTerm>,
     /// The id whose search for spelling variants timed out, if there is one.
     skipped: Option<String>,
     /// The id, e-mail address or card digits that are currently being searched for.
     searched: Option<String>,
     /// The numbers, ids, e-mail addresses and card digits of the message that have found nothing so far.
     unused: Vec<String>,
+    /// The rows whose internal id equals an order number of the message. They count only if no order has that number.
+    row_id_matches: Vec<PaymentSearchMatch>,
     /// Whether the text is more than one word.
     is_sentence: bool,
 }
@@ -177,8 +183,13 @@ impl SearchTermQueue {
             .iter()
             .filter(has_digit)
             .take(MAX_WORDS_WITH_SPELLING_VARIANTS);
+        let numbers = extract_order_numbers(&rest, &words).into_iter();
+        let numbers = numbers
+            .filter_map(|number| TypedOrderNumber::parse(&number, now))
+            .take(MAX_WORDS_WITH_SPELLING_VARIANTS);
         let more = ids
             .chain(respelled.map(|word| SearchTerm::Respelled(word.text.clone())))
+            .chain(numbers.map(SearchTerm::OrderNumber))
             .chain(hints.into_iter().map(SearchTerm::Hint))
             .chain(paid)
             .collect();
@@ -189,10 +200,11 @@ impl SearchTermQueue {
             dated,
             words,
             current: None,
-            respelling: None,
+            term: None,
             skipped: None,
             searched: Some(text.to_owned()),
             unused,
+            row_id_matches: Vec::new(),
             is_sentence: text.contains(char::is_whitespace),
             given: Some(given),
         }
@@ -224,12 +236,39 @@ impl SearchTermQueue {
             }
         }
         let found = self.mark_uncertain_matches(found);
+        let found = self.defer_row_id_matches(found);
         if !found.is_empty() {
-            let (is_whole, searched) = (self.tried == 0, self.searched.as_ref());
+            let (is_whole, searched) = (self.tried == 0, self.searched.as_deref());
+            let used = || searched.into_iter().flat_map(|text| text.split(' '));
             self.unused
-                .retain(|term| !is_whole && Some(term) != searched);
+                .retain(|term| !is_whole && used().all(|part| part != term));
         }
         found
+    }
+
+    /// Holds back the rows that an order number has found only by their internal ids, until its other spellings have
+    /// found nothing. In a large shop, the digits of most order numbers are also the id of somebody else's row.
+    fn defer_row_id_matches(&mut self, found: Vec<PaymentSearchMatch>) -> Vec<PaymentSearchMatch> {
+        let mut waiting = self.more.iter().filter_map(|term| {
+            let SearchTerm::OrderNumber(number) = term else {
+                return None;
+            };
+            Some(&number.text)
+        });
+        match &self.term {
+            Some(SearchTerm::Id(id))
+                if waiting.any(|number| number == id)
+                    && id.bytes().all(|byte| byte.is_ascii_digit())
+                    && found.iter().all(|one| one.is_found_by_row_id(id)) =>
+            {
+                self.row_id_matches.extend(found);
+                Vec::new()
+            }
+            Some(SearchTerm::OrderNumber(_)) if found.is_empty() && waiting.next().is_none() => {
+                std::mem::take(&mut self.row_id_matches)
+            }
+            Some(_) | None => found,
+        }
     }
 
     /// Returns the numbers, ids, card digits and addresses in the text that contributed to no result.
@@ -296,7 +335,7 @@ impl SearchTermQueue {
         let whole_was_it = self.tried == 0 && found > 0;
         let no_id_is_left = matches!(
             self.more.front(),
-            Some(SearchTerm::Respelled(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_))
+            Some(SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_))
         );
         if whole_was_it || found >= MAX_SEARCH_CANDIDATES || (no_id_is_left && found > 0) {
             self.more.clear();
@@ -309,36 +348,37 @@ impl SearchTermQueue {
             SearchTerm::Respelled(id) => {
                 word(id).map(CandidateIdInMessage::restrict_to_order_match)
             }
-            SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
+            SearchTerm::OrderNumber(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
         };
         self.searched = match &term {
             SearchTerm::Id(text) | SearchTerm::Respelled(text) | SearchTerm::Hint(text) => {
                 Some(text.clone())
             }
+            SearchTerm::OrderNumber(number) => Some(number.text.clone()),
             SearchTerm::Paid(_) => None,
         };
-        self.respelling = match &term {
-            SearchTerm::Respelled(id) => Some(id.clone()),
-            SearchTerm::Id(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
-        };
+        self.term = Some(term.clone());
         Some(term)
     }
 
     /// Records that the search for the current term has timed out, and returns whether to go on with the next term.
-    /// That is the case only after a case-insensitive search, which may have to read a whole table.
+    /// That is the case only after a search in other spellings, which may have to read a whole table.
     pub fn skip_after_timeout(&mut self) -> bool {
-        let Some(id) = self.respelling.take() else {
-            return false;
-        };
-        self.skipped = Some(id);
-        true
+        let is_respelled = matches!(
+            self.term.take(),
+            Some(SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_))
+        );
+        if is_respelled {
+            self.skipped.clone_from(&self.searched);
+        }
+        is_respelled
     }
 
     /// Explains why a search without results may have missed something.
     pub fn incomplete_search_warning(&self) -> Option<String> {
         let id = self.skipped.as_ref()?;
         Some(format!(
-            "nothing matches exactly, and the search for {id:?} in another letter case timed out. \
+            "nothing matches exactly, and the search for {id:?} in other spellings timed out. \
              Type it as it is stored, or create the indexes that unstuck doctor suggests."
         ))
     }

@@ -118,6 +118,41 @@ pub(super) fn extract_id_words(text: &str, whole: &str) -> Vec<CandidateIdInMess
     words
 }
 
+/// Returns what may be an order number in another spelling. That is one of the `words`, or a run of words such as
+/// `r 101 438` that is the whole text or follows a word such as "order".
+pub(super) fn extract_order_numbers(text: &str, words: &[CandidateIdInMessage]) -> Vec<String> {
+    let tokens = split_into_tokens(text);
+    let is_digits = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit());
+    let mut numbers = Vec::new();
+    for (start, first) in tokens.iter().enumerate() {
+        let (before, rest) = tokens.split_at(start);
+        let pairs = rest.iter().zip(rest.iter().skip(1));
+        let groups = pairs.take_while(|(last, next)| !last.ends_clause && is_digits(next.text));
+        let run: Vec<&str> = [first.text].into_iter().chain(groups.map(|(_, next)| next.text)).collect();
+        let lead = before.iter().rev().map(|token| token.text).find(|word| {
+            !is_in_word_list(SYNONYMS_OF_NUMBER, word) && !is_in_word_list(VERBS_BEFORE_ID_NUMBER, word)
+        });
+        let is_led = lead.is_some_and(|word| is_in_word_list(WORDS_BEFORE_ORDER_NUMBER, word));
+        // In "order 1041 2 times", the last number is a quantity.
+        let is_grouped = run.iter().skip(1).all(|group| group.len() > MAX_QUANTITY_DIGITS);
+        let is_keyword = is_id_keyword(first.text) || is_in_word_list(VERBS_BEFORE_ID_NUMBER, first.text);
+        if run.len() > 1 && !is_keyword && (run.len() == tokens.len() || (is_led && is_grouped)) {
+            numbers.push(run.join(" "));
+        }
+    }
+    let may_be_order = |word: &&CandidateIdInMessage| match word.meaning {
+        PossibleIdKind::Order => true,
+        // Four digits alone may be those of a card.
+        PossibleIdKind::AnyId if is_digits(&word.text) => {
+            tokens.len() == 1 && word.text.len() > MIN_ORDER_NUMBER_DIGITS
+        }
+        PossibleIdKind::AnyId => true,
+        PossibleIdKind::Unclear => false,
+    };
+    numbers.extend(words.iter().filter(may_be_order).map(|word| word.text.clone()));
+    numbers
+}
+
 /// Returns the numbers in a text that have too many digits to be a quantity.
 pub(super) fn extract_long_numbers(text: &str) -> Vec<&str> {
     let is_number = |word: &&str| {

@@ -13,6 +13,7 @@ mod lanes;
 #[cfg(test)]
 mod not_queried;
 #[cfg(test)]
+mod order_number;
 mod page;
 #[cfg(test)]
 mod page_answer;

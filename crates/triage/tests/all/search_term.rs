@@ -20,7 +20,7 @@ fn with_respelled(text: &str) -> Vec<SearchTerm> {
 
 fn all(text: &str) -> Vec<SearchTerm> {
     let mut terms = with_respelled(text);
-    terms.retain(|term| !matches!(term, SearchTerm::Respelled(_)));
+    terms.retain(|term| !matches!(term, SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_)));
     terms
 }
 
@@ -125,7 +125,7 @@ proptest::proptest! {
                 proptest::prop_assert!(paid.amounts.iter().all(|asked| asked.minor > 0));
             }
         }
-        proptest::prop_assert!(clues <= 45);
+        proptest::prop_assert!(clues <= 48);
     }
 }
 
