@@ -56,6 +56,15 @@ impl PaymentSearchMatch {
         !is_keyless_payment_id(&self.id)
     }
 
+    /// Whether the match says whose payment this is, as an id or an e-mail address does.
+    pub fn identifies_customer(&self) -> bool {
+        match self.matched {
+            SearchMatchKind::Id => true,
+            SearchMatchKind::Hint => self.why == "e-mail",
+            SearchMatchKind::Word | SearchMatchKind::Amount => false,
+        }
+    }
+
     /// Returns the reason why this search result may be another customer's payment. `asked` is the search text.
     pub fn weak_match_reason(&self, asked: &str) -> Option<&'static str> {
         let is_number = asked.trim().bytes().all(|byte| byte.is_ascii_digit());
@@ -74,7 +83,7 @@ impl PaymentSearchMatch {
                 Some("A word of the message matches, but may mean something else")
             }
             SearchMatchKind::Amount => Some("Matched by amount and date only"),
-            SearchMatchKind::Hint if self.why != "e-mail" => {
+            SearchMatchKind::Hint if !self.identifies_customer() => {
                 Some("Matched by card digits, which many cards share")
             }
             SearchMatchKind::Id | SearchMatchKind::Hint => None,
@@ -115,7 +124,7 @@ pub enum SearchMatchKind {
     Word,
     /// The payment matched by its amount and day. It may belong to another customer, so the operator has to choose.
     Amount,
-    /// The record matched by an e-mail address or the last four digits of a card. Neither identifies an order, so the
-    /// operator has to choose among the matches.
+    /// The record matched by an e-mail address or the last four digits of a card. An address identifies the customer,
+    /// and the digits identify nobody.
     Hint,
 }

@@ -421,3 +421,29 @@ fn search_box_lines_with_label(rows: Vec<String>, role: StyleRole) -> Vec<Line> 
         .map(|(nth, row)| Line::new(StyleRole::Heading, label(nth)).append_styled(role, row))
         .collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use payments::names::PaymentDisplayInfo;
+    use triage::candidates::SearchMatchKind;
+
+    use super::*;
+
+    #[test]
+    fn an_email_address_with_one_match_opens_its_answer() {
+        let found = |key: &str, why: &str| PaymentSearchMatch {
+            id: RecordId::new("payment", key),
+            order: None,
+            payment: None,
+            why: why.to_owned(),
+            money: None,
+            at: None,
+            matched: SearchMatchKind::Hint,
+            names: PaymentDisplayInfo::default(),
+        };
+        let opens = |all: &[PaymentSearchMatch]| record_to_open_directly(all, "ida@example.org").is_some();
+        assert!(opens(&[found("1", "e-mail")]));
+        assert!(!opens(&[found("1", "e-mail"), found("2", "e-mail")]));
+        assert!(!opens(&[found("1", "last four digits")]));
+    }
+}
