@@ -235,7 +235,7 @@ async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Sn
     match Box::pin(gathered).await {
         Ok(made) => format!(
             "{} {}",
-            report::incident_status_sentence(&made),
+            made.status_sentence(),
             export::write_export_files(report::incident_report_files(&made)).await
         ),
         Err(error) => format!("The report was not written: {error}."),

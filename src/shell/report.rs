@@ -1,15 +1,13 @@
 //! Writes an incident report as Markdown or JSON. Customers' details are masked in both. Only the
 //! list for a mailing has them.
 
-use std::collections::BTreeSet;
-
 use serde_json::{Value, json};
 
 use super::export::MAILING_LIST_SUFFIX;
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use monitor::report::{
-    AffectedPayment, AffectedPaymentOutcome, IncidentReport, OperatorActionGroup,
+    AffectedPayment, AffectedPaymentOutcome, IncidentReport, IncidentSummary, OperatorActionGroup,
 };
 use payments::ids::{OrderId, RecordId};
 use payments::mask::SensitiveDataMasker;
@@ -26,37 +24,6 @@ pub fn money_json(totals: &Totals) -> Value {
         .collect()
 }
 
-/// Says whether the incident is closed, and if not, what is open.
-pub fn incident_status_sentence(report: &IncidentReport) -> String {
-    let all = report.payments.len();
-    if !report.is_closed() {
-        let counts = [
-            (
-                report.open_payments().count(),
-                "payments that are open or not confirmed",
-            ),
-            (report.refunds.len(), "refunds still owed"),
-            (report.problems.len(), "other problems"),
-        ];
-        let counts = counts.iter().filter(|(count, _)| *count > 0);
-        let counts: Vec<String> = counts
-            .map(|(count, what)| format!("{what}: {count}"))
-            .collect();
-        format!("NOT CLOSED ({}).", counts.join("; "))
-    } else if !report.acknowledged.is_empty() {
-        format!(
-            "Closed, with findings that a person has acknowledged ({}).",
-            report.acknowledged.len()
-        )
-    } else if all == 0 {
-        "Closed. No payment of this time is open or was resumed.".to_owned()
-    } else {
-        format!(
-            "Closed. Every affected payment ({all}) was read back and agrees with the provider."
-        )
-    }
-}
-
 /// Returns the incident report as the files that the console writes.
 pub fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> {
     let name = format!("incident-{}", report.made_at.format("%Y%m%dT%H%M%SZ"));
@@ -64,7 +31,7 @@ pub fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> {
         (".md", incident_report_markdown(report)),
         (".json", format!("{:#}\n", incident_report_json(report))),
     ];
-    let mailing = (count_customers(report) > 0)
+    let mailing = (report.customer_count() > 0)
         .then(|| (MAILING_LIST_SUFFIX, affected_customers_csv(report)));
     let all = texts.into_iter().chain(mailing);
     all.map(|(ending, text)| ExportFile {
@@ -94,13 +61,6 @@ pub fn affected_customers_csv(report: &IncidentReport) -> String {
     ExportSheet::new("customers", heads, payments.into_iter().map(row)).unmasked_csv()
 }
 
-fn count_customers(report: &IncidentReport) -> usize {
-    let customers = report.payments.iter();
-    let customers =
-        customers.filter_map(|one| Some(one.names.customer_email_or_id()?.to_lowercase()));
-    customers.collect::<BTreeSet<_>>().len()
-}
-
 fn order_number(one: &AffectedPayment) -> Option<&OrderId> {
     one.names.order_code.as_ref().or(one.record.order.as_ref())
 }
@@ -117,63 +77,12 @@ fn masked_order_or_record_id(
     masks.mask_personal_data_in_id(&name).into_owned()
 }
 
-/// Adds a sentence that counts the items which the incident report lists but which do not keep the incident open: open
-/// payments without a charge, and findings from before the incident.
-fn add_uncounted_sentence(page: &mut ExportDocument, report: &IncidentReport) {
-    let uncharged = report
-        .payments
-        .iter()
-        .filter(|one| one.is_set_aside && one.outcome.is_open_and_uncharged());
-    let counts = [
-        (uncharged.count(), "open payments without a charge"),
-        (report.earlier.len(), "findings from before the incident"),
-    ];
-    let counts: Vec<String> = counts
-        .iter()
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, what)| format!("{what}: {count}"))
-        .collect();
-    if !counts.is_empty() {
-        page.add_paragraph(format!("Also listed ({}).", counts.join("; ")));
-    }
-}
-
-/// Adds to the page the period that the report covers, and when the incident began and ended.
-fn add_incident_times(page: &mut ExportDocument, report: &IncidentReport) {
-    page.add_labelled_value(
-        "Covers",
-        format!(
-            "{} to {}",
-            format_timestamp(report.range.from),
-            format_timestamp(report.range.to)
-        ),
-    );
-    if let Some(incident) = report.incident_period() {
-        page.add_labelled_value(
-            "Began",
-            format!(
-                "{} (first affected payment)",
-                format_timestamp(incident.from)
-            ),
-        );
-        page.add_labelled_value(
-            "Ended",
-            format!("{} (last affected payment)", format_timestamp(incident.to)),
-        );
-        let all = report.payments.iter();
-        let strays =
-            all.filter(|one| !(incident.from..=incident.to).contains(&one.record.created_at));
-        if let count @ 1.. = strays.count() {
-            page.add_labelled_value(
-                "Also counted",
-                format!("payments from before or after that: {count}"),
-            );
-        }
-    }
-    if let Some(at) = report.closed_at() {
-        page.add_labelled_value("Resolved", format_timestamp(at));
-    }
-    page.add_labelled_value("Checked", format_timestamp(report.made_at));
+fn add_summary(page: &mut ExportDocument, summary: IncidentSummary, masks: &mut SensitiveDataMasker) {
+    page.add_labelled_value("What happened", summary.what);
+    page.add_labelled_value("When", summary.when);
+    page.add_labelled_value("Customers and money", summary.affected);
+    page.add_labelled_value("Cause", masks.mask_text(&summary.cause));
+    page.add_labelled_value("Still open", summary.open);
 }
 
 fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
@@ -181,12 +90,10 @@ fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
         return;
     }
     page.add_section("Affected customers");
-    page.add_paragraph(match count_customers(report) {
-        0 => "They are NOT KNOWN. Map email of payments or orders, or customer_id of payments.".to_owned(),
-        count => format!(
-            "Customers affected: {count}. Their addresses, orders and states are in the CSV file for a \
-             mailing, which unstuck report --customers FILE and the console write."
-        ),
+    page.add_paragraph(match report.customer_count() {
+        0 => "They are NOT KNOWN. Map email of payments or orders, or customer_id of payments.",
+        _ => "Their addresses, orders and states are in the CSV file for a mailing, which unstuck report \
+              --customers FILE and the console write.",
     });
 }
 
@@ -209,9 +116,13 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
         .map(|ticket| format!(" {ticket}"))
         .unwrap_or_default();
     let mut page = ExportDocument::new(format!("Incident report{ticket}: {}", report.environment));
-    page.add_paragraph(incident_status_sentence(report));
-    add_uncounted_sentence(&mut page, report);
-    add_incident_times(&mut page, report);
+    add_summary(&mut page, report.summary(), &mut masks);
+    page.add_section("Period");
+    page.add_labelled_value(
+        "Covers",
+        format!("{} to {}", format_timestamp(report.range.from), format_timestamp(report.range.to)),
+    );
+    page.add_labelled_value("Checked", format_timestamp(report.made_at));
     let outcomes = report.totals_by_outcome().into_iter();
     let outcomes = outcomes.map(|(outcome, share)| {
         vec![
@@ -412,7 +323,7 @@ pub fn incident_report_json(report: &IncidentReport) -> Value {
         "acknowledged": acknowledged,
         "open": open,
         "payments": payments,
-        "customers": count_customers(report),
+        "customers": report.customer_count(),
         "earlier_findings": mask_customer_details(&report.earlier, &mut masks),
         "problems": mask_customer_details(&report.problems, &mut masks),
         "not_covered": mask_customer_details(&report.limits, &mut masks),

@@ -4,7 +4,7 @@
 mod findings;
 
 use crate::ask_provider::EvidenceFreshness;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
 use guard::record_facts::RecordWithHistory;
@@ -85,6 +85,7 @@ pub async fn gather_incident_report(
         range,
         made_at: snapshot.db_now,
         payments: Vec::new(),
+        causes: Vec::new(),
         changes: Vec::new(),
         work: Vec::new(),
         refunds: Vec::new(),
@@ -120,6 +121,13 @@ pub async fn gather_incident_report(
         let from = created.min().unwrap_or(first.at);
         report.range = TimeWindow { from, to: last.at };
     }
+    let resumes: BTreeMap<&RecordId, &String> = (actions.iter())
+        .filter(|entry| is_resume_attempt(entry) && entry.result.as_deref() == Some("done"))
+        .filter_map(|entry| Some((entry.target.as_ref()?, &entry.action)))
+        .collect();
+    for one in &mut report.payments {
+        one.resumed_with = resumes.get(&one.record.id).copied().cloned();
+    }
     report.work = group_operator_actions(actions);
     let mut open = still_open_payment_ids(session, &mut report).await?;
     open.retain(|id| ids.insert(id.clone()));
@@ -145,6 +153,7 @@ pub async fn gather_incident_report(
         report.range.from = incident.from;
     }
     report.payments.sort_by_key(|one| one.record.created_at);
+    report.find_causes(snapshot);
     add_deploys_and_changes(session, snapshot, &mut report).await;
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         report.problems.push(warning.to_string());
@@ -284,6 +293,7 @@ async fn add_looked_up_payments(
                 next: balance.as_ref().and_then(Balance::exit),
                 record,
                 names,
+                resumed_with: None,
                 is_set_aside: false,
                 is_acknowledged: false,
             });

@@ -52,6 +52,8 @@ pub const NO_COMMON_CAUSE_TEXT: &str = "no common cause found";
 
 const AWAITING_SERVICE_CAUSE: &str = "decided, and waiting for your service";
 
+const OLD_RECORD_CAUSE: &str = "open for more than a day";
+
 /// Unresolved records that share a cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordsWithSameCause {
@@ -67,6 +69,12 @@ pub struct RecordsWithSameCause {
 }
 
 impl RecordsWithSameCause {
+    /// Whether the group says why its records are unresolved, and does not only describe them.
+    pub fn is_explained(&self) -> bool {
+        let descriptions = [NO_COMMON_CAUSE_TEXT, AWAITING_SERVICE_CAUSE, OLD_RECORD_CAUSE];
+        !descriptions.iter().any(|text| self.why.ends_with(text))
+    }
+
     /// Formats the size of the group, such as `41`, or `200+` if some unresolved payments were not
     /// listed.
     pub fn count_label(&self) -> String {
@@ -312,7 +320,7 @@ fn most_specific_cause(
         }
         (Some(change), _) => change.what.clone(),
         _ if has_short_lease => "the lease is shorter than the provider's timeout".to_owned(),
-        _ if is_old(record) => "open for more than a day".to_owned(),
+        _ if is_old(record) => OLD_RECORD_CAUSE.to_owned(),
         (_, Some(provider)) if times_out(provider) => {
             format!("{provider} responded late or not at all")
         }

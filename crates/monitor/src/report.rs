@@ -1,8 +1,9 @@
 //! The facts of an incident report: which payments were affected, how each ended, and who did what.
 
 mod incident;
+mod summary;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use guard::log::LogEntry;
 use payments::balance::{Balance, State};
@@ -14,11 +15,13 @@ use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
 
-use crate::snapshot::ChangeEvent;
+use crate::cause::{RecordsWithSameCause, group_records_by_cause};
+use crate::snapshot::{ChangeEvent, Snapshot};
 use crate::survey::PaymentTally;
 use guard::payment_state::PaymentState;
 
 pub use incident::widen_period_by_margin;
+pub use summary::IncidentSummary;
 
 /// The state of a payment affected by an incident, after it was read again and looked up at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,6 +136,8 @@ pub struct AffectedPayment {
     pub state: State,
     /// What ends that state, in the imperative.
     pub next: Option<String>,
+    /// The action of the audit log with which an operator last resumed the payment.
+    pub resumed_with: Option<String>,
     /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
     pub is_set_aside: bool,
     /// Whether a person has acknowledged every finding about the payment's purchase.
@@ -180,6 +185,8 @@ pub struct IncidentReport {
     pub made_at: Instant,
     /// The affected payments, oldest first.
     pub payments: Vec<AffectedPayment>,
+    /// The causes that have evidence, the most frequent first.
+    pub causes: Vec<RecordsWithSameCause>,
     /// The deploys and other change events from shortly before the incident until the end of the report.
     pub changes: Vec<ChangeEvent>,
     pub work: Vec<OperatorActionGroup>,
@@ -231,6 +238,21 @@ impl IncidentReport {
             .chain(finished.map(|work| work.last_at))
             .max()
             .filter(|_| self.is_closed())
+    }
+
+    /// Counts the customers of the affected payments, as far as the mapping names them.
+    pub fn customer_count(&self) -> usize {
+        let customers = (self.payments.iter())
+            .filter_map(|one| Some(one.names.customer_email_or_id()?.to_lowercase()));
+        customers.collect::<BTreeSet<_>>().len()
+    }
+
+    /// Finds the causes of the unfinished payments. A finished one no longer shows which worker had left it.
+    pub fn find_causes(&mut self, snapshot: &Snapshot) {
+        let records = self.payments.iter().map(|one| &one.record);
+        let unfinished: Vec<&Record> = records.filter(|record| record.status != RecordStatus::Done).collect();
+        self.causes = group_records_by_cause(snapshot, &unfinished);
+        self.causes.retain(RecordsWithSameCause::is_explained);
     }
 
     pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {

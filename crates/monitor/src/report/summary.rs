@@ -1,0 +1,393 @@
+//! The five lines with which an incident report opens. They are for a manager, who may read nothing else.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use guard::payment_state::PaymentState;
+use payments::balance::State;
+use payments::money::{Money, Totals};
+use payments::time::{age, format_duration_for_prose, format_timestamp};
+
+use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport, is_resume_attempt};
+
+/// The most causes that the summary names.
+const MAX_CAUSES: usize = 2;
+
+/// Each field is one line of whole sentences.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IncidentSummary {
+    pub what: String,
+    pub when: String,
+    pub affected: String,
+    /// This line quotes operators and change events, so it may contain personal data.
+    pub cause: String,
+    pub open: String,
+}
+
+impl IncidentReport {
+    pub fn summary(&self) -> IncidentSummary {
+        IncidentSummary {
+            what: what_happened(self),
+            when: when(self),
+            affected: customers_and_money(self),
+            cause: cause(self),
+            open: still_open(self),
+        }
+    }
+
+    /// Says whether the incident is closed, and if not, what keeps it open.
+    pub fn status_sentence(&self) -> String {
+        if self.is_closed() {
+            return "Closed.".to_owned();
+        }
+        let payments = self.open_payments().map(|one| one.record.money.as_ref());
+        let refunds = self.refunds.iter().map(|owed| Some(&owed.money));
+        let problems = self.problems.iter().map(|_| None);
+        let open = [
+            tally(payments, "payment", "open or not confirmed"),
+            tally(refunds, "refund", "owed"),
+            tally(problems, "other problem", ""),
+        ];
+        format!("NOT CLOSED: {}.", join_present(open))
+    }
+}
+
+fn what_happened(report: &IncidentReport) -> String {
+    let mut fates: BTreeMap<&str, usize> = BTreeMap::new();
+    for one in &report.payments {
+        *fates.entry(fate(one)).or_default() += 1;
+    }
+    let mut fates = Vec::from_iter(fates);
+    fates.sort_by_key(|(_, count)| Reverse(*count));
+    let fates: Vec<String> = (fates.iter())
+        .map(|(fate, count)| format!("{count} {fate}"))
+        .collect();
+    match report.payments.len() {
+        0 if report.problems.is_empty() => "No affected payment was found.".to_owned(),
+        0 => "No affected payment was found, but see \"Other problems\" below.".to_owned(),
+        all => format!("{} needed attention: {}.", count(all, "payment"), fates.join("; ")),
+    }
+}
+
+/// Says what became of a payment, in words that follow a number.
+fn fate(payment: &AffectedPayment) -> &'static str {
+    use AffectedPaymentOutcome::{Disagrees, NotPaid, Open, Paid, Unconfirmed};
+    match (payment.outcome, payment.resumed_with.as_deref()) {
+        (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
+        (Paid, Some("adopt")) => "charged but not recorded, and since marked as paid",
+        (Paid, _) => "paid",
+        (NotPaid, Some("reverse")) => PaymentState::Refunded.label(),
+        (NotPaid, _) => "not paid",
+        (Open(PaymentState::NotKnown) | Unconfirmed, _) => "whose result is NOT KNOWN",
+        (Open(PaymentState::NoCharge), _) => "without a charge",
+        (Open(state), _) => state.label(),
+        (Disagrees, _) => payment.state.label(),
+    }
+}
+
+fn when(report: &IncidentReport) -> String {
+    let Some(period) = report.incident_period() else {
+        return "NOT KNOWN, because no affected payment was found.".to_owned();
+    };
+    let (from, to) = (format_timestamp(period.from), format_timestamp(period.to));
+    let length = format_duration_for_prose(age(period.from, period.to));
+    let mut sentences = vec![if from == to {
+        format!("At {from}.")
+    } else {
+        format!("For {length}, from {from} (first affected payment) to {to} (last).")
+    }];
+    let is_stray = |one: &&AffectedPayment| !(period.from..=period.to).contains(&one.record.created_at);
+    if let strays @ 1.. = report.payments.iter().filter(is_stray).count() {
+        sentences.push(format!("The report also counts {} from before or after that.", count(strays, "payment")));
+    }
+    sentences.extend(report.closed_at().map(|at| {
+        let after = format_duration_for_prose(age(period.from, at));
+        format!("The last change to these payments was at {}, {after} after the start.", format_timestamp(at))
+    }));
+    sentences.join(" ")
+}
+
+fn customers_and_money(report: &IncidentReport) -> String {
+    if report.payments.is_empty() {
+        return if report.problems.is_empty() { "None found." } else { "NOT KNOWN." }.to_owned();
+    }
+    let nameless = (report.payments.iter()).filter(|one| one.names.customer_email_or_id().is_none());
+    let purchases: BTreeSet<_> = nameless
+        .map(|AffectedPayment { record, .. }| (&record.id.scope, record.order.as_ref().ok_or(&record.id.key)))
+        .collect();
+    let who = match (report.customer_count(), purchases.len()) {
+        (0, purchases) => format!("{} (the number of customers is NOT KNOWN)", count(purchases, "purchase")),
+        (customers, 0) => count(customers, "customer"),
+        (customers, purchases) => format!(
+            "{}, and {} whose customer is NOT KNOWN",
+            count(customers, "customer"),
+            count(purchases, "purchase")
+        ),
+    };
+    let amounts = report.payments.iter().map(|one| one.record.money.as_ref());
+    let money = sum(amounts).map_or_else(
+        || "The amounts are NOT KNOWN.".to_owned(),
+        |sum| format!("The payments, charged or not, are for {sum}."),
+    );
+    let rest = if report.problems.is_empty() { "" } else { " This leaves out \"Other problems\" below." };
+    format!("{who}. {money}{rest}")
+}
+
+/// Names the causes that have evidence. Without one, an operator's reason and the last change are given as what they
+/// are, because neither proves a cause.
+fn cause(report: &IncidentReport) -> String {
+    let named = || report.causes.iter().take(MAX_CAUSES);
+    let mut sentences: Vec<String> = named()
+        .map(|one| format!("For {}: {}.", count(one.records.len(), "payment"), one.why))
+        .collect();
+    if !sentences.is_empty() {
+        let explained: usize = named().map(|one| one.records.len()).sum();
+        let known: usize = report.causes.iter().map(|one| one.records.len()).sum();
+        if known > explained {
+            sentences.push(format!("Other causes explain {} more.", known - explained));
+        }
+        if let rest @ 1.. = report.payments.len().saturating_sub(known) {
+            sentences.push(format!("For the other {rest} it is NOT KNOWN."));
+        }
+        return sentences.join(" ");
+    }
+    sentences.push("NOT KNOWN.".to_owned());
+    let resumes = report.work.iter().filter(|work| is_resume_attempt(&work.first));
+    let reason = resumes.max_by_key(|work| work.count).and_then(|work| work.first.reason.as_ref());
+    sentences.extend(reason.map(|reason| format!("An operator gave this reason for a resume: \"{reason}\".")));
+    let start = report.incident_period().map(|period| period.from);
+    let before = report.changes.iter().filter(|change| Some(change.at) <= start);
+    sentences.extend(before.max_by_key(|change| change.at).map(|change| {
+        format!(
+            "The last change before it, which may be unrelated, was \"{}\" ({}) at {}.",
+            change.what,
+            change.kind,
+            format_timestamp(change.at)
+        )
+    }));
+    sentences.join(" ")
+}
+
+fn still_open(report: &IncidentReport) -> String {
+    let over = || report.payments.iter().filter(|one| !one.keeps_incident_open() && !one.is_acknowledged);
+    let uncharged = over().filter(|one| one.outcome.is_open_and_uncharged());
+    let not_final = over().filter(|one| one.state == State::NotFinal && !one.outcome.is_open_and_uncharged());
+    let acknowledged = report.acknowledged.iter().map(|one| one.money.as_ref());
+    let apart = join_present([
+        tally(acknowledged, "acknowledged finding", ""),
+        tally(not_final.map(|one| one.record.money.as_ref()), "payment", "not final at the provider"),
+        tally(uncharged.map(|_| None), "unfinished payment", "without a charge"),
+        tally(report.earlier.iter().map(|_| None), "finding", "from before the incident"),
+    ]);
+    let status = report.status_sentence();
+    match (report.is_closed(), apart.is_empty()) {
+        (true, true) => format!("Nothing. {status}"),
+        (false, true) => status,
+        (_, false) => format!("{status} Not counted as open: {apart}."),
+    }
+}
+
+fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Returns one sum for each currency, or `None` if no amount is known.
+fn sum<'a>(amounts: impl Iterator<Item = Option<&'a Money>>) -> Option<String> {
+    let amounts = Vec::from_iter(amounts);
+    let totals: Totals = amounts.iter().copied().flatten().cloned().collect();
+    let sums: Vec<String> = totals.iter().map(|sum| sum.to_string()).collect();
+    let bound = if amounts.contains(&None) { "at least " } else { "" };
+    (!sums.is_empty()).then(|| format!("{bound}{}", sums.join(" and ")))
+}
+
+/// Counts some things and sums their money, as in `3 refunds owed (EUR 90.00)`. Returns `None` if there are none.
+fn tally<'a>(amounts: impl Iterator<Item = Option<&'a Money>>, noun: &str, state: &str) -> Option<String> {
+    let amounts = Vec::from_iter(amounts);
+    let things = format!("{} {state}", count(amounts.len(), noun));
+    let money = sum(amounts.iter().copied()).map(|sum| format!(" ({sum})"));
+    (!amounts.is_empty()).then(|| format!("{}{}", things.trim_end(), money.unwrap_or_default()))
+}
+
+fn join_present(parts: impl IntoIterator<Item = Option<String>>) -> String {
+    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use guard::log::LogEntry;
+    use payments::answer::DatabaseQueryOutcome;
+    use payments::balance::Basis;
+    use payments::ids::{LogId, OrderId, ProviderRef, RecordId};
+    use payments::names::PaymentDisplayInfo;
+    use payments::query::TimeWindow;
+    use payments::record::{Record, RecordStatus};
+    use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
+
+    use super::*;
+    use crate::report::{RefundOwed, group_operator_actions};
+    use crate::snapshot::{ChangeEvent, Snapshot};
+
+    /// Returns a payment that is charged but not recorded.
+    fn stuck(name: &str, seconds_ago: u64, money: Money) -> AffectedPayment {
+        AffectedPayment {
+            record: Record {
+                id: RecordId::new("shop", name),
+                order: Some(OrderId::new(name)),
+                money: Some(money),
+                created_at: seconds_before_sample_now(seconds_ago),
+                ..stuck_record_detail().record
+            },
+            names: PaymentDisplayInfo::default(),
+            outcome: AffectedPaymentOutcome::Open(PaymentState::Charged),
+            state: State::NotRecorded,
+            next: None,
+            resumed_with: None,
+            is_set_aside: false,
+            is_acknowledged: false,
+        }
+    }
+
+    fn incident() -> IncidentReport {
+        IncidentReport {
+            environment: "production".to_owned(),
+            ticket: None,
+            range: TimeWindow { from: seconds_before_sample_now(86_400), to: sample_now() },
+            made_at: sample_now(),
+            payments: vec![
+                stuck("a", 3_000, Money::new(1_000, "EUR")),
+                stuck("b", 2_000, Money::new(2_500, "EUR")),
+                stuck("c", 1_800, Money::new(900, "JPY")),
+            ],
+            causes: Vec::new(),
+            changes: Vec::new(),
+            work: Vec::new(),
+            refunds: Vec::new(),
+            problems: Vec::new(),
+            earlier: Vec::new(),
+            acknowledged: Vec::new(),
+            limits: Vec::new(),
+        }
+    }
+
+    fn resumed() -> IncidentReport {
+        let mut report = incident();
+        for one in &mut report.payments {
+            one.record.status = RecordStatus::Done;
+            one.record.changed_at = seconds_before_sample_now(600);
+            one.outcome = AffectedPaymentOutcome::Paid;
+            one.state = State::Clear(Basis::Bundle);
+            one.resumed_with = Some("adopt".to_owned());
+        }
+        report
+    }
+
+    fn change(kind: &str, what: &str, seconds_ago: u64) -> ChangeEvent {
+        ChangeEvent {
+            at: seconds_before_sample_now(seconds_ago),
+            kind: kind.to_owned(),
+            what: what.to_owned(),
+            who: None,
+        }
+    }
+
+    #[test]
+    fn an_open_incident_is_summed_up_by_currency() {
+        let mut report = incident();
+        report.payments[1].outcome = AffectedPaymentOutcome::Open(PaymentState::ChargedTwice);
+        report.refunds.push(RefundOwed {
+            id: RecordId::new("shop", "b"),
+            charge: ProviderRef::new("ch_2"),
+            money: Money::new(2_500, "EUR"),
+            why: String::new(),
+        });
+        let summary = report.summary();
+        assert_eq!(summary.what, "3 payments needed attention: 2 charged but not recorded; 1 charged twice.");
+        assert!(summary.when.starts_with("For 20 min, from ") && summary.when.ends_with("(last)."), "{summary:?}");
+        assert_eq!(
+            summary.affected,
+            "3 purchases (the number of customers is NOT KNOWN). The payments, charged or not, are for EUR 35.00 and JPY 900."
+        );
+        assert_eq!(summary.cause, "NOT KNOWN.");
+        assert_eq!(
+            summary.open,
+            "NOT CLOSED: 3 payments open or not confirmed (EUR 35.00 and JPY 900); 1 refund owed (EUR 25.00)."
+        );
+    }
+
+    #[test]
+    fn a_closed_incident_says_what_had_happened_and_what_is_left_aside() {
+        let mut report = resumed();
+        let summary = report.summary();
+        assert!(summary.what.ends_with("3 charged but not recorded, and since marked as paid."));
+        assert!(summary.when.ends_with("40 min after the start."), "{summary:?}");
+        assert_eq!(summary.open, "Nothing. Closed.");
+
+        report.payments.push(AffectedPayment {
+            outcome: AffectedPaymentOutcome::Open(PaymentState::Declined),
+            is_set_aside: true,
+            ..stuck("d", 1_900, Money::new(1, "EUR"))
+        });
+        assert_eq!(report.summary().open, "Closed. Not counted as open: 1 unfinished payment without a charge.");
+    }
+
+    #[test]
+    fn customers_are_counted_once_and_what_is_not_known_is_said() {
+        let mut report = incident();
+        report.payments[0].names.email = Some("ida@example.org".to_owned());
+        report.payments[1].names.email = Some("Ida@example.org".to_owned());
+        report.payments[2].record.money = None;
+        report.problems.push("A charge has no payment row.".to_owned());
+        assert_eq!(
+            report.summary().affected,
+            "1 customer, and 1 purchase whose customer is NOT KNOWN. The payments, charged or not, are for at least \
+             EUR 35.00. This leaves out \"Other problems\" below."
+        );
+        report.payments.clear();
+        let summary = report.summary();
+        assert_eq!(summary.affected, "NOT KNOWN.");
+        assert_eq!(summary.open, "NOT CLOSED: 1 other problem.");
+    }
+
+    #[test]
+    fn a_cause_is_named_only_for_the_payments_that_show_it() {
+        let mut report = incident();
+        let snapshot = Snapshot {
+            db_now: sample_now(),
+            changes: DatabaseQueryOutcome::Known {
+                value: vec![change("pod", "pod-a was killed", 1_900)],
+                at: sample_now(),
+            },
+            ..Snapshot::default()
+        };
+        report.find_causes(&snapshot);
+        assert_eq!(
+            report.summary().cause,
+            "For 2 payments: pod-a was killed, after calling acme. For the other 1 it is NOT KNOWN."
+        );
+    }
+
+    #[test]
+    fn neither_a_deploy_nor_an_operators_reason_is_called_the_cause() {
+        let mut report = resumed();
+        report.changes = vec![change("deploy", "shop 2.1", 3_300), change("deploy", "shop 2.2", 900)];
+        report.work = group_operator_actions(vec![LogEntry {
+            id: LogId(1),
+            at: sample_now(),
+            entry: "outcome".to_owned(),
+            action: "adopt".to_owned(),
+            target: None,
+            operator: None,
+            session_user: "dana".to_owned(),
+            environment: "production".to_owned(),
+            plan_hash: None,
+            reason: Some("Webhooks were lost".to_owned()),
+            ticket: None,
+            result: Some("done".to_owned()),
+            detail: None,
+            intent: None,
+        }]);
+        let cause = report.summary().cause;
+        assert!(cause.starts_with("NOT KNOWN. An operator gave this reason for a resume: \"Webhooks were lost\"."));
+        assert!(cause.contains("may be unrelated, was \"shop 2.1\" (deploy)"), "{cause}");
+    }
+}
