@@ -245,7 +245,7 @@ async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Sn
                 ReportStatus::Open
             };
             let written = export::write_export_files(report::incident_report_files(&made)).await;
-            let sentence = report::incident_status_sentence(&made);
+            let sentence = made.status_sentence();
             Msg::Reported(status, format!("{sentence} {written}"))
         }
         Err(error) => Msg::Reported(
