@@ -419,10 +419,10 @@ impl ResumeDialog {
     ) -> UiRequests {
         match (msg, &steps.phase, &mut self.awaiting) {
             (BulkTaskResponse::Batch(progress, _), DialogPhase::Preparing, _) => {
-                self.batches.progress = progress
+                self.batches.progress = progress;
             }
             (BulkTaskResponse::Planned(draft), DialogPhase::Preparing, _) => {
-                self.show_plan(draft, steps, world, now)
+                self.show_plan(draft, steps, world, now);
             }
             (BulkTaskResponse::Failed(why), DialogPhase::Preparing, _) => {
                 steps.show_refusal(refusal_needing_new_plan(why));

@@ -118,7 +118,7 @@ impl SingleRecordDialog {
         match steps.phase {
             DialogPhase::Plan => steps.show_reason_form(fields(steps.request)),
             DialogPhase::Reason if needs_phrase(steps.request) => {
-                steps.go_to_phase(DialogPhase::Phrase)
+                steps.go_to_phase(DialogPhase::Phrase);
             }
             _ if steps.on_screen.is_visible_long_enough(now) => {
                 return match world.action_blocked_reason(steps.request, now) {

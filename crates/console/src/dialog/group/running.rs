@@ -109,7 +109,7 @@ impl ResumeDialog {
             }
             ApprovalWaitAction::Run if !is_blocked => return self.run_approved(steps, world, now),
             ApprovalWaitAction::End(why) => {
-                steps.show_refusal(StepRefusal::new(why, "Talk to the approver."))
+                steps.show_refusal(StepRefusal::new(why, "Talk to the approver."));
             }
             ApprovalWaitAction::Run | ApprovalWaitAction::Wait => {
                 return self.reread_requests(steps, world);
