@@ -50,7 +50,7 @@ fn phrase(pty: &Pty) -> String {
         .lines()
         .map(|line| line.trim_matches(|c: char| c == '│' || c.is_whitespace()));
     let mut after = words
-        .skip_while(|line| !line.ends_with("amount:"))
+        .skip_while(|line| !line.ends_with("type this line:"))
         .skip(1)
         .filter(|line| !line.is_empty());
     after
