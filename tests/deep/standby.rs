@@ -394,7 +394,7 @@ async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_n
         .into_iter()
         .fold(launch, |launch, (name, value)| launch.env(name, value))
         .start();
-    console.wait_for("charges match our payments");
+    console.wait_for(r"charges at \S+ match our payments");
     console.press(Key::Char('1'));
     std::fs::write(&offset, "-2h").unwrap();
     console.wait_for_within(

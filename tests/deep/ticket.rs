@@ -82,7 +82,7 @@ fn answer(pty: &mut Pty, what: &str) -> String {
     pty.type_text(what);
     pty.press(Key::Enter);
     step(pty, "NEXT +");
-    output(pty, "ANSWER")
+    output(pty, r"(?:!!|!|\?|ok)")
 }
 
 /// What `y` put on the clipboard, as far as the screen repeats it.
@@ -115,7 +115,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 
     let first = answer(&mut pty, "ord_once");
     assert!(
-        first.starts_with("Charged ONCE."),
+        first.starts_with("CHARGED ONCE"),
         "{first}\n{}",
         pty.screen()
     );
@@ -124,11 +124,11 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 
     let second = answer(&mut pty, "Why was I charged twice? It was order ord_twice.");
     assert!(
-        second.starts_with("Charged TWICE."),
+        second.starts_with("CHARGED TWICE"),
         "{second}\n{}",
         pty.screen()
     );
-    assert!(output(&pty, "NEXT").contains("press Y"), "{}", pty.screen());
+    assert!(output(&pty, "NEXT").starts_with("refund ch_"), "{}", pty.screen());
     let text = reply(&mut pty);
     assert!(
         text.contains("more than one charge") && !text.contains("refund"),
@@ -137,7 +137,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     pty.press(Key::Char('w'));
     step(&mut pty, r"1 in the last 24 hours\. At risk: EUR 42\.50\.");
     pty.press(Key::Escape);
-    step(&mut pty, "ANSWER +");
+    step(&mut pty, "REPLY in English");
 
     // The provider no longer answers: nobody can know.
     shop.provider_control()
@@ -147,7 +147,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
         });
     let third = answer(&mut pty, "ord_dark");
     assert!(
-        third.starts_with("IN DOUBT.") || third.starts_with("NOT KNOWN."),
+        third.starts_with("IN DOUBT") || third.starts_with("NOT KNOWN"),
         "{third}\n{}",
         pty.screen()
     );
@@ -182,5 +182,5 @@ fn escalate(pty: &mut Pty) {
     pty.press(Key::Enter);
     step(pty, "ok DONE");
     pty.press(Key::Enter);
-    step(pty, "ANSWER +");
+    step(pty, "REPLY in English");
 }

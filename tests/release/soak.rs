@@ -305,7 +305,7 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         sleep(Duration::from_secs(1)).await;
     }
     console.press(Key::Escape);
-    console.wait_for("the charges match our payments");
+    console.wait_for("charges at labpay match our payments");
     let paid =
         "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
     let orders = ask(&demo, &format!("{paid} WHERE {early} GROUP BY order_id")).await;

@@ -244,7 +244,7 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
         let mut console = operator.open_console();
         console.wait_for(r"27 charged but not recorded +EUR 1,353\.78");
         console.wait_for(r"3 declined +EUR 150\.57");
-        console.wait_for("F +resume 30: mark 27 as paid, 3 as failed");
+        console.wait_for("F +resume 30: 27 as paid, 3 as failed");
         console.press(Key::Char('F'));
         finish_all(&mut console);
         read_step(&mut console, "(?s)ok DONE.*30 +done");
@@ -268,7 +268,7 @@ async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
     let approver = shop.member("lee", "unstuck_approver").await;
     block_in_place(|| {
         let mut console = operator.open_console();
-        console.wait_for("F +resume 30: mark 27 as paid, 3 as failed");
+        console.wait_for("F +resume 30: 27 as paid, 3 as failed");
         console.press(Key::Char('F'));
         finish_all(&mut console);
         read_step(&mut console, "WAITING FOR AN APPROVER +The request is open");
