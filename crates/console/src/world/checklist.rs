@@ -224,6 +224,7 @@ impl ConsoleData {
             _ if self.is_escalated(&record.id) => Exit::Escalated,
             None => Exit::Ask,
             Some(one) if one.state == PaymentState::ChargedTwice => Exit::Refund,
+            Some(_) if self.is_leased_to_another(record) => Exit::Wait,
             Some(_) if self.needs_manual_attention(record) => Exit::Decide,
             Some(_) => Exit::Wait,
         };
@@ -249,7 +250,7 @@ impl ConsoleData {
         let survey = self.snapshot().and_then(|all| all.survey.as_ref());
         let known = (survey.zip(first.record.as_ref())).and_then(|(all, id)| all.newest_result(id));
         let exit = match (known, &first.record) {
-            _ if ids.any(|id| self.is_escalated(id)) => Exit::Escalated,
+            _ if ids.any(|id| self.was_escalated(id)) => Exit::Escalated,
             (_, Some(_)) if first.kind == FindingKind::ChargedTwice => Exit::Refund,
             (_, Some(id)) if self.is_left_to_service(id) => Exit::Wait,
             (Some(one), _) if one.is_finishable => finishing_exit(one, subject),
@@ -261,6 +262,24 @@ impl ConsoleData {
         let same = findings.iter().filter(|one| one.kind == first.kind);
         let money = same.filter_map(|one| one.money.as_ref());
         list.add(LineKey { exit, subject }, purchase, money).rule = Some(first.kind.rule_id());
+    }
+
+    /// Whether a worker or a colleague holds a payment's lease, so that every step would be refused.
+    pub fn is_leased_to_another(&self, record: &Record) -> bool {
+        let is_live = |snapshot: &Snapshot| record.lease.is_live(snapshot.db_now);
+        self.snapshot().is_some_and(is_live)
+            && record.lease.holder != Some(self.setup.context.operator_as_lease_holder())
+    }
+
+    /// Whether a payment was escalated. The list of escalations leaves out finished payments, so the newest entries of
+    /// the audit log count too.
+    fn was_escalated(&self, id: &RecordId) -> bool {
+        let log = self.snapshot().and_then(|all| all.log.value());
+        self.is_escalated(id)
+            || log.into_iter().flatten().any(|entry| {
+                (entry.action.as_str(), entry.result.as_deref()) == ("hand_over", Some("done"))
+                    && entry.target.as_ref() == Some(id)
+            })
     }
 }
 
