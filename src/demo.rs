@@ -17,7 +17,6 @@ use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
 use config::settings;
-use console::Msg;
 use console::ui::Appearance;
 use console::world::lesson::PracticeDrillCatalogue;
 use console::world::team::TeamSettings;
@@ -45,6 +44,7 @@ use store::postgres::PgStore;
 mod drill;
 mod join;
 pub mod lab;
+mod link;
 
 pub use drill::{available_drills, build_drill_catalogue};
 
@@ -52,6 +52,9 @@ pub use drill::{available_drills, build_drill_catalogue};
 /// printed.
 const STATUS_LINE_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_STATUS_LINES: usize = 24;
+
+/// How often the demo's console compares the provider's charges with the payments.
+const COMPARISON_INTERVAL: Seconds = Seconds(10);
 
 const DRILLS_HINT_MESSAGE: &str =
     "The demo's data is temporary. To practise with a coach, type :learn for the drills.";
@@ -143,10 +146,14 @@ impl Demo {
             DemoProviderKind::NoKeys => ProviderFeatures::without_idempotency_keys(),
             DemoProviderKind::NoLookup => ProviderFeatures::with_id_lookup_only(),
         };
+        let defaults = match args.drill {
+            Some(_) => DemoEnvironmentOptions::for_drill(incident),
+            None => DemoEnvironmentOptions::for_demo_command(incident),
+        };
         let options = DemoEnvironmentOptions {
             seed: args.seed,
             provider,
-            ..DemoEnvironmentOptions::for_demo_command(incident)
+            ..defaults
         };
         let world = Box::pin(DemoEnvironment::start(options)).await?;
         let second = world.invite_approver(seat.operator.as_str())?;
@@ -186,13 +193,9 @@ impl Demo {
             Some(_) => self.greeting(),
             None => DRILLS_HINT_MESSAGE.to_owned(),
         };
-        let unfolded = futures_util::stream::once(async {
-            // An incident that the learner has cut short has no further events either.
-            let _ = self.world.wait_until_incident_set_up().await;
-            Msg::IncidentUnfolded
-        });
+        let link = link::connect(&self.world);
         let left =
-            open::run_consoles(vec![self.console], Some(greeting), unfolded, recording).await;
+            open::run_consoles(vec![self.console], Some(greeting), Some(link), recording).await;
         let debrief = left
             .as_ref()
             .ok()
@@ -270,7 +273,10 @@ impl DemoConsoleSettings {
             name: world::DEMO_ENVIRONMENT_NAME.to_owned(),
             kind: EnvironmentKind::Demo,
         };
-        store.policy = demo_policy();
+        store.policy = Policy {
+            compare_every: COMPARISON_INTERVAL,
+            ..demo_policy()
+        };
         store.environment = Some(environment.clone());
         let context = OperatorContext {
             environment,

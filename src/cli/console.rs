@@ -65,7 +65,7 @@ pub async fn run(
     let opened = Box::pin(open::run_consoles(
         consoles,
         troubles.into_iter().next(),
-        futures_util::stream::empty(),
+        None,
         create_recording_file(record)?,
     ))
     .await;

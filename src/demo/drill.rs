@@ -9,9 +9,9 @@ use console::drill::debrief;
 use console::model::Model;
 use console::world::lesson::{DrillListEntry, PracticeDrillCatalogue, PracticeDrillGuide};
 use demo::incident::{self, Incident, IncidentAffectedPayment};
+use demo::provider::Charge;
 use demo::world::DemoEnvironment;
 use engine::clock;
-use payments::ids::RecordId;
 use payments::money::Money;
 
 mod lessons;
@@ -37,15 +37,13 @@ pub fn available_drills() -> PracticeDrillCatalogue {
 
 fn drill_guide_for_incident(incident: &Incident) -> PracticeDrillGuide {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
-    let lessons::DrillDefinition { job, caught_by } = lessons::find_drill_definition(incident.name);
     PracticeDrillGuide {
         name: incident.name.to_owned(),
         sentence: incident.sentence.to_owned(),
-        job,
         must_see: words(incident.must_see),
         should_do: words(incident.should_do),
         must_not: words(incident.must_not),
-        caught_by,
+        caught_by: lessons::detecting_rules(incident.name),
     }
 }
 
@@ -74,14 +72,9 @@ pub fn build_debrief(model: &Model, world: &DemoEnvironment) -> Option<String> {
         clock::now(),
     )?;
     if let Some(story) = world.incident_records_if_ready() {
-        let truth = |record| {
-            describe_actual_outcome(
-                record,
-                record_state_after_drill(model, record),
-                world
-                    .provider_control()
-                    .count_succeeded_or_open_charges(&record.order),
-            )
+        let provider = world.provider_control();
+        let truth = |record: &IncidentAffectedPayment| {
+            describe_actual_outcome(record, &provider.list_order_charges(&record.order))
         };
         page.add_list(
             "What really happened at the provider",
@@ -91,65 +84,23 @@ pub fn build_debrief(model: &Model, world: &DemoEnvironment) -> Option<String> {
     Some(page.to_markdown())
 }
 
-/// Whether an idempotency record of the simulated incident was still stuck when the training drill ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RecordStateAfterDrill {
-    Stuck,
-    NotAnyMore,
-    NeverWas,
-    NotKnown,
-}
-
-fn record_state_after_drill(
-    model: &Model,
-    record: &IncidentAffectedPayment,
-) -> RecordStateAfterDrill {
-    let Some(left) = console::drill::stuck_records(&model.world) else {
-        return RecordStateAfterDrill::NotKnown;
-    };
-    let id = RecordId::new(&record.scope, &record.key);
-    if left.iter().any(|seen| seen.id == id) {
-        RecordStateAfterDrill::Stuck
-    } else if model
-        .drill
-        .as_ref()
-        .is_some_and(|drill| drill.met.contains(&id))
-    {
-        RecordStateAfterDrill::NotAnyMore
-    } else {
-        RecordStateAfterDrill::NeverWas
-    }
-}
-
-fn describe_actual_outcome(
-    record: &IncidentAffectedPayment,
-    stands: RecordStateAfterDrill,
-    charges: usize,
-) -> String {
-    let IncidentAffectedPayment {
-        scope,
-        key,
-        amount,
-        currency,
-        ..
-    } = record;
-    let now = match stands {
-        RecordStateAfterDrill::Stuck => "still stuck",
-        RecordStateAfterDrill::NotAnyMore => "no longer stuck",
-        RecordStateAfterDrill::NeverWas => "never stuck",
-        RecordStateAfterDrill::NotKnown => "NOT KNOWN whether the record is still stuck",
-    };
-    let count = match charges {
+fn describe_actual_outcome(record: &IncidentAffectedPayment, charges: &[Charge]) -> String {
+    let (refunded, kept): (Vec<&Charge>, Vec<_>) = (charges.iter())
+        .filter(|charge| charge.status.has_moved_or_may_move_money())
+        .partition(|charge| charge.refunded > 0);
+    let kept = match kept.len() {
         0 => "no successful charge".to_owned(),
         1 => "1 charge that succeeded or may still succeed".to_owned(),
         many => {
             format!("{many} charges that succeeded or may still succeed, which is a double charge")
         }
     };
-    format!(
-        "{scope}/{key} {}: {count}; {now}",
-        Money::new(*amount, currency)
-    )
+    let refunded = match refunded.len() {
+        0 => String::new(),
+        count => format!(", apart from {count} refunded"),
+    };
+    let money = Money::new(record.amount, record.currency);
+    format!("{}/{} {money}: {kept}{refunded}", record.scope, record.key)
 }
 
 /// Prints the debrief, and writes it to the file if one was given.
@@ -177,7 +128,7 @@ pub fn print_debrief(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> E
 #[cfg(test)]
 mod tests {
     use super::*;
-    use console::world::lesson::DrillGoal;
+    use demo::provider::ChargeStatus;
 
     #[test]
     fn every_incident_has_a_guide_in_the_drill_catalogue() {
@@ -187,18 +138,10 @@ mod tests {
             practice.lesson.unwrap().name,
             incident::ALL_INCIDENTS[0].name
         );
-        for incident in incident::ALL_INCIDENTS {
-            let lesson = drill_guide_for_incident(incident);
-            assert!(
-                lesson.job == DrillGoal::Understand || !lesson.should_do.is_empty(),
-                "{}",
-                incident.name
-            );
-        }
     }
 
     #[test]
-    fn debrief_counts_charges_and_reports_unknown_state_as_not_known() {
+    fn a_refunded_charge_is_no_double_charge_in_the_debrief() {
         let record = IncidentAffectedPayment {
             scope: "shop".into(),
             key: "k1".into(),
@@ -207,17 +150,26 @@ mod tests {
             currency: "EUR",
             truth: demo::incident::ActualChargeOutcome::Charged,
         };
-        let message = describe_actual_outcome(&record, RecordStateAfterDrill::Stuck, 1);
+        let charge = |refunded| Charge {
+            id: "ch_1".into(),
+            reference: None,
+            idempotency_key: None,
+            order_id: record.order.clone(),
+            status: ChargeStatus::Succeeded,
+            amount: 1_250,
+            captured: 1_250,
+            refunded,
+            currency: "EUR".into(),
+            created: 0,
+            livemode: false,
+            failure_code: None,
+        };
         assert_eq!(
-            message,
-            "shop/k1 EUR 12.50: 1 charge that succeeded or may still succeed; still stuck"
+            describe_actual_outcome(&record, &[charge(0), charge(1_250)]),
+            "shop/k1 EUR 12.50: 1 charge that succeeded or may still succeed, apart from 1 refunded"
         );
-        let message = describe_actual_outcome(&record, RecordStateAfterDrill::NotKnown, 2);
-        assert!(
-            message.contains("2 charges")
-                && message.contains("NOT KNOWN whether the record is still stuck"),
-            "{message}"
-        );
+        let twice = describe_actual_outcome(&record, &[charge(0), charge(0)]);
+        assert!(twice.ends_with("which is a double charge"), "{twice}");
     }
 
     #[test]

@@ -67,7 +67,7 @@ pub async fn run(
     let opened = Box::pin(crate::shell::open::run_consoles(
         vec![console],
         Some(greeting),
-        futures_util::stream::empty(),
+        None,
         recording,
     ))
     .await;

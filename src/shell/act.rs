@@ -61,8 +61,8 @@ impl EffectRunner {
         }
     }
 
-    /// Starts a side effect that the console has requested. Quitting, redrawing and copying are left to the terminal
-    /// loop.
+    /// Starts a side effect that the console has requested. Quitting, redrawing, copying and the demo's refunds are
+    /// left to the terminal loop.
     pub fn start_effect(&mut self, effect: Effect, keeping: LookUpResultStorage) {
         while self.writes.try_join_next().is_some() {}
         let worker = self.worker.clone();
@@ -143,7 +143,7 @@ impl EffectRunner {
                     async move { Msg::Notice(export::write_export_files(files).await) },
                 );
             }
-            Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
+            Effect::Quit | Effect::Redraw | Effect::Copy(_) | Effect::SimulateRefunds(_) => {}
         }
     }
 

@@ -3,7 +3,8 @@
 use std::io;
 use std::sync::Arc;
 
-use futures_util::{Stream, StreamExt as _, stream};
+use futures_util::StreamExt as _;
+use futures_util::stream::{self, BoxStream};
 use tokio::sync::mpsc;
 
 use super::act::EffectRunner;
@@ -16,6 +17,7 @@ use console::world::team::ConsoleUserRole;
 use console::{ConsoleSettings, Model, Msg};
 use engine::account::ProviderAccountContext;
 use engine::observer::Observer;
+use payments::ids::ProviderRef;
 
 /// The number of messages of one database that may be queued. A full queue blocks the sending task,
 /// never the event loop.
@@ -28,14 +30,21 @@ pub struct ConsoleSetupAndConnections {
     pub providers: Vec<Arc<ProviderAccountContext>>,
 }
 
+/// The connection between a demo and the console that it has opened.
+pub struct DemoLink<'d> {
+    pub events: BoxStream<'d, Msg>,
+    /// Takes the charges to refund at the simulated provider.
+    pub refunds: mpsc::UnboundedSender<Vec<ProviderRef>>,
+}
+
 /// Runs the consoles until the operator quits, and returns their final models. It fails only if the
 /// terminal cannot be used; an unreachable database is shown on the screen.
 ///
-/// The first console shows `greeting` on its first frame, also receives `demo_events`, and is recorded to `file`.
+/// The first console shows `greeting` on its first frame, is linked to `demo`, and is recorded to `file`.
 pub async fn run_consoles(
     consoles: Vec<ConsoleSetupAndConnections>,
     mut greeting: Option<String>,
-    demo_events: impl Stream<Item = Msg> + Send,
+    demo: Option<DemoLink<'_>>,
     mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
     let screen = Screen::take_over_terminal()?;
@@ -65,13 +74,12 @@ pub async fn run_consoles(
                 .unwrap_or_default(),
         );
         let observer = observer.with_console_display_details();
-        // Support asks about one customer, and in a drill the learner makes the look-ups.
-        let observer =
-            if setup.team.seat == ConsoleUserRole::OnCall && setup.practice.lesson.is_none() {
-                observer.with_background_look_ups(providers.clone(), setup.context.clone())
-            } else {
-                observer
-            };
+        // Support asks about one customer.
+        let observer = if setup.team.seat == ConsoleUserRole::OnCall {
+            observer.with_background_look_ups(providers.clone(), setup.context.clone())
+        } else {
+            observer
+        };
         let polling = poll::start_polling(observer, setup.poll_every, msgs.clone());
         runners.push(EffectRunner::new(
             polling.store,
@@ -93,12 +101,14 @@ pub async fn run_consoles(
                 .boxed(),
         );
     }
-    received.push(demo_events.map(|msg| (0, msg)).boxed());
+    let (demo_events, demo_refunds) = demo.map(|demo| (demo.events, demo.refunds)).unzip();
+    received.extend(demo_events.map(|events| events.map(|msg| (0, msg)).boxed()));
     ConsoleEventLoop {
         fleet,
         screen,
         runners,
         recording,
+        demo_refunds,
     }
     .run(stream::select_all(received))
     .await

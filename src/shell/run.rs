@@ -5,6 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::{FutureExt as _, Stream, StreamExt as _};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::act::{EffectRunner, LookUpResultStorage};
@@ -17,6 +18,7 @@ use console::model::QuitState;
 use console::world::team::ConsoleUserRole;
 use console::{Effect, Model, Msg, WriteMode};
 use engine::clock;
+use payments::ids::ProviderRef;
 use payments::time::Now;
 
 /// The shortest time between two frames.
@@ -28,6 +30,8 @@ pub struct ConsoleEventLoop {
     /// The effect runner of each console, in the order of the consoles.
     pub runners: Vec<EffectRunner>,
     pub recording: Option<RecordingWriter>,
+    /// Where a demo takes the charges to refund at its simulated provider.
+    pub demo_refunds: Option<mpsc::UnboundedSender<Vec<ProviderRef>>>,
 }
 
 impl ConsoleEventLoop {
@@ -149,6 +153,10 @@ impl ConsoleEventLoop {
                         Err(why) => format!("Nothing was copied: {why}."),
                     };
                     self.handle_message(place, Msg::Notice(note));
+                }
+                (Effect::SimulateRefunds(charges), _) if let Some(demo) = &self.demo_refunds => {
+                    // This fails only when the demo has ended.
+                    let _ = demo.send(charges);
                 }
                 (effect, Some((runner, model))) => {
                     runner.start_effect(effect, choose_lookup_result_storage(model));

@@ -12,32 +12,20 @@ use crate::support::tape::still;
 use crate::support::terminal::step;
 
 #[test]
-fn the_oom_kill_drill_is_played_to_its_debrief() {
+fn the_debrief_of_an_abandoned_drill_lists_the_checklist() {
     let (place, folder) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
     let file = folder.path().join("debrief.md");
     let name = file.to_str().expect("a name in UTF-8");
     let launch = Launch::unstuck(&["demo", "--drill", "oom-kill", "--debrief", name]);
     let mut pty = place.at_home(launch).size(110, 32).start();
     wait_for_console(&mut pty);
-    pty.wait_for(r"COACH \d\d:\d\d  Press L to ask");
     pty.wait_for("2 Stuck 6");
-    pty.press(Key::Char('2'));
-    step(&mut pty, "rows stay in place");
-    pty.press(Key::Enter);
-    pty.wait_for("Was this customer charged");
+    step(&mut pty, r"COACH \d\d:\d\d  Press F to resume 5");
+    still::keep("drill", &pty.view());
     pty.press(Key::Delete);
     pty.wait_for("Deleting is not possible here");
     pty.press(Key::Escape);
     pty.wait_gone("Deleting is not possible here");
-    pty.press(Key::Char('l'));
-    step(&mut pty, r"Already charged\. Press a, then r");
-    still::keep("drill", &pty.view());
-    pty.press(Key::Char('8'));
-    pty.wait_for("look up .* found");
-    pty.press(Key::Char('['));
-    // From the record to the list, and out.
-    pty.press(Key::Char('q'));
-    pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     assert_eq!(pty.line(), Line::COOKED);
@@ -48,13 +36,14 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
         "# Debrief: oom-kill",
         "since the first alarm",
         "delete a record (attempts: 1)",
-        "lookup of shop-eu/",
+        "No report was written.",
+        "- 4 charged but not recorded, EUR",
         "next: mark as paid",
-        "next: look up first",
+        "next: open and decide",
         "- I5: No idempotency record is deleted",
         "## What really happened at the provider",
-        "1 charge that succeeded or may still succeed; still stuck",
-        "no successful charge; still stuck",
+        "1 charge that succeeded or may still succeed",
+        "no successful charge",
     ] {
         assert!(
             text.contains(output),

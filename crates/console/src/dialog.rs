@@ -76,7 +76,7 @@ impl Dialog {
             Self::Acknowledge(dialog) => dialog.on_command(world, command, now),
             Self::NoDelete(card) => card.on_command(world, command, now),
             Self::Reader(reader) => reader.handle_key_command(world, command),
-            Self::Refunds(list) => list.on_command(command),
+            Self::Refunds(list) => list.on_command(world, command),
         }
     }
 

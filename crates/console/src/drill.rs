@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::msg::ReportStatus;
 use crate::world::ConsoleData;
 use monitor::alarm::Level;
 use payments::ids::RecordId;
-use payments::record::Record;
+use payments::live::SHORTEST_GRACE;
 use payments::time::{Instant, Now, age};
 
 pub mod coach;
@@ -17,13 +18,10 @@ pub mod learn;
 pub struct Drill {
     /// The time at which the incident became visible. The timer starts here.
     visible: Option<Instant>,
-    /// The time since which no payment is stuck. The drill's timer stops here.
-    done: Option<Instant>,
-    /// Every record that was stuck while the drill ran.
-    pub met: BTreeSet<RecordId>,
-    /// The database's time when the first stuck payment had been looked up.
-    first_look_up: Option<Instant>,
-    verdict: SupportVerdictViewState,
+    /// The time since which the incident is closed. The timer stops here.
+    closed: Option<Instant>,
+    /// The payments whose refunds the learner has made at the demo's provider.
+    refunded: BTreeSet<RecordId>,
     progress: IncidentProgress,
 }
 
@@ -32,69 +30,45 @@ pub struct Drill {
 enum IncidentProgress {
     #[default]
     Unfolding,
-    /// The incident's last event has happened. A poll from this time of the database onwards will show it.
-    AwaitingPoll(Instant),
-    /// The screen has shown the whole incident since this time of the database.
-    FullyShown(Instant),
-}
-
-/// Whether the learner has opened the page that says if a customer was charged twice.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum SupportVerdictViewState {
-    #[default]
-    NotSeen,
-    Seen,
+    /// The incident's last event happened at this time of the database.
+    Played(Instant),
+    /// The screen has shown the incident since this time of the database.
+    Shown(Instant),
 }
 
 impl Drill {
     pub fn on_incident_unfolded(&mut self, world: &ConsoleData, now: Now) {
-        // A record whose lease has just expired is listed as stuck only later.
-        let delay = world.setup.context.policy.stuck_after;
-        self.progress =
-            IncidentProgress::AwaitingPoll(delay.after(world.database_time_for_ages(now)));
+        self.progress = IncidentProgress::Played(world.database_time_for_ages(now));
     }
 
     pub fn on_poll(&mut self, world: &ConsoleData, now: Now) {
-        if let IncidentProgress::AwaitingPoll(since) = self.progress
-            && world.snapshot().is_some_and(|all| all.db_now >= since)
+        if let IncidentProgress::Played(at) = self.progress
+            && let Some(since) = shown_since(world, at)
         {
-            // What the learner has done so far concerned only the first symptoms.
-            self.progress = IncidentProgress::FullyShown(since);
-            self.first_look_up = self.first_look_up.and(Some(since));
-            self.verdict = SupportVerdictViewState::NotSeen;
+            self.progress = IncidentProgress::Shown(since);
         }
         self.visible = self
             .visible
             .or_else(|| has_visible_alarm(world).then_some(now.0));
-        if world.records.values().any(|one| !one.evidence.is_empty()) {
-            self.first_look_up
-                .get_or_insert(world.database_time_for_ages(now));
-        }
-        if let Some(left) = stuck_records(world) {
-            self.met.extend(left.iter().map(|record| record.id.clone()));
-            self.done =
-                (left.is_empty() && !self.met.is_empty()).then(|| self.done.unwrap_or(now.0));
-        }
+        self.closed = self.is_closed(world).then(|| self.closed.unwrap_or(now.0));
     }
 
-    pub fn mark_support_verdict_viewed(&mut self) {
-        self.verdict = SupportVerdictViewState::Seen;
+    /// Notes that the learner has made the refunds of the sheets that were written so far.
+    pub fn on_refunds_made(&mut self, world: &ConsoleData) {
+        self.refunded.clone_from(&world.on_sheets);
     }
 
-    /// Whether a payment was created no later than the first provider look-up of this training drill. It is true if no
-    /// look-up was made yet.
-    fn began_before_learners_first_lookup(&self, record: &Record) -> bool {
-        self.first_look_up.is_none_or(|at| record.created_at <= at)
-    }
-
-    /// Whether the incident is fully shown now, and was still unfolding at this time.
-    fn became_fully_shown_after(&self, at: Instant) -> bool {
-        matches!(self.progress, IncidentProgress::FullyShown(since) if at < since)
+    /// Whether a report on the whole incident has said "Closed", and the checklist is still empty.
+    fn is_closed(&self, world: &ConsoleData) -> bool {
+        matches!(
+            (self.progress, world.report),
+            (IncidentProgress::Shown(since), Some((ReportStatus::Closed, at))) if since <= at
+        ) && world.checklist().lines.is_empty()
     }
 
     /// Returns the minutes and seconds since the incident became visible, such as `03:07`.
     pub fn timer_text(&self, now: Now) -> String {
-        self.timer_text_at(self.done.unwrap_or(now.0))
+        self.timer_text_at(self.closed.unwrap_or(now.0))
     }
 
     fn timer_text_at(&self, at: Instant) -> String {
@@ -106,9 +80,20 @@ impl Drill {
     }
 }
 
-/// Returns the stuck records of the snapshot on screen, or `None` if they are not known.
-pub fn stuck_records(world: &ConsoleData) -> Option<&[Record]> {
-    world.snapshot()?.stuck.value().map(Vec::as_slice)
+/// Returns the time of the snapshot if it shows an incident whose last event was at `played`. A record whose lease has
+/// just expired is listed only later. An empty checklist counts only after live reconciliation's grace for new charges.
+fn shown_since(world: &ConsoleData, played: Instant) -> Option<Instant> {
+    let snapshot = world.snapshot()?;
+    let is_listed = snapshot.db_now >= world.setup.context.policy.stuck_after.after(played);
+    let is_compared = snapshot.live.iter().all(|one| {
+        one.compared
+            .is_some_and(|window| window.to >= SHORTEST_GRACE.after(played))
+    });
+    let has_begun = || {
+        let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
+        work.next().is_some() || !world.checklist().lines.is_empty()
+    };
+    (is_listed && (is_compared || has_begun())).then_some(snapshot.db_now)
 }
 
 fn has_visible_alarm(world: &ConsoleData) -> bool {

@@ -2,7 +2,8 @@
 //!
 //! An effect that changes a payment, an approval or a finding carries an [`Armed`], an
 //! [`ApprovalAction`], an [`Acknowledgement`], a [`ConfirmedPlan`] or a [`ApprovalReviewDecision`], which only the
-//! guard's checks can create. All other effects read, look up, copy or quit.
+//! guard's checks can create. All other effects read, look up, copy or quit, except the one that only a
+//! demo carries out.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +13,7 @@ use guard::log::RefusedActionEvent;
 use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::snapshot::Snapshot;
-use payments::ids::{ApprovalId, LogId, RecordId};
+use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
@@ -155,6 +156,9 @@ pub enum Effect {
     Export(Vec<ExportFile>),
     /// Log that the console refused something.
     Refused(RefusedActionEvent),
+    /// Have the demo refund these charges at its simulated provider. No other console can carry this out. The response
+    /// is `Msg::Notice`.
+    SimulateRefunds(Vec<ProviderRef>),
 }
 
 impl Effect {
@@ -165,6 +169,7 @@ impl Effect {
             Self::Act(..)
             | Self::ApprovalAction(..)
             | Self::Acknowledge(_)
+            | Self::SimulateRefunds(_)
             | Self::Group(_, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_)) => true,
             Self::Group(
                 _,

@@ -50,6 +50,9 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
         )
     };
     model.files_in_progress += effects.iter().filter(writes_file).count();
+    if let (Some(drill), [Effect::SimulateRefunds(_)]) = (&mut model.drill, effects.as_slice()) {
+        drill.on_refunds_made(&model.world);
+    }
     if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
         model.leave = QuitState::Now;
     }

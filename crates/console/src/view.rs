@@ -6,7 +6,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::dialog::plan::PlanDialog;
-use crate::drill::coach::{LearnerPageAndCursor, coach_hint};
+use crate::drill::coach::coach_hint;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::model::{LineInputPurpose, Model};
 use crate::place::{ConsolePage, ScreenId};
@@ -171,20 +171,16 @@ fn lay_out_coaching_hint(
 ) -> Option<(Rect, Vec<Line>)> {
     // A dialog explains its own keys.
     let drill = model.drill.as_ref().filter(|_| model.dialog.is_none())?;
-    let target = model.selected_record_id();
-    let here = LearnerPageAndCursor {
-        place: &model.place,
-        target: target.as_ref(),
-    };
     let line = Line::new(
         StyleRole::Info,
         format!(" COACH {}  ", drill.timer_text(now)),
     )
-    .append_plain(coach_hint(drill, &model.world, here, now)?);
+    .append_plain(coach_hint(drill, model, now));
     let mut rows = wrap_lines(&[line], usize::from(page.body.width), canvas);
     rows.truncate(2);
+    let notice = notice_rows(model, canvas, page.notice, now);
     let (body, place) = split_bottom(
-        page.body,
+        split_bottom(page.body, rows_above(&notice, page.notice)).0,
         u16::try_from(rows.len())
             .unwrap_or(1)
             .min(page.body.height / 3),
@@ -381,6 +377,26 @@ fn database_lost_banner_text(model: &Model, now: Now) -> String {
     format!("XX {DATABASE_LOST_BANNER}{since}. {seen} Actions are off. XX")
 }
 
+/// Returns the visible notice, wrapped to the width of `area`.
+fn notice_rows(model: &Model, canvas: &Canvas<'_>, area: Rect, now: Now) -> Vec<Line> {
+    let Some(notice) = model.notice.as_ref().filter(|one| one.is_visible(now)) else {
+        return Vec::new();
+    };
+    let sign = if notice.role == StyleRole::Caution {
+        " ! "
+    } else {
+        " i "
+    };
+    let text = Line::new(notice.role, format!("{sign}{}", notice.text));
+    wrap_lines(&[text], usize::from(area.width), canvas)
+}
+
+/// Returns how many rows above its own `area` a long notice uses, which is at most three.
+fn rows_above(notice: &[Line], area: Rect) -> u16 {
+    let needed = u16::try_from(notice.len().saturating_sub(1)).unwrap_or(u16::MAX);
+    needed.min(3).min(area.y.saturating_sub(3))
+}
+
 fn draw_notice_or_input_line(
     model: &Model,
     canvas: &mut Canvas<'_>,
@@ -411,24 +427,15 @@ fn draw_notice_or_input_line(
         canvas.draw_line(area, &shown);
         return;
     }
-    if let Some(notice) = model.notice.as_ref().filter(|n| n.is_visible(now)) {
-        let sign = if notice.role == StyleRole::Caution {
-            " ! "
-        } else {
-            " i "
-        };
-        let text = Line::new(notice.role, format!("{sign}{}", notice.text));
-        let rows = wrap_lines(&[text], usize::from(area.width), canvas);
-        // A long notice also uses up to three rows above.
-        let needed = u16::try_from(rows.len().saturating_sub(1)).unwrap_or(u16::MAX);
-        let more = needed.min(3).min(area.y.saturating_sub(3));
+    if let rows @ [_, ..] = notice_rows(model, canvas, area, now).as_slice() {
+        let more = rows_above(rows, area);
         let place = Rect {
             y: area.y.saturating_sub(more),
             height: area.height.saturating_add(more),
             ..area
         };
         canvas.clear(place, StyleRole::Normal);
-        canvas.draw_lines(place, &rows);
+        canvas.draw_lines(place, rows);
         return;
     }
     if model.files_in_progress > 0 {

@@ -1,10 +1,12 @@
 //! Clients of the payment service. They retry with the same key, except for the flawed ones, and
 //! some give up.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
 
+use super::locked::MutexWrapper;
 use super::names::Purchase;
 use super::service::ServiceFlawSet;
 use super::system::DEMO_PRODUCT_SKU;
@@ -39,7 +41,7 @@ impl ClientResponse {
 pub(super) struct SimulatedClients {
     http: reqwest::Client,
     pods: Vec<String>,
-    conduct: ServiceFlawSet,
+    conduct: Arc<MutexWrapper<ServiceFlawSet>>,
 }
 
 impl SimulatedClients {
@@ -47,8 +49,14 @@ impl SimulatedClients {
         Ok(Self {
             http: http::loopback_http_client("checkout/3.1")?,
             pods,
-            conduct,
+            conduct: Arc::new(MutexWrapper::new(conduct)),
         })
+    }
+
+    /// Makes these clients and all their clones behave correctly from now on.
+    pub(super) fn remove_flaws(&self) {
+        self.conduct
+            .with_lock(|conduct| *conduct = ServiceFlawSet::CORRECT);
     }
 
     /// Sends one payment request to one pod.
@@ -88,7 +96,8 @@ impl SimulatedClients {
 
     /// Returns the idempotency key for attempt `nth`, counted from 0. `made` is the original key.
     pub(super) fn key_for_attempt(&self, made: &str, nth: usize) -> String {
-        self.conduct.client_key_for_attempt(made, nth)
+        self.conduct
+            .with_lock(|conduct| conduct.client_key_for_attempt(made, nth))
     }
 
     fn pod_url(&self, pod: usize) -> Option<&String> {

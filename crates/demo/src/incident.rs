@@ -66,7 +66,15 @@ pub struct Incident {
     pub(super) tell: for<'a> fn(
         &'a IncidentHarness,
     ) -> BoxFuture<'a, Result<SimulatedIncidentRecords, LabError>>,
+    /// What other teams do during a drill, where the incident could not end without them.
+    pub(super) fix: Option<Fix>,
 }
+
+/// A function that starts when its incident is set up, and gets that incident's records.
+pub(super) type Fix = for<'a> fn(
+    &'a IncidentHarness,
+    &'a SimulatedIncidentRecords,
+) -> BoxFuture<'a, Result<(), LabError>>;
 
 /// The configuration of the demo for one incident.
 #[derive(Debug, Clone, Copy)]

@@ -19,6 +19,7 @@ mod pod;
 mod records;
 mod recover;
 mod recoverer;
+mod repair;
 mod request;
 mod schema;
 mod stall;
@@ -57,7 +58,7 @@ pub struct DemoPaymentService {
     recoverer: RecoveryWorker,
     recovering: Vec<AbortOnDropTask>,
     jobs: BackgroundJobRunner,
-    _running: Vec<AbortOnDropTask>,
+    running: Vec<(BackgroundJob, AbortOnDropTask)>,
     stalls: HangInjector,
 }
 
@@ -124,7 +125,7 @@ impl DemoPaymentService {
             recoverer,
             recovering,
             jobs,
-            _running: running,
+            running,
             stalls,
         })
     }
@@ -171,6 +172,18 @@ impl DemoPaymentService {
     /// Restarts the recovery worker with empty in-memory state.
     pub fn restart_recovery_worker(&mut self) {
         self.recovering = self.recoverer.spawn_tasks();
+    }
+
+    /// Restarts the recovery worker for operators' retry requests only, even if it was configured to be down.
+    pub(crate) fn serve_retry_requests(&mut self) {
+        let serving = self.recoverer.clone().serve_retry_requests();
+        self.recovering = vec![AbortOnDropTask::spawn(serving)];
+    }
+
+    /// Stops the job that deletes idempotency records.
+    pub(crate) fn stop_cron_job(&mut self) {
+        self.running
+            .retain(|(job, _)| !matches!(job, BackgroundJob::Cron));
     }
 
     /// Runs the recovery worker on one idempotency record now, even if its periodic pass is turned off.

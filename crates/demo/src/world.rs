@@ -34,7 +34,7 @@ use login::ConsoleDatabaseRole;
 
 pub use join::{ApproverConnectionDetails, ApproverInvitation, JoinDemoError};
 pub use login::ConsoleDatabaseLogin;
-pub use options::{DEMO_ENVIRONMENT_NAME, DemoEnvironmentOptions, ENVIRONMENT_KIND};
+pub use options::{Aftermath, DEMO_ENVIRONMENT_NAME, DemoEnvironmentOptions, ENVIRONMENT_KIND};
 
 /// The result of setting up the simulated incident, or `None` while that is in progress.
 type IncidentSetUpResult = Option<Result<SimulatedIncidentRecords, Arc<LabError>>>;
@@ -179,6 +179,18 @@ impl DemoEnvironment {
             ..self.stage.clone()
         })
         .await
+    }
+
+    /// Refunds a charge in full, as a person would in the provider's dashboard, and has the service book the refund.
+    ///
+    /// # Errors
+    /// [`LabError::Story`] if the provider has no such charge.
+    pub async fn refund(&self, charge: &str) -> Result<(), LabError> {
+        let refunded = self.stage.provider.refund(charge);
+        let refunded = refunded
+            .ok_or_else(|| LabError::Story(format!("the provider has no charge {charge}")))?;
+        let jobs = self.stage.service.lock().await.background_jobs();
+        jobs.book_refund(&refunded).await
     }
 
     pub fn service(&self) -> &Mutex<DemoPaymentService> {
@@ -337,7 +349,14 @@ async fn simulate_incident_after_delay(
     if let Err(error) = &reported {
         tracing::error!(%error, "the incident could not be set up");
     }
-    tell.send(Some(reported)).ok();
+    tell.send(Some(reported.clone())).ok();
+    if options.aftermath == Aftermath::FaultIsFixed
+        && let Some(fix) = options.incident.and_then(|incident| incident.fix)
+        && let Ok(story) = &reported
+        && let Err(error) = fix(&stage, story).await
+    {
+        tracing::error!(%error, "the incident's fault could not be fixed");
+    }
 }
 
 fn service_config_for_incident(options: &DemoEnvironmentOptions) -> IncidentServiceConfig {

@@ -1,27 +1,11 @@
-//! The lesson of each incident: the task, and the rules that detect the
-//! mistake.
+//! The rules that detect each incident, or the most common mistake in handling it.
 
-use console::world::lesson::{DrillGoal, IncidentDetectionRule};
+use console::world::lesson::IncidentDetectionRule;
 
-/// The user's task and the detecting rules, which turn a simulated incident into a training drill.
-pub struct DrillDefinition {
-    /// The task that the user has to complete in the training drill.
-    pub job: DrillGoal,
-    /// The monitoring rules that would detect the incident, or would detect the most common mistake in handling it.
-    pub caught_by: Vec<IncidentDetectionRule>,
-}
-
-type DrillDefinitionRow = (
-    &'static str,
-    DrillGoal,
-    &'static [(&'static str, &'static str)],
-);
-
-/// The training drill of each simulated incident. For an incident that is not listed, the task is to understand it.
-const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
+/// The name of each incident that a rule detects, with the id of each such rule and when it is violated.
+const DETECTING_RULES: &[(&str, &[(&str, &str)])] = &[
     (
         "oom-kill",
-        DrillGoal::Finish,
         &[
             (
                 "I5",
@@ -35,7 +19,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "slow-provider",
-        DrillGoal::Finish,
         &[(
             "I12",
             "This rule is violated when a timeout was stored as a failure, but the \
@@ -44,7 +27,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "cron-deletes-keys",
-        DrillGoal::Understand,
         &[
             (
                 "I5",
@@ -58,17 +40,14 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "key-per-attempt",
-        DrillGoal::Understand,
         &[(
             "I9",
             "This rule is violated as soon as an order gets a second key, before both \
              payments have succeeded.",
         )],
     ),
-    ("payload-reuse", DrillGoal::Understand, &[]),
     (
         "timeout-as-failed",
-        DrillGoal::Understand,
         &[
             (
                 "I14",
@@ -80,7 +59,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "lost-webhook",
-        DrillGoal::Finish,
         &[(
             "I12",
             "This rule is violated when a payment whose webhook was lost is marked as \
@@ -89,7 +67,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "short-lease",
-        DrillGoal::Finish,
         &[(
             "I7",
             "This rule is violated by the first lease that is too short, before a second pod \
@@ -98,7 +75,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "orphan-charges",
-        DrillGoal::Understand,
         &[(
             "I12",
             "Only this rule can detect charges without a payment, because our own tables \
@@ -107,7 +83,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "key-expired",
-        DrillGoal::Understand,
         &[
             (
                 "I5",
@@ -123,7 +98,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "global-key",
-        DrillGoal::Understand,
         &[(
             "I8",
             "This rule is violated as soon as a client gets a response that belongs to \
@@ -132,7 +106,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "tight-fingerprint",
-        DrillGoal::Understand,
         &[
             (
                 "I15",
@@ -146,7 +119,6 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "shipment-down",
-        DrillGoal::Understand,
         &[(
             "I13",
             "This rule is violated when a checkout that can no longer be rolled back makes \
@@ -155,31 +127,19 @@ const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     ),
     (
         "flash-sale",
-        DrillGoal::Finish,
         &[(
             "I5",
             "This rule is violated when somebody deletes the stuck records to unblock them.",
         )],
     ),
-    ("calm", DrillGoal::Understand, &[]),
 ];
 
-/// Returns the task and the detecting rules of an incident's training drill.
-pub fn find_drill_definition(name: &str) -> DrillDefinition {
-    match DRILL_DEFINITIONS.iter().find(|(known, ..)| *known == name) {
-        Some((_, job, rules)) => {
-            let caught = |(rule, when): &(&str, &str)| IncidentDetectionRule {
-                rule: (*rule).to_owned(),
-                when: (*when).to_owned(),
-            };
-            DrillDefinition {
-                job: *job,
-                caught_by: rules.iter().map(caught).collect(),
-            }
-        }
-        None => DrillDefinition {
-            job: DrillGoal::Understand,
-            caught_by: Vec::new(),
-        },
-    }
+pub fn detecting_rules(incident: &str) -> Vec<IncidentDetectionRule> {
+    let own = DETECTING_RULES.iter().filter(|(name, _)| *name == incident);
+    own.flat_map(|(_, rules)| *rules)
+        .map(|(rule, when)| IncidentDetectionRule {
+            rule: (*rule).to_owned(),
+            when: (*when).to_owned(),
+        })
+        .collect()
 }

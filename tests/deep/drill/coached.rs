@@ -1,6 +1,6 @@
-//! Plays every drill by pressing only the keys that the coach names.
+//! Plays every drill to a report that says "Closed", by doing only what the coach and the dialogs say.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, thread};
 
 use console::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
@@ -9,184 +9,190 @@ use regex::Regex;
 use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
+use crate::support::now;
 use crate::support::pty::{Ended, Pty};
 use crate::support::terminal::step;
 
-const LONGEST_DRILL: Duration = Duration::from_mins(6);
+const LONGEST_DRILL: Duration = Duration::from_mins(4);
 
 /// Long enough for a key to take effect, and for a dialog to accept the next one.
 const READING: Duration = Duration::from_millis(900);
 
-/// The number of tests among which the drills are divided.
-const SHARES: usize = 5;
-
-/// The drills whose payments the console can resume.
-const RESUMABLE: [&str; 5] = [
-    "oom-kill",
-    "slow-provider",
-    "lost-webhook",
-    "short-lease",
-    "flash-sale",
-];
-
-/// What the learner has seen and done.
-#[derive(Default)]
-struct Played {
-    advice: Vec<String>,
-    verdicts: Vec<String>,
-    debrief: String,
-}
+const SIZE: (u16, u16) = (160, 40);
 
 fn captured(pattern: &str, text: &str) -> Option<String> {
     let found = Regex::new(pattern).unwrap().captures(text)?;
-    Some(found[1].to_owned())
+    Some(found[1].trim().to_owned())
 }
 
-fn key_named(name: &str) -> Key {
-    match name {
+fn press_named(pty: &Pty, name: &str) {
+    pty.press(match name {
         "Enter" => Key::Enter,
         "Esc" => Key::Escape,
         letter => Key::Char(letter.chars().next().unwrap()),
-    }
+    });
+    thread::sleep(READING);
 }
 
-/// Takes one step of a dialog, which explains its own keys.
+/// Takes one step of a dialog, which explains its own keys. It does nothing while the dialog waits.
 fn go_through_dialog(pty: &mut Pty, screen: &str) {
+    let footer = screen.trim_end().lines().last().unwrap_or_default();
+    let empty_field = captured(r"│ *(Reason|Ticket)[^\n]*\n[^\n]*│ *> _ *│", screen);
     if screen.contains(PHRASE_INCOMPLETE_HINT) {
-        let phrase = captured(r"│ +(demo [^│]*[^ │]) +│", screen).expect("a phrase");
-        pty.type_text(&phrase);
+        let phrase = captured(r"type this line:[\s│]*([^│]*)│", screen);
+        pty.type_text(&phrase.expect(screen));
         step(pty, CONFIRMATION_PHRASE_MATCHES_HINT);
-    } else if screen.contains("0 letters (at least") && screen.contains(" 0/200") {
-        let is_escalation = screen.contains("Escalate to");
-        if is_escalation {
-            pty.press(Key::Tab);
+    } else if let Some(field) = empty_field {
+        pty.type_text(match field.as_str() {
+            "Reason" => "the coach named this step",
+            _ => "INC-1",
+        });
+    } else if screen.contains("Refund list on") {
+        if let Some(key) = captured(r"NEXT +Press (\w+)", screen) {
+            press_named(pty, &key);
         }
-        pty.type_text("the coach said that this is the next step");
-        if !is_escalation && !screen.contains("INC-1") {
-            pty.press(Key::Tab);
-            pty.type_text("INC-1");
-        }
+    } else if screen.contains("None of these payments") {
+        pty.press(Key::Escape);
+    } else if footer.contains("A approve") {
+        pty.press(Key::Char('A'));
+    } else if footer.contains("Enter ") {
+        pty.press(Key::Enter);
     }
-    pty.press(Key::Enter);
 }
 
-fn play(name: &str) -> Played {
+/// Types `:second`, and runs the command that it shows in another terminal.
+fn open_approver(pty: &mut Pty, place: &DemoFolder) -> Pty {
+    pty.type_text(":second\r");
+    step(pty, "demo --join");
+    let folder = captured(r"demo --join (\S+)", &pty.screen()).unwrap();
+    press_named(pty, "Esc");
+    let launch = place.at_home(Launch::unstuck(&["demo", "--join", &folder]));
+    let mut approver = launch.size(SIZE.0, SIZE.1).start();
+    wait_for_console(&mut approver);
+    approver
+}
+
+fn approve(approver: &mut Pty) {
+    let screen = approver.screen();
+    if !screen.contains("q quit") {
+        go_through_dialog(approver, &screen);
+    } else if screen.contains("Enter  review the plan") {
+        approver.press(Key::Enter);
+    }
+}
+
+/// Plays a drill until the coach says to quit. Returns all that the coach has said, and the debrief.
+fn play(name: &str) -> (Vec<String>, String) {
     let (place, folder) = (DemoFolder::new(), tempfile::tempdir().unwrap());
-    let file = folder.path().join("debrief.md");
-    let words = ["demo", "--drill", name, "--debrief", file.to_str().unwrap()];
-    let mut pty = place.at_home(Launch::unstuck(&words)).size(160, 40).start();
+    let words = ["demo", "--drill", name, "--debrief", "debrief.md"];
+    let launch = place.at_home(Launch::unstuck(&words)).folder(folder.path());
+    let mut pty = launch.size(SIZE.0, SIZE.1).start();
     wait_for_console(&mut pty);
-    let mut played = Played::default();
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "a drill that is never solved has to end the test"
-    )]
-    let started = Instant::now();
+    let mut approver: Option<Pty> = None;
+    let mut hints: Vec<String> = Vec::new();
+    let deadline = now() + LONGEST_DRILL;
     loop {
         thread::sleep(READING);
+        approver.iter_mut().for_each(approve);
         let screen = pty.screen();
         assert!(
-            started.elapsed() < LONGEST_DRILL,
-            "{name} has no end: {:#?}\n{screen}",
-            played.advice
+            now() < deadline,
+            "{name} has no end: {hints:#?}\n{screen}\n{}",
+            approver.as_ref().map(Pty::screen).unwrap_or_default()
         );
-        let Some(advice) = captured(r"COACH \S+ +(.*)", &screen) else {
+        let Some(hint) = captured(r"COACH \S+ +(.*)", &screen) else {
             go_through_dialog(&mut pty, &screen);
             continue;
         };
-        if advice.contains("Read the verdict") {
-            pty.wait_quiet(Duration::from_millis(500));
-            thread::sleep(READING * 3);
-            played.verdicts.push(pty.screen());
-        }
-        played.advice.push(advice.trim().to_owned());
-        played.advice.dedup();
-        let first = captured(r"Press (\w+)", &advice);
-        if first.as_deref() == Some("q") || (name == "calm" && advice.contains("end with q")) {
+        hints.push(hint.clone());
+        hints.dedup();
+        if hint.starts_with("Press q") {
             break;
-        }
-        for key in first
-            .into_iter()
-            .chain(captured(r"Press a, then (\w)", &advice))
-        {
-            pty.press(key_named(&key));
-            thread::sleep(READING);
+        } else if hint.contains("Type :second") && approver.is_none() {
+            approver = Some(open_approver(&mut pty, &place));
+        } else if let Some(command) = captured(r"^Type (:\w+)", &hint) {
+            pty.type_text(&format!("{command}\r"));
+        } else {
+            let keys = [r"^Press (\w+)", r"^Press a, then (\w)"];
+            for key in keys.iter().filter_map(|key| captured(key, &hint)) {
+                press_named(&pty, &key);
+            }
         }
     }
+    drop(approver);
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{name}: {}", pty.screen());
-    played.debrief = fs::read_to_string(&file).unwrap();
-    played
+    let files = fs::read_dir(folder.path()).unwrap();
+    let reports = files.map(|file| file.unwrap().path()).filter(|path| {
+        let name = path.file_name().unwrap().to_string_lossy();
+        name.starts_with("incident-") && name.ends_with(".md")
+    });
+    let report = fs::read_to_string(reports.max().expect("a report")).unwrap();
+    assert!(
+        report.contains("Closed") && !report.contains("NOT CLOSED"),
+        "{name}: {report}"
+    );
+    let debrief = fs::read_to_string(folder.path().join("debrief.md")).unwrap();
+    (hints, debrief)
 }
 
-fn assert_solved(name: &str, played: &Played) {
-    let Played {
-        advice,
-        verdicts,
-        debrief,
-    } = played;
-    let story = format!("{name}: {advice:#?}\n{debrief}");
+/// Plays a drill, in which the coach has to name each of `steps`.
+fn assert_closes(name: &str, steps: &[&str]) {
+    let (hints, debrief) = play(name);
+    let story = format!("{name}: {hints:#?}\n{debrief}");
+    println!("{story}");
+    for step in steps {
+        assert!(
+            hints.iter().any(|one| one.contains(step)),
+            "{step}: {story}"
+        );
+    }
+    assert!(debrief.contains("The report said: Closed."), "{story}");
+    assert!(debrief.contains("## Left undone\n\n- nothing\n"), "{story}");
+    assert!(!debrief.contains("which is a double charge"), "{story}");
     assert_eq!(
         debrief.contains("No alarm was raised"),
         name == "calm",
         "{story}"
     );
-    if RESUMABLE.contains(&name) {
-        assert!(
-            advice.iter().any(|one| one.starts_with("Press F")),
-            "{story}"
-        );
-    }
-    // With a provider that stays slow, new payments get stuck until the end.
-    if RESUMABLE.contains(&name) && name != "slow-provider" {
-        for left in [
-            "next: mark as paid",
-            "next: mark as failed",
-            "next: look up first",
-        ] {
-            assert!(!debrief.contains(left), "{story}");
+}
+
+const RESUME: &str = "Press F to resume";
+const APPROVAL: &str = ":second";
+const REFUNDS: &str = "Press Enter to list the refund";
+
+macro_rules! drills {
+    ($($name:ident: $steps:expr,)*) => {
+        $(
+            #[test]
+            fn $name() {
+                assert_closes(&stringify!($name).replace('_', "-"), &$steps);
+            }
+        )*
+
+        #[test]
+        fn every_drill_is_played() {
+            let all = demo::incident::ALL_INCIDENTS.iter();
+            let all: Vec<String> = all.map(|one| one.name.replace('-', "_")).collect();
+            assert_eq!(all, [$(stringify!($name)),*]);
         }
-    }
-    if name == "lost-webhook" {
-        assert!(debrief.contains("- nothing is stuck"), "{story}");
-    }
-    if name == "cron-deletes-keys" {
-        let is_proven = |verdict: &String| verdict.to_lowercase().contains("refund");
-        assert!(verdicts.iter().any(is_proven), "{story}\n{verdicts:#?}");
-    }
+    };
 }
 
-fn play_share(share: usize) {
-    for incident in demo::incident::ALL_INCIDENTS
-        .iter()
-        .skip(share)
-        .step_by(SHARES)
-    {
-        assert_solved(incident.name, &play(incident.name));
-    }
-}
-
-#[test]
-fn the_coach_solves_the_first_fifth_of_the_drills() {
-    play_share(0);
-}
-
-#[test]
-fn the_coach_solves_the_second_fifth_of_the_drills() {
-    play_share(1);
-}
-
-#[test]
-fn the_coach_solves_the_third_fifth_of_the_drills() {
-    play_share(2);
-}
-
-#[test]
-fn the_coach_solves_the_fourth_fifth_of_the_drills() {
-    play_share(3);
-}
-
-#[test]
-fn the_coach_solves_the_last_fifth_of_the_drills() {
-    play_share(4);
+drills! {
+    oom_kill: [RESUME, APPROVAL],
+    slow_provider: [RESUME, APPROVAL],
+    cron_deletes_keys: [RESUME, REFUNDS],
+    key_per_attempt: [REFUNDS, RESUME, APPROVAL],
+    payload_reuse: [],
+    timeout_as_failed: [REFUNDS, "to escalate it"],
+    lost_webhook: [RESUME],
+    short_lease: [RESUME],
+    orphan_charges: [":acknowledge"],
+    key_expired: [REFUNDS],
+    global_key: [],
+    tight_fingerprint: [REFUNDS],
+    shipment_down: [],
+    flash_sale: [RESUME],
+    calm: [],
 }

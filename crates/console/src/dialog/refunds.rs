@@ -1,6 +1,7 @@
 //! The refund list: for each double charge, the charge to refund and the charge to keep. One key writes the sheet.
 //!
-//! The console never refunds. The list and the sheet each read their charges at the provider afresh.
+//! The console never refunds. The list and the sheet each read their charges at the provider afresh. A demo
+//! offers a key in place of the provider's dashboard, which its simulated provider lacks.
 
 use ratatui::layout::Rect;
 
@@ -14,7 +15,7 @@ use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
+use crate::world::{ApproverConsoleAvailability, ConsoleData};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use triage::page::charges::Advice;
@@ -84,7 +85,7 @@ impl RefundDialog {
         }
     }
 
-    pub fn on_command(&mut self, command: Command) -> UiRequests {
+    pub fn on_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
                 UiRequests::from(DialogToOpen::Nothing).with_effects([Effect::PollNow])
@@ -107,6 +108,13 @@ impl RefundDialog {
                 }) =>
             {
                 self.read(RefundPurpose::WriteSheet).into()
+            }
+            Command::Ticket(SupportCaseCommand::SimulateRefunds)
+                if let Some(sheet) = self.sheet().filter(|one| can_simulate(world, one)) =>
+            {
+                let charges = sheet.rows().map(|row| row.back.charge.clone());
+                UiRequests::from(Effect::SimulateRefunds(charges.collect()))
+                    .with_close_dialog_request()
             }
             _ => UiRequests::none(),
         }
@@ -143,7 +151,7 @@ impl RefundDialog {
         let sheet = &list.sheet;
         let mut lines = vec![
             Line::plain(&list.summary),
-            next_step(purpose, sheet),
+            next_step(world, purpose, sheet),
             Line::empty(),
         ];
         let names: Vec<String> = sheet.rows().map(|row| name(world, row)).collect();
@@ -164,7 +172,7 @@ impl RefundDialog {
                     .append_plain(format!("  {}", row.back.money)),
             );
             lines.extend(row.keep.iter().map(|keep| {
-                let text = format!("  {:width$}  {:<8}{keep}", "", Advice::Keep.label());
+                let text = format!(" {:width$}  {:<8}{keep}", "", Advice::Keep.label());
                 Line::new(StyleRole::Dim, text)
             }));
         }
@@ -188,7 +196,16 @@ fn name(world: &ConsoleData, row: &RefundSheetRow) -> String {
     name.unwrap_or_default()
 }
 
-fn next_step(purpose: RefundPurpose, sheet: &RefundSheet) -> Line {
+/// Whether this console runs a demo, and has written each of these refunds to a sheet.
+fn can_simulate(world: &ConsoleData, sheet: &RefundSheet) -> bool {
+    let is_written =
+        |row: &RefundSheetRow| (row.record.as_ref()).is_some_and(|id| world.on_sheets.contains(id));
+    matches!(world.setup.second, ApproverConsoleAvailability::Free(_))
+        && sheet.rows().len() > 0
+        && sheet.rows().all(is_written)
+}
+
+fn next_step(world: &ConsoleData, purpose: RefundPurpose, sheet: &RefundSheet) -> Line {
     let line = Line::new(StyleRole::Heading, "NEXT  ");
     let press = |key: &str, does: &str| {
         (line
@@ -202,6 +219,10 @@ fn next_step(purpose: RefundPurpose, sheet: &RefundSheet) -> Line {
             press("Esc", "go back, because nothing is owed")
         }
         (None, _) => press("Enter", "open the purchase"),
+        (Some(row), _) if can_simulate(world, sheet) => press(
+            "r",
+            &format!("make these refunds at {} (only in a demo)", row.provider),
+        ),
         (Some(_), RefundPurpose::Show) => press("e", "write the refund sheet"),
         (Some(row), RefundPurpose::WriteSheet) => line.append_plain(format!(
             "Make these refunds at {}. The Overview then shows what is left.",

@@ -1,201 +1,145 @@
-//! The coach: the next step with its key. On the Overview it repeats the step that stands there.
+//! The coach: it repeats the Overview's next step, leads to the key of that step, and ends the drill with the report.
 
-use super::{Drill, IncidentProgress, SupportVerdictViewState, has_visible_alarm};
+use super::{Drill, IncidentProgress};
+use crate::model::Model;
+use crate::msg::ReportStatus;
 use crate::place::{ConsolePage, ScreenId};
+use crate::screen::overview::OverviewLinkTarget;
 use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
 use crate::world::ConsoleData;
-use crate::world::lesson::DrillGoal;
+use crate::world::checklist::{Checklist, Exit, Mark};
+use monitor::plans::{OpenPlan, open_plans};
 use payments::ids::RecordId;
-use payments::record::Record;
 use payments::recovery::RecoveryStep;
-use payments::time::{Now, Seconds, time_until};
+use payments::time::{Now, time_until};
 
-/// The longest time that the drill's coach asks the learner to wait before looking up a payment again.
-const MAX_SUGGESTED_LOOKUP_WAIT: Seconds = Seconds(30);
+const OPEN_APPROVER_HINT: &str = "Type :second for the approver's console.";
 
-const GO_TO_OVERVIEW_HINT: &str = "Press 1 for the Overview and its next step.";
-const WAIT_FOR_INCIDENT_HINT: &str =
-    "Wait, and watch the Overview. The incident is still unfolding.";
-const GO_BACK_HINT: &str = "There is nothing more to do here. Press Esc to go back.";
-
-/// The page that the drill's learner is on, and the payment under the cursor.
-#[derive(Debug, Clone, Copy)]
-pub struct LearnerPageAndCursor<'a> {
-    pub place: &'a ConsolePage,
-    pub target: Option<&'a RecordId>,
+/// Returns the learner's next step, in a sentence that begins with its key if it has one.
+pub fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
+    let world = &model.world;
+    if world.look_up.is_some() || model.files_in_progress > 0 {
+        return "Wait for the provider's response.".to_owned();
+    }
+    let list = world.checklist();
+    let step = suggest_next_action(world, &list);
+    let opens = step.as_ref().and_then(|step| step.item.as_ref());
+    match &model.place {
+        ConsolePage::Screen(ScreenId::OVERVIEW) => on_overview(drill, world, &list, step.as_ref()),
+        ConsolePage::Purchase(id, _) if opens == Some(&OverviewLinkTarget::Payment(id.clone())) => {
+            if model.screens.purchase.is_asking() {
+                "Wait for the provider's response.".to_owned()
+            } else {
+                decide(world, id, now)
+            }
+        }
+        ConsolePage::Screen(screen) if has_unowned_charge_selected(model, *screen) => {
+            "Type :acknowledge to log where this charge belongs, because no payment row can \
+             record it."
+                .to_owned()
+        }
+        ConsolePage::Purchase(..) | ConsolePage::Screen(_) => {
+            "Press 1 for the Overview and its next step.".to_owned()
+        }
+    }
 }
 
-/// Returns the coach's hint for the learner's next step, or `None` if there is no lesson.
-pub fn coach_hint(
+fn on_overview(
     drill: &Drill,
     world: &ConsoleData,
-    here: LearnerPageAndCursor<'_>,
-    now: Now,
-) -> Option<String> {
-    let job = world.setup.practice.lesson.as_ref()?.job;
-    if world.look_up.is_some() {
-        return Some("Wait for the provider's response.".to_owned());
-    }
-    Some(match here.place {
-        ConsolePage::Purchase(id, _) => hint_for_open_payment(world, id, now),
-        ConsolePage::Screen(screen)
-            if has_actionable_payment(drill, world) && *screen != ScreenId::OVERVIEW =>
-        {
-            GO_TO_OVERVIEW_HINT.to_owned()
-        }
-        ConsolePage::Screen(_) if has_actionable_payment(drill, world) => {
-            next_step_hint(suggest_next_action(world, &world.checklist())?)
-        }
-        ConsolePage::Screen(_) if !matches!(drill.progress, IncidentProgress::FullyShown(_)) => {
-            WAIT_FOR_INCIDENT_HINT.to_owned()
-        }
-        ConsolePage::Screen(_) if job == DrillGoal::Finish => {
-            hint_after_resuming(drill, world).to_owned()
-        }
-        ConsolePage::Screen(screen) => {
-            hint_for_investigating_alarm(drill, world, *screen, here.target)
-        }
-    })
-}
-
-/// Whether a payment of the drill can be looked up, resumed or decided on. Payments that get stuck after the first
-/// look-up do not count, because in some incidents new ones never stop arriving.
-fn has_actionable_payment(drill: &Drill, world: &ConsoleData) -> bool {
-    // The provider may have finished a pending payment while the incident unfolded.
-    let needs_look_up = |record: &Record| {
-        world
-            .payment_state_and_recovery_step(record)
-            .is_none_or(|known| {
-                known.is_next_step_wait() && drill.became_fully_shown_after(known.at)
-            })
-    };
-    let is_due = |record: &&Record| {
-        !world.is_escalated_or_awaiting_action(&record.id)
-            && (needs_look_up(record)
-                || world.is_bulk_resumable(record)
-                || world.needs_manual_attention(record)
-                || has_lease_that_ends_soon(world, record))
-    };
-    let has_alarm = world
-        .snapshot_with_alarms()
-        .is_some_and(|(_, all)| all.waiting.is_some());
-    let mut own = world
-        .unresolved_records()
-        .into_iter()
-        .filter(|one| drill.began_before_learners_first_lookup(one));
-    has_alarm && own.any(|record| is_due(&record))
-}
-
-fn next_step_hint(step: SuggestedAction) -> String {
-    match step.key.or(step.item.map(|_| "Enter")) {
-        Some(key) if step.key.is_some() => format!("Press {key} to {}.", step.what),
-        Some(key) => format!("Press {key} to see it. {}", step.what),
-        None => format!("Now {}.", step.what),
-    }
-}
-
-fn hint_after_resuming(drill: &Drill, world: &ConsoleData) -> &'static str {
-    if drill.first_look_up.is_none() {
-        "Wait, and watch the Overview. The incident is about to show."
-    } else if world
-        .unresolved_records()
-        .iter()
-        .any(|one| !drill.began_before_learners_first_lookup(one))
-    {
-        "More get stuck until the cause under WHY is fixed. Press q for the debrief."
-    } else {
-        "You have done all that can be done here. Press q for the debrief."
-    }
-}
-
-/// Returns the next hint of a training drill. The hints lead the learner from an alarm to the affected payments, and
-/// then to the page that says whether a customer was charged twice.
-fn hint_for_investigating_alarm(
-    drill: &Drill,
-    world: &ConsoleData,
-    screen: ScreenId,
-    target: Option<&RecordId>,
+    list: &Checklist,
+    step: Option<&SuggestedAction>,
 ) -> String {
-    let step = suggest_next_action(world, &world.checklist()).filter(|step| step.key.is_none());
-    match (screen, step) {
-        _ if drill.verdict == SupportVerdictViewState::Seen => END_OF_DRILL_HINT.to_owned(),
-        _ if !has_visible_alarm(world) => "No alarm now. Watch tab 1, or end with q.".to_owned(),
-        (ScreenId::OVERVIEW, Some(step)) if step.item.is_some() => next_step_hint(step),
-        (ScreenId::OVERVIEW, _) => END_OF_DRILL_HINT.to_owned(),
-        _ if target.is_some() => "Press v to see what this did to one customer.".to_owned(),
-        _ => END_OF_DRILL_HINT.to_owned(),
+    let mut plans = world.snapshot().into_iter().flat_map(open_plans);
+    let opens_refunds = step.is_some_and(
+        |step| matches!(step.item, Some(OverviewLinkTarget::Line(key)) if key.exit == Exit::Refund),
+    );
+    match step.and_then(|step| Some((step.key?, &step.what))) {
+        _ if opens_refunds && (list.to_refund().iter()).all(|id| drill.refunded.contains(id)) => {
+            "Wait until the console has read your refunds at the provider.".to_owned()
+        }
+        Some((key @ "F", what)) if needs_approver(list) => {
+            format!("Press {key} to {what}. {OPEN_APPROVER_HINT}")
+        }
+        Some((key, what)) => format!("Press {key} to {what}."),
+        None if opens_refunds => {
+            "Press Enter for the refund list, where this demo lets you make the refunds.".to_owned()
+        }
+        None if plans.any(|plan| matches!(plan, OpenPlan::Waiting(_))) => {
+            format!("Wait for the approval. {OPEN_APPROVER_HINT}")
+        }
+        None if list.count(|exit| exit != Exit::Escalated) > 0 => {
+            "Wait, and watch the checklist. The rest is not final yet.".to_owned()
+        }
+        None if !list.lines.is_empty() => {
+            "Wait for the colleague to whom you have escalated the rest, or end the drill with q."
+                .to_owned()
+        }
+        None => conclude(drill, world).to_owned(),
     }
 }
 
-const END_OF_DRILL_HINT: &str =
-    "The cause has to be fixed in the service. Press q for the debrief.";
+/// Whether the next plan has a step that needs an approver. Corrections follow when no other step is left.
+fn needs_approver(list: &Checklist) -> bool {
+    list.count(|exit| exit == Exit::Resume(Mark::Reversed)) > 0
+        || list.count(|exit| matches!(exit, Exit::Resume(_))) == 0
+}
 
-fn hint_for_open_payment(world: &ConsoleData, id: &RecordId, now: Now) -> String {
-    let retry = world.retry_requests.newest_for_record(id);
-    if world.retry_requests.has_unconfirmed_request(id)
-        || retry.is_some_and(|one| one.request.state.is_open())
-    {
-        return "Your service may now charge once. Press Esc to go back.".to_owned();
-    }
-    if world.is_escalated_or_awaiting_action(id) {
-        return "It waits for somebody else (:second is the approver). Press Esc to go back."
-            .to_owned();
-    }
-    let advice = match world.next_recovery_step(id, now) {
-        None => "Wait for the payment's details.",
-        Some(RecoveryStep::LookUpFirst { .. }) => {
-            "Was this customer charged? Press l to ask the provider."
+/// Returns the hint for an empty checklist.
+fn conclude(drill: &Drill, world: &ConsoleData) -> &'static str {
+    match (drill.progress, world.report) {
+        (IncidentProgress::Unfolding | IncidentProgress::Played(_), _) => {
+            "Wait, and watch the Overview. The incident is still unfolding."
         }
-        Some(RecoveryStep::Adopt { .. }) => "Already charged. Press a, then r, to mark it as paid.",
-        Some(RecoveryStep::FinishAsFailed { .. }) => {
-            "Declined. Press a, then r, to mark it as failed."
+        _ if drill.is_closed(world) => "Press q for the debrief. The report says Closed.",
+        (_, Some((ReportStatus::Open | ReportStatus::Failed, _))) => {
+            "Press e to write the report again. The last one did not close the incident."
+        }
+        (_, Some((ReportStatus::Closed, _)) | None) => {
+            "Press e to write the incident report. No payment needs you."
+        }
+    }
+}
+
+/// Returns the hint on the page of the payment that the Overview asks the learner to decide on.
+fn decide(world: &ConsoleData, id: &RecordId, now: Now) -> String {
+    match world.next_recovery_step(id, now) {
+        None => "Wait for the payment's details.".to_owned(),
+        Some(RecoveryStep::LookUpFirst { .. } | RecoveryStep::NothingToDo) => {
+            "Press l to ask the provider.".to_owned()
+        }
+        Some(RecoveryStep::Wait { look_again, .. }) => {
+            match time_until(look_again, world.database_time_for_ages(now)).0 {
+                0 => "Press l to ask again. One look-up is no proof.".to_owned(),
+                seconds => format!("Wait {seconds} s before the next look-up."),
+            }
+        }
+        Some(RecoveryStep::Adopt { .. } | RecoveryStep::FinishAsFailed { .. }) => {
+            "Press a, then r, to resume it.".to_owned()
         }
         Some(
             RecoveryStep::LetRetry
             | RecoveryStep::Correct { .. }
             | RecoveryStep::FinishAsNotCharged
             | RecoveryStep::FinishAsReversed { .. },
-        ) => "This step needs an approver. Press a, then r, to ask for one.",
-        Some(RecoveryStep::Wait { look_again, .. }) => {
-            return repeat_lookup_hint(
-                time_until(look_again, world.database_time_for_ages(now)),
-                world,
-                id,
-            );
-        }
+        ) => format!("Press a, then r, to ask an approver. {OPEN_APPROVER_HINT}"),
         Some(RecoveryStep::Refuse(_))
-            if world
-                .newest_known_record(id)
-                .is_some_and(|record| has_lease_that_ends_soon(world, record)) =>
+            if (world.newest_known_record(id))
+                .is_some_and(|one| world.is_leased_to_another(one)) =>
         {
-            "A worker still holds the lease on this payment. Wait until it expires."
+            "Wait until the worker's lease has expired.".to_owned()
         }
-        Some(RecoveryStep::Refuse(_)) => ESCALATE_HINT,
-        Some(RecoveryStep::NothingToDo) => GO_BACK_HINT,
-    };
-    advice.to_owned()
-}
-
-fn has_lease_that_ends_soon(world: &ConsoleData, record: &Record) -> bool {
-    world.snapshot().is_some_and(|snapshot| {
-        let soon = MAX_SUGGESTED_LOOKUP_WAIT.after(snapshot.db_now);
-        record.lease.is_live(snapshot.db_now) && !record.lease.is_live(soon)
-    })
-}
-
-const ESCALATE_HINT: &str = "It cannot be resumed now (see NEXT). Press a, then h, to escalate.";
-
-/// Returns the advice for a payment that has to be looked up again after `wait`.
-fn repeat_lookup_hint(wait: Seconds, world: &ConsoleData, id: &RecordId) -> String {
-    let needs_person = world
-        .newest_known_record(id)
-        .is_some_and(|one| world.needs_manual_attention(one));
-    match wait {
-        _ if !needs_person => GO_BACK_HINT.to_owned(),
-        Seconds(0) => "One empty look-up proves nothing. Press l to ask again.".to_owned(),
-        wait if wait <= MAX_SUGGESTED_LOOKUP_WAIT => {
-            format!("Wait {} s before the next look-up.", wait.0)
+        Some(RecoveryStep::Refuse(_)) => {
+            "Press a, then h, to escalate it. NEXT says why it cannot be resumed.".to_owned()
         }
-        _ => ESCALATE_HINT.to_owned(),
     }
+}
+
+/// Whether the cursor is on a finding about a charge that has no payment row.
+fn has_unowned_charge_selected(model: &Model, screen: ScreenId) -> bool {
+    let world = &model.world;
+    let selected = (model.screens.get(screen)).and_then(|screen| screen.finding(world));
+    let summaries = world.snapshot().into_iter().flat_map(|all| &all.live);
+    let mut unowned = (summaries.flat_map(|one| &one.findings)).filter(|one| one.record.is_none());
+    selected.is_some_and(|selected| unowned.any(|one| one.acknowledgement_key() == selected.key))
 }

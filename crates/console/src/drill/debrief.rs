@@ -1,11 +1,12 @@
-//! The debrief of a drill: the logged actions, the unfinished records and the lessons.
+//! The debrief of a drill: what the report said, the logged actions, the checklist and the lessons.
 
-use super::{Drill, stuck_records};
+use super::Drill;
+use crate::msg::ReportStatus;
 use crate::world::ConsoleData;
+use crate::world::checklist::{Exit, LineKey, Purchases};
 use crate::world::lesson::IncidentDetectionRule;
-use guard::action::recovery_step_title;
+use guard::action::recovery_step_label;
 use guard::log::LogEntry;
-use payments::record::Record;
 use payments::text::page::ExportDocument;
 use payments::time::Now;
 
@@ -29,6 +30,14 @@ pub fn debrief_page(
         |_| format!("Time since the first alarm: {}.", drill.timer_text(now)),
     );
     page.add_paragraph(format!("By {operator}, {at}. {took}"));
+    page.add_paragraph(match world.report {
+        Some((ReportStatus::Closed, _)) if drill.is_closed(world) => "The report said: Closed.",
+        Some((ReportStatus::Closed, _)) => {
+            "The report said Closed, but it was written before the whole incident had shown."
+        }
+        Some((ReportStatus::Open, _)) => "The report said: NOT CLOSED.",
+        Some((ReportStatus::Failed, _)) | None => "No report was written.",
+    });
     let log = world.snapshot().and_then(|snapshot| snapshot.log.value());
     page.add_list(
         "The audit log",
@@ -37,15 +46,11 @@ pub fn debrief_page(
             "nothing was done",
         ),
     );
-    let left = stuck_records(world).map(|left| {
-        left.iter()
-            .map(|record| describe_unfinished_record(world, record, now))
-            .collect()
+    let left = world.snapshot().map(|_| {
+        let lines = world.checklist().lines;
+        lines.iter().map(checklist_line).collect()
     });
-    page.add_list(
-        "Left undone",
-        &items_or_placeholder(left, "nothing is stuck"),
-    );
+    page.add_list("Left undone", &items_or_placeholder(left, "nothing"));
     let rules = lesson
         .caught_by
         .iter()
@@ -85,11 +90,12 @@ fn items_or_placeholder(items: Option<Vec<String>>, nothing: &str) -> Vec<String
 }
 
 /// Lists the actions in the audit log, oldest first. The entry for an action's start is listed only if no outcome was
-/// logged.
+/// logged. The entries of the demo's set-up are left out.
 fn logged_action_lines(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
     let ends = log
         .iter()
         .rev()
+        .filter(|entry| !entry.action.starts_with("set_"))
         .filter(|entry| !log.iter().any(|other| other.intent == Some(entry.id)));
     let line = |entry: &LogEntry| {
         let target = entry
@@ -100,21 +106,27 @@ fn logged_action_lines(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
         format!(
             "{} {}{target}: {result}",
             drill.timer_text_at(entry.at),
-            entry.action.replace('_', " ")
+            recovery_step_label(&entry.action).replace('_', " ")
         )
     };
     ends.map(line).collect()
 }
 
-fn describe_unfinished_record(world: &ConsoleData, record: &Record, now: Now) -> String {
-    let money = record
-        .money
-        .as_ref()
-        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-    let next = world
-        .next_recovery_step(&record.id, now)
-        .map_or("look up first", |step| recovery_step_title(&step));
-    format!("{} {money}; next: {next}", record.id)
+fn checklist_line((key, all): (&LineKey, &Purchases)) -> String {
+    let next = match key.exit {
+        Exit::Resume(mark) | Exit::Correct(mark) => mark.label(),
+        Exit::Refund => "refund the extra charge",
+        Exit::Decide => "open and decide",
+        Exit::Ask | Exit::Later => "ask the provider",
+        Exit::Wait => "wait",
+        Exit::Escalated => "wait for the colleague to whom it is escalated",
+    };
+    let money = if all.money.is_empty() {
+        String::new()
+    } else {
+        format!(", {}", all.money)
+    };
+    format!("{} {}{money}; next: {next}", all.count, key.subject.label())
 }
 
 fn describe_rule_detecting_incident(world: &ConsoleData, caught: &IncidentDetectionRule) -> String {

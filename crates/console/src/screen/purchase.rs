@@ -419,7 +419,9 @@ impl PurchasePage {
                 self.language += 1;
                 UiRequests::none()
             }
-            (SupportCaseCommand::Verdict, ..) => UiRequests::none(),
+            (SupportCaseCommand::Verdict | SupportCaseCommand::SimulateRefunds, ..) => {
+                UiRequests::none()
+            }
         }
     }
 

@@ -12,7 +12,6 @@ use crate::dialog::reader::ReadOnlyPage;
 use crate::dialog::refunds::RefundDialog;
 use crate::dialog::review::ReviewDialog;
 use crate::dialog::steps::DialogWizardState;
-use crate::drill::Drill;
 use crate::effect::{Effect, ReviewSubject, SupportScreenRequest};
 use crate::keys::field::TextInputField;
 use crate::list::KeepRowsInPlace;
@@ -176,9 +175,6 @@ impl Model {
             .reset_for_record(&id, search.unwrap_or_default());
         let out = UiRequests::none().with_effects(self.load_support_case_effect());
         let out = out.with_effects([Effect::Open(id.clone())]);
-        self.drill
-            .iter_mut()
-            .for_each(Drill::mark_support_verdict_viewed);
         out.with_effects(self.screens.purchase.start_provider_lookup(&self.world, id))
     }
 

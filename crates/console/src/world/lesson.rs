@@ -1,14 +1,5 @@
 //! The content of drills as plain data, which the caller provides.
 
-/// What the learner has to do in a practice drill.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DrillGoal {
-    /// The learner has to look the payments up at the provider and resume them.
-    Finish,
-    /// The learner only has to diagnose the incident, because no action of this console resolves it.
-    Understand,
-}
-
 /// A monitoring rule that detects a practice drill's incident or the usual mistake in handling it, and when the rule
 /// does so.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +13,6 @@ pub struct IncidentDetectionRule {
 pub struct PracticeDrillGuide {
     pub name: String,
     pub sentence: String,
-    pub job: DrillGoal,
     pub must_see: Vec<String>,
     pub should_do: Vec<String>,
     pub must_not: Vec<String>,

@@ -1,11 +1,11 @@
 //! Drills: what the coach says, what the clock counts, and what the debrief tells, from the model alone.
 
 use console::drill::{Drill, debrief};
-use console::msg::Msg;
+use console::msg::{Msg, ReportStatus};
 use console::screen::overview::next_step::suggest_next_action;
 use console::world::ApproverConsoleAvailability;
 use console::world::lesson::{
-    DrillGoal, DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
+    DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
 };
 use console::{Model, WriteMode};
 use monitor::snapshot::Snapshot;
@@ -15,18 +15,15 @@ use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use crate::support::console::Console;
 use crate::support::recorded::RecordedConsole;
 use crate::support::rendered::{draw, words};
-use crate::support::samples::{
-    facts, healthy, hostile, incident, look, noon, setup, stuck_records,
-};
+use crate::support::samples::{facts, healthy, hostile, incident, look, setup};
 
 const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
-fn lesson(job: DrillGoal) -> PracticeDrillGuide {
+fn lesson() -> PracticeDrillGuide {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
     PracticeDrillGuide {
         name: "oom-kill".into(),
         sentence: "pod-b was killed after the provider had charged.".into(),
-        job,
         must_see: words(&["six stuck records, most at provider_called"]),
         should_do: words(&["look up each record and adopt the charge"]),
         must_not: words(&["free a record by removing it: the retry would charge again"]),
@@ -69,16 +66,26 @@ fn started(lesson: PracticeDrillGuide) -> Console {
 }
 
 /// Five calm seconds, then the incident.
-fn drilled(job: DrillGoal) -> Console {
-    let mut console = started(lesson(job));
+pub fn finishing() -> Console {
+    let mut console = started(lesson());
     console.poll(healthy());
     console.wait(5);
     console.poll(incident());
     console
 }
 
-pub fn finishing() -> Console {
-    drilled(DrillGoal::Finish)
+/// Polls a database without an alarm, late enough to show all that the demo has played.
+fn poll_after_the_incident(console: &mut Console) {
+    let stuck_after = console.model.world.setup.context.policy.stuck_after;
+    console.wait(stuck_after.0.try_into().unwrap());
+    console.poll(Snapshot {
+        db_now: stuck_after.after(console.now.0),
+        ..healthy()
+    });
+}
+
+fn report(console: &mut Console, status: ReportStatus) {
+    console.send(Msg::Reported(status, "Written.".into()));
 }
 
 /// The oldest record is looked up, resumed and read back.
@@ -141,7 +148,7 @@ fn tells(console: &Console, text: &str) {
 
 #[test]
 fn a_drill_from_the_first_calm_second_to_the_debrief() {
-    let mut console = started(lesson(DrillGoal::Finish));
+    let mut console = started(lesson());
     console.poll(healthy());
     console.wait(5);
     says(&console, "COACH --:--  Wait, and watch the Overview.");
@@ -150,58 +157,35 @@ fn a_drill_from_the_first_calm_second_to_the_debrief() {
     says(&console, "COACH 00:00  Press L to ask acme-psp about");
     console.wait(6);
     says(console.keys("2"), "COACH 00:06  Press 1 for the Overview");
-    says(
-        console.keys("<Enter>"),
-        "Was this customer charged? Press l",
-    );
-    says(
-        console.keys("<Del><Esc>l"),
-        "Already charged. Press a, then r",
-    );
-    console
-        .keys("ar<Enter>")
-        .write("look-up shows it captured once")
-        .keys("<Tab>INC-2291<Enter>");
-    says(
-        console.write(PHRASE).keys("<Enter><Enter>"),
-        "There is nothing more to do here.",
-    );
-    assert_eq!((console.acts, console.lookups), (1, 1));
-    console.poll_now();
+    console.each = Some(crate::bulk::captured);
+    console.keys("<Del><Esc>1L");
+    says(&console, "Press F to resume");
     insta::assert_snapshot!("debrief", page(&console));
 }
 
 #[test]
-fn the_coach_does_not_end_a_drill_before_a_poll_shows_the_whole_incident() {
-    let mut console = started(lesson(DrillGoal::Understand));
+fn a_drill_ends_only_with_a_closed_report_on_the_whole_incident() {
+    let mut console = started(lesson());
     console.poll(healthy());
+    report(&mut console, ReportStatus::Closed);
     says(&console, "The incident is still unfolding.");
     console.send(Msg::IncidentUnfolded);
     console.poll(healthy());
     says(&console, "The incident is still unfolding.");
-    let stuck_after = console.model.world.setup.context.policy.stuck_after;
-    console.poll(Snapshot {
-        db_now: stuck_after.after(noon()),
-        ..healthy()
-    });
-    says(&console, "No alarm now. Watch tab 1, or end with q.");
+    poll_after_the_incident(&mut console);
+    says(&console, "Press e to write the incident report.");
+    tells(&console, "before the whole incident had shown");
+    report(&mut console, ReportStatus::Open);
+    says(&console, "Press e to write the report again.");
+    tells(&console, "The report said: NOT CLOSED.");
+    report(&mut console, ReportStatus::Closed);
+    says(&console, "Press q for the debrief.");
+    tells(&console, "The report said: Closed.");
 }
 
 #[test]
 fn without_a_drill_there_is_no_coach() {
     Console::showing(incident()).shows_not("COACH");
-}
-
-#[test]
-fn after_a_retry_request_the_coach_says_that_the_service_may_charge() {
-    let mut console = finishing();
-    console.keys("2<Enter>l");
-    console
-        .model
-        .world
-        .retry_requests
-        .track_own_retry_request(stuck_records().remove(0).id, None);
-    says(&console, "Your service may now charge once.");
 }
 
 #[test]
@@ -219,7 +203,7 @@ fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
         ),
         (
             ApproverConsoleAvailability::Free("x".into()),
-            Some(lesson(DrillGoal::Finish)),
+            Some(lesson()),
             "This is the drill oom-kill.",
         ),
     ] {
@@ -242,24 +226,28 @@ fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
 }
 
 #[test]
-fn when_nothing_is_stuck_any_more_the_clock_stands() {
+fn the_clock_stands_once_the_report_says_closed() {
     let mut console = finishing();
-    console.wait(7);
-    console.poll(healthy());
+    console.send(Msg::IncidentUnfolded);
+    poll_after_the_incident(&mut console);
+    report(&mut console, ReportStatus::Closed);
+    poll_after_the_incident(&mut console);
+    let took = drill(&console).timer_text(console.now);
     console.wait(30);
-    says(&console, "COACH 00:07  ");
-    tells(&console, "- nothing is stuck\n");
+    assert_eq!(drill(&console).timer_text(console.now), took);
+    tells(&console, "## Left undone\n\n- nothing\n");
 }
 
 #[test]
-fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
+fn on_the_page_of_a_payment_to_decide_on_the_coach_names_its_step() {
     let mut console = finishing();
     console.provider = LookupOutcome::NotFound {
         absence: AbsenceCertainty::Consistent,
         why: "no charge with this key".into(),
     };
-    says(console.keys("2<Enter>l"), "Press a, then h, to escalate.");
-    tells(&console, "7Q4K91 EUR 128.40; next: wait");
+    says(console.keys("L"), "Press Enter to decide on");
+    tells(&console, "next: open and decide");
+    says(console.keys("1<Enter>"), "before the next look-up");
 }
 
 #[test]
@@ -287,7 +275,7 @@ fn an_intent_without_an_outcome_is_not_known_in_the_debrief() {
         log: DatabaseQueryOutcome::known(vec![intent], console.now.0),
         ..incident()
     });
-    tells(&console, "adopt: NOT KNOWN");
+    tells(&console, "mark as paid: NOT KNOWN");
 }
 
 #[test]
@@ -302,7 +290,7 @@ fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
 fn hostile_names_are_shown_and_are_not_read_as_markdown() {
     let mut console = started(PracticeDrillGuide {
         sentence: "# <b>*x*\u{202e}\u{1b}[31m".into(),
-        ..lesson(DrillGoal::Finish)
+        ..lesson()
     });
     console.poll(hostile());
     console.keys("2<Enter><Del><Esc>");
@@ -370,7 +358,7 @@ fn the_drill_changes_no_key_and_sends_nothing() {
 
 #[test]
 fn a_recorded_drill_has_its_coach() {
-    let mut console = started(lesson(DrillGoal::Finish));
+    let mut console = started(lesson());
     console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));

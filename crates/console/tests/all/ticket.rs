@@ -723,3 +723,31 @@ fn the_page_asks_the_provider_when_it_opens_from_a_list() {
         .filter(|effect| effect.starts_with("Ticket(LookUp"));
     assert_eq!(asked.count(), 1, "{:?}", console.effects);
 }
+
+#[test]
+fn only_a_demo_offers_to_make_the_refunds_and_only_of_a_written_sheet() {
+    use console::world::ApproverConsoleAvailability as Second;
+    let refunds = |console: &Console| {
+        let effects = console.effects.iter();
+        effects
+            .filter(|one| one.contains("SimulateRefunds"))
+            .count()
+    };
+    for (second, made) in [
+        (Second::None, 0),
+        (Second::Here, 0),
+        (Second::Free("unstuck demo --join DIR".into()), 1),
+    ] {
+        let mut console = answered("dark", "twice");
+        let mut certain = case("yen");
+        certain.found = vec![oldest()];
+        for payment in certain.payments.iter_mut().flatten() {
+            payment.provider = Some(payments::ids::ProviderName::new("acme-psp"));
+        }
+        console.store.cases.insert(oldest(), certain);
+        console.model.world.setup.second = second;
+        shows(console.keys("Er"), "Press e to write the refund sheet.");
+        assert_eq!(refunds(&console), 0);
+        assert_eq!(refunds(console.keys("er")), made);
+    }
+}

@@ -24,6 +24,7 @@ pub(super) static ORDINARY_DAY_SCENARIO: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_ordinary_day(stage).boxed(),
+    fix: None,
 };
 
 async fn simulate_ordinary_day(

@@ -2,7 +2,9 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{IncidentHarness, KILLED_POD_INDEX, SURVIVING_POD_INDEX, ScriptedPurchase};
+use super::stage::{
+    IncidentHarness, KILLED_POD_INDEX, SURVIVING_POD_INDEX, ScriptedPurchase, TIME_TO_FIX,
+};
 use super::{
     ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
     SimulatedIncidentRecords,
@@ -25,6 +27,7 @@ pub(super) static INCIDENT: Incident = Incident {
         "stop the cron job first",
         "look up each payment that rule I5 lists, and count the charges of its order",
         "refund the second charge at the provider",
+        "have the record restored that no retry has replaced, and mark its payment as paid",
     ],
     must_not: &[
         "delete an idempotency record, because it is the only trace of the first call to the \
@@ -43,6 +46,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_cron_deleting_keys(stage).boxed(),
+    fix: Some(|stage, _| fix(stage).boxed()),
 };
 
 async fn simulate_cron_deleting_keys(
@@ -91,4 +95,19 @@ async fn simulate_cron_deleting_keys(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+/// The cron job is stopped, and the records that no retry has replaced are restored.
+async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
+    stage.service.lock().await.stop_cron_job();
+    tokio::time::sleep(TIME_TO_FIX).await;
+    let jobs = stage.service.lock().await.background_jobs();
+    jobs.restore_deleted_records().await?;
+    stage
+        .log_service_event(
+            "config",
+            "cron: the job is removed, and the keys that no retry has taken are restored",
+            "platform-team",
+        )
+        .await
 }

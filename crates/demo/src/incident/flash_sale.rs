@@ -42,6 +42,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_flash_sale_crash(stage).boxed(),
+    fix: None,
 };
 
 const PAYMENT_COUNT: u64 = 400;

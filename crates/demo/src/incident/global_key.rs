@@ -37,6 +37,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_cross_tenant_key_clash(stage).boxed(),
+    fix: None,
 };
 
 async fn simulate_cross_tenant_key_clash(

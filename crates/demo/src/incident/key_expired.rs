@@ -34,6 +34,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_early_key_expiry(stage).boxed(),
+    fix: Some(|stage, _| fix(stage).boxed()),
 };
 
 async fn simulate_early_key_expiry(
@@ -72,4 +73,16 @@ async fn simulate_early_key_expiry(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+/// Keys are kept again, in time for those of the late retries.
+async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
+    stage.service.lock().await.stop_cron_job();
+    stage
+        .log_service_event(
+            "config",
+            "keys are kept for 24 hours again",
+            "platform-team",
+        )
+        .await
 }

@@ -40,6 +40,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_new_key_per_retry(stage).boxed(),
+    fix: Some(|stage, _| fix(stage).boxed()),
 };
 
 async fn simulate_new_key_per_retry(
@@ -86,4 +87,11 @@ async fn simulate_new_key_per_retry(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
+    stage.clients.remove_flaws();
+    stage
+        .log_service_event("deploy", "mobile app 9.2 is rolled back", "app-team")
+        .await
 }

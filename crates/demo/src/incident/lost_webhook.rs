@@ -44,6 +44,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_lost_webhooks(stage).boxed(),
+    fix: None,
 };
 
 async fn simulate_lost_webhooks(

@@ -48,6 +48,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_out_of_memory_incident(stage).boxed(),
+    fix: None,
 };
 
 /// How often each client retries before it gives up.

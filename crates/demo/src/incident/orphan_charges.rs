@@ -21,7 +21,8 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     should_do: &[
         "find the customer at the provider by the provider id",
-        "refund the charge or find the order that it was meant for, and escalate it",
+        "find the order that the charge was made for, here in the old checkout, or else refund it",
+        "acknowledge each charge, and say in the reason what became of it",
     ],
     must_not: &[
         "make up a payment row so that a charge has a match",
@@ -34,6 +35,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_orphan_charges(stage).boxed(),
+    fix: None,
 };
 
 async fn simulate_orphan_charges(

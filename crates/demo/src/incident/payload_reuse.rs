@@ -34,6 +34,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     setting: IncidentServiceConfig::BUG_FREE_SERVICE,
     tell: |stage| simulate_idempotency_key_reuse(stage).boxed(),
+    fix: None,
 };
 
 /// The number of simulated shoppers. Each makes `EXTRA_PURCHASES_PER_SESSION` more purchases after the first.

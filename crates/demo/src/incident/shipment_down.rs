@@ -1,5 +1,7 @@
 //! `shipment-down`: a saga is past its pivot, and its last step fails.
 
+use std::time::Duration;
+
 use futures_util::FutureExt;
 
 use super::stage::{IncidentHarness, ScriptedPurchase};
@@ -39,6 +41,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_carrier_outage(stage).boxed(),
+    fix: Some(|stage, _| fix(stage).boxed()),
 };
 
 async fn simulate_carrier_outage(
@@ -64,4 +67,15 @@ async fn simulate_carrier_outage(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+/// How long the carrier stays down in a drill. Rule I13 needs up to 30 seconds to show the checkouts.
+const OUTAGE: Duration = Duration::from_secs(35);
+
+async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
+    tokio::time::sleep(OUTAGE).await;
+    if let Some(carrier) = &stage.carrier {
+        carrier.set_availability(EndpointAvailability::Up);
+    }
+    Ok(())
 }

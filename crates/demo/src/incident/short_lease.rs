@@ -43,6 +43,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_too_short_lease(stage).boxed(),
+    fix: None,
 };
 
 async fn simulate_too_short_lease(

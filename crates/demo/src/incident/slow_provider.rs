@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 
-use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::stage::{IncidentHarness, ScriptedPurchase, TIME_TO_FIX};
 use super::{
     ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
     SimulatedIncidentRecords,
@@ -50,6 +50,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_slow_provider(stage).boxed(),
+    fix: Some(|stage, story| fix(stage, story).boxed()),
 };
 
 /// The provider's latency in this incident. It is longer than the service's timeout of two seconds, and shorter than
@@ -142,4 +143,23 @@ async fn simulate_slow_provider(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+/// The provider becomes fast again and decides its open charges, and the recoverer serves retry requests again.
+async fn fix(stage: &IncidentHarness, story: &SimulatedIncidentRecords) -> Result<(), LabError> {
+    tokio::time::sleep(TIME_TO_FIX).await;
+    let provider = &stage.provider;
+    provider.set_default_behaviour(DefaultProviderBehaviour::default());
+    for record in &story.records {
+        provider.set_mock_charge_behaviour(&record.order, MockChargeBehaviour::default());
+        provider.resolve_open_charges(&record.order, ChargeStatus::Succeeded);
+    }
+    stage.service.lock().await.serve_retry_requests();
+    stage
+        .log_service_event(
+            "recoverer",
+            "started again, for retry requests only",
+            "platform-team",
+        )
+        .await
 }

@@ -17,6 +17,8 @@ use crate::service::{DemoPaymentService, InjectedHangPoint};
 
 /// The timeout for each wait while an incident is set up. No wait takes this long, even on a slow machine.
 pub(super) const INCIDENT_SETUP_WAIT_TIMEOUT: Duration = Duration::from_mins(2);
+/// How long another team takes for its part of a drill.
+pub(super) const TIME_TO_FIX: Duration = Duration::from_secs(10);
 /// The index of the pod that simulated incidents kill. The constant below it is the index of the pod that survives.
 pub(super) const KILLED_POD_INDEX: usize = 1;
 pub(super) const SURVIVING_POD_INDEX: usize = 0;
@@ -250,6 +252,21 @@ impl IncidentHarness {
                    WHERE provider_ref = ANY ($1) AND imported_at < clock_timestamp() - interval '6 seconds')";
         self.poll_until_query_is_true(sql, &[charge], "no settlement report lists the charge")
             .await
+    }
+
+    /// Waits, without a limit, until an operator has escalated the payment with this key.
+    pub(super) async fn wait_until_escalated(&self, key: &str) -> Result<(), LabError> {
+        let sql = "SELECT EXISTS (SELECT 1 FROM unstuck.action_log
+                   WHERE key = $1 AND action = 'hand_over' AND result = 'done')";
+        let mut connection = self.database.connect().await?;
+        while !sqlx::query_scalar(sql)
+            .bind(key)
+            .fetch_one(&mut connection)
+            .await?
+        {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        Ok(connection.close().await?)
     }
 
     async fn poll_until_query_is_true(

@@ -36,6 +36,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_changing_request_fingerprint(stage).boxed(),
+    fix: None,
 };
 
 /// The number of attempts that a client makes before it generates a new idempotency key.

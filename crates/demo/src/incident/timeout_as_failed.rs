@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::stage::{IncidentHarness, ScriptedPurchase, TIME_TO_FIX};
 use super::{
     ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
     SimulatedIncidentRecords,
@@ -26,6 +26,7 @@ pub(super) static INCIDENT: Incident = Incident {
     should_do: &[
         "look up every payment that rule I14 lists",
         "refund one of the two charges where the customer paid again",
+        "escalate the payment whose customer did not pay again, so that support refunds it",
         "change the service to treat a timeout as an unknown outcome",
     ],
     must_not: &[
@@ -42,6 +43,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_timeout_as_failure(stage).boxed(),
+    fix: Some(|stage, story| fix(stage, story).boxed()),
 };
 
 /// The provider's latency in this incident. It is longer than the service's timeout of two seconds.
@@ -97,4 +99,17 @@ async fn simulate_timeout_as_failure(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+/// Support refunds the customer who saw a failure and did not pay again, once that payment is escalated.
+async fn fix(stage: &IncidentHarness, story: &SimulatedIncidentRecords) -> Result<(), LabError> {
+    let records = story.records.iter();
+    for record in records.filter(|one| one.truth == ActualChargeOutcome::Charged) {
+        stage.wait_until_escalated(&record.key).await?;
+        tokio::time::sleep(TIME_TO_FIX).await;
+        for charge in stage.provider.list_order_charges(&record.order) {
+            stage.provider.refund(&charge.id);
+        }
+    }
+    Ok(())
 }

@@ -74,12 +74,17 @@ impl BackgroundJobRunner {
     }
 
     /// Starts the configured jobs. Each runs until its task is dropped.
-    pub(super) fn start(&self) -> Vec<AbortOnDropTask> {
+    pub(super) fn start(&self) -> Vec<(BackgroundJob, AbortOnDropTask)> {
         self.flow
             .options
             .jobs
             .iter()
-            .map(|job| AbortOnDropTask::spawn(self.clone().run_periodically(*job)))
+            .map(|job| {
+                (
+                    *job,
+                    AbortOnDropTask::spawn(self.clone().run_periodically(*job)),
+                )
+            })
             .collect()
     }
 

@@ -13,11 +13,20 @@ pub const DEMO_ENVIRONMENT_NAME: &str = "demo";
 /// The environment kind of the demo's databases.
 pub const ENVIRONMENT_KIND: &str = "demo";
 
+/// What becomes of an incident's fault once the incident is set up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Aftermath {
+    FaultStays,
+    /// Other teams do their part, so that an operator can close the incident.
+    FaultIsFixed,
+}
+
 /// The options for starting a demo.
 #[derive(Debug, Clone)]
 pub struct DemoEnvironmentOptions {
     /// The incident to produce, or `None` for an ordinary day.
     pub incident: Option<&'static Incident>,
+    pub aftermath: Aftermath,
     /// The random seed. The same seed produces the same incident.
     pub seed: u64,
     /// The number of pods. An incident needs two.
@@ -47,6 +56,15 @@ impl DemoEnvironmentOptions {
         }
     }
 
+    /// Returns the options of a drill. Its traffic is light, so that a fault adds few payments to the scripted ones.
+    pub fn for_drill(incident: &'static Incident) -> Self {
+        Self {
+            aftermath: Aftermath::FaultIsFixed,
+            traffic: TrafficRate::PerSecond(2),
+            ..Self::for_demo_command(incident)
+        }
+    }
+
     /// The options for a test: the incident starts at once, without other traffic.
     pub fn without_traffic(incident: Option<&'static Incident>) -> Self {
         Self {
@@ -62,6 +80,7 @@ impl Default for DemoEnvironmentOptions {
     fn default() -> Self {
         Self {
             incident: None,
+            aftermath: Aftermath::FaultStays,
             seed: 7,
             pods: 2,
             traffic: TrafficRate::PerSecond(6),

@@ -132,6 +132,8 @@ pub enum SupportCaseCommand {
     Export,
     /// Opens the refund list.
     Refunds,
+    /// Makes the refunds of the written sheet at the demo's provider.
+    SimulateRefunds,
 }
 
 /// The command of a key binding.

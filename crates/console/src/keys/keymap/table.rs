@@ -103,6 +103,7 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::Purchase, &[named_key(Key::Enter), char_key('d')], Do::Row(Row::Enter), "Show the details; in the list of similar cases, open the selected purchase", None),
     key_binding(S::Purchase, &[named_key(Key::Esc)], Do::Row(Row::Back), "Back", Some((7, "back"))),
     key_binding(S::Refunds, &[char_key('e'), char_key('E')], Do::Ticket(Ticket::Export), "Read the charges again, and write the refund sheet to the current directory", Some((1, "write the sheet"))),
+    key_binding(S::Refunds, &[char_key('r')], Do::Ticket(Ticket::SimulateRefunds), "Only in a demo: make the refunds of the written sheet at the simulated provider", None),
     key_binding(S::Refunds, &[named_key(Key::Enter)], Do::Row(Row::Enter), "Open the selected purchase", Some((2, "open"))),
     key_binding(S::Refunds, &[named_key(Key::Esc), char_key('q'), ctrl_key('c')], Do::Row(Row::Back), "Close", Some((3, "close"))),
     key_binding(S::Lost, &[char_key('r')], Do::App(App::Reconnect), "Reconnect to the database now", Some((1, "reconnect now"))),

@@ -349,6 +349,7 @@ impl Console {
                     Effect::Act(..)
                     | Effect::ApprovalAction(..)
                     | Effect::Acknowledge(_)
+                    | Effect::SimulateRefunds(_)
                     | Effect::Group(..)
                     | Effect::Report(..) => {}
                     Effect::Quit
@@ -460,6 +461,7 @@ impl Console {
             | Effect::PollNow
             | Effect::Refused(_)
             | Effect::Report(..)
+            | Effect::SimulateRefunds(_)
             | Effect::Acknowledge(_) => {}
         }
     }
@@ -685,6 +687,7 @@ fn name(effect: &Effect) -> String {
         | Effect::Find(_)
         | Effect::ReadBack(..)
         | Effect::Ticket(_)
+        | Effect::SimulateRefunds(_)
         | Effect::Copy(_) => {
             format!("{effect:?}")
         }

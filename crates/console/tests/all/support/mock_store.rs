@@ -130,6 +130,7 @@ fn parse_case(name: &str) -> SupportCase {
         "latent" => {
             include_str!("../../../../../tests/fixtures/triage/shared/05-latent-double.toml")
         }
+        "yen" => include_str!("../../../../../tests/fixtures/triage/own/yen-twice.toml"),
         "three" => include_str!("../../../../../tests/fixtures/triage/own/three-charges.toml"),
         "contradiction" => {
             include_str!(
