@@ -1,6 +1,7 @@
 # The demo in about two minutes. First, a pod died after the provider had charged the customer, so the record is still processing.
-# The operator reads the alarm, tries to delete the record, looks it up, resumes it, and sees the counts fall.
-# Then 400 payments are stuck, and one plan finishes them all. Nothing is deleted and nobody is charged twice.
+# The operator reads the checklist, tries to delete the record, opens its purchase and resumes it. Then four customers were charged
+# twice, and the refund list says which charges to refund. Last, 400 payments are stuck, one plan finishes them all, and the report
+# says "Closed". The refund sheet and the report are written to the current directory.
 #
 # To play it with VHS, run `vhs demo.tape`. The deep tests play it against the real binary without VHS, and
 # `UNSTUCK_FILM=1 cargo test --test deep the_demo_tape` regenerates docs/demo.cast and the screenshots.
@@ -28,44 +29,39 @@ Wait+Screen /2 Stuck 6/
 Wait+Screen /F +resume 5:/
 Show
 
-# The alarm says what happened, how much money is at risk, since when, and what to do next.
+# The checklist has one line for each state, with its money and its key. DO is the next step.
 Sleep 7s
 Screenshot docs/overview.png
 
 # The stuck records, oldest first.
 Type "2"
 Wait+Screen /\[2 Stuck 6\]/
-Sleep 4s
+Sleep 3s
 Screenshot docs/stuck.png
 
 # Deleting is not possible, because the retry would then charge again.
 Delete
 Wait+Screen /Deleting is not possible here/
-Sleep 6s
+Sleep 5s
 Screenshot docs/no-delete.png
 Escape
 Wait+Screen /\[2 Stuck 6\]/
 Sleep 1s
 
-# One record, with its timeline.
+# The page of the purchase asks the provider when it opens. This is a GET and charges nothing.
 Enter
-Wait+Screen /NEXT +press l to read the charge again/
-Sleep 6s
-Screenshot docs/record.png
-
-# Look the payment up at the provider. This is a GET and charges nothing.
-Type "l"
-Wait+Screen /Looked up: charged but not recorded/
+Wait+Screen /due EUR 75.95 +booked nothing +kept EUR 75.95/
 Wait+Screen /NEXT +resume/
-Sleep 5s
+Sleep 7s
+Screenshot docs/record.png
 
 # Resume it: the plan, the reason and ticket, the confirmation phrase, and the verified result.
 Type "a"
-Wait+Screen /Resume +mark as paid.*no new charge/
+Wait+Screen /Actions for/
 Sleep 2s
 Type "r"
 Wait+Screen /NO new charge/
-Sleep 7s
+Sleep 6s
 Screenshot docs/plan.png
 Enter
 Wait+Screen /Reason \(what you saw/
@@ -83,8 +79,8 @@ Wait+Screen /matches: Enter/
 Sleep 2s
 Enter
 Wait+Screen /ok DONE/
-Wait+Screen /ok yes +SUCCEEDED/
-Sleep 6s
+Wait+Screen /Verified: .*SUCCEEDED/
+Sleep 4s
 Screenshot docs/done.png
 Enter
 
@@ -92,6 +88,29 @@ Enter
 Type "1"
 Wait+Screen /2 Stuck 5/
 Sleep 4s
+
+Type "q"
+Wait
+
+# Double charges. The console never refunds, but it writes the sheet for whoever does.
+Type "unstuck demo key-per-attempt"
+Enter
+Wait+Screen /1 Overview/
+Hide
+Wait+Screen /Enter +list the refunds of \d+ double charges/
+Wait+Screen /2 Stuck [4-9]/
+Show
+Sleep 4s
+Enter
+Wait+Screen /Press e to write the refund sheet/
+Sleep 6s
+Screenshot docs/refunds.png
+Type "e"
+Wait+Screen /Press r to make these refunds/
+Sleep 3s
+Type "r"
+Wait+Screen /provider has refunded/
+Sleep 2s
 
 Type "q"
 Wait
@@ -112,7 +131,7 @@ Wait+Screen /360 +mark as paid/
 Sleep 6s
 Screenshot docs/group.png
 Enter
-Wait+Screen /Reason for all payments/
+Wait+Screen /Reason \(what you saw/
 Sleep 500ms
 Type "pod died during the sale"
 Tab
@@ -129,7 +148,14 @@ Wait+Screen /400 +done/
 Sleep 4s
 Enter
 Wait+Screen /2 Stuck 0/
+Wait+Screen /e +write the incident report/
 Sleep 3s
+
+# The report reads every payment back, and asks the provider once more.
+Type "e"
+Wait+Screen /i Closed\./
+Sleep 5s
+Screenshot docs/closed.png
 
 Type "q"
 Wait

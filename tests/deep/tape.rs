@@ -343,9 +343,9 @@ fn a_warning_about_the_provider_makes_no_other_screen() {
 }
 
 fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
-    let place = DemoFolder::new();
-    let played = play("demo.tape", tape, place.shell().size(COLUMNS, ROWS), pace)
-        .unwrap_or_else(|why| panic!("{why}"));
+    let (place, files) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
+    let shell = place.shell().folder(files.path()).size(COLUMNS, ROWS);
+    let played = play("demo.tape", tape, shell, pace).unwrap_or_else(|why| panic!("{why}"));
     assert!(
         played.last.trim_end().ends_with('>'),
         "the shell is back:\n{}",
@@ -366,7 +366,7 @@ fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
 fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     let tape = demo_tape();
     if std::env::var_os("UNSTUCK_FILM").is_some() {
-        recording(&tape);
+        return recording(&tape);
     }
     let waits: Vec<&str> = tape
         .steps
@@ -382,10 +382,11 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     for wanted in [
         "2 Stuck 6",
         "ok DONE",
-        "Looked up: charged but not recorded",
-        "ok yes +SUCCEEDED",
+        "Verified: .*SUCCEEDED",
         "2 Stuck 5",
+        "Press e to write the refund sheet",
         "400 +done",
+        r"i Closed\.",
     ] {
         assert!(
             waits.contains(&wanted),
@@ -405,7 +406,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         .iter()
         .position(|wait| wait.contains("resume 5:"))
         .unwrap();
-    // The second incident is left out, because the causes of its 400 payments depend on the machine's speed.
+    // The later incidents are left out, because their screens depend on the machine's speed.
     let first_incident = waits.iter().position(|wait| *wait == "2 Stuck 5").unwrap() + 1;
     for ((line, first), (_, second)) in one
         .waits

@@ -336,15 +336,14 @@ pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(demo: &DemoEnvi
     enter(&pty, "unstuck ticket");
     step(&mut pty, r"data \d s old");
     pty.type_text(&format!("{order}\r"));
-    step(&mut pty, "ANSWER");
-    pty.press(Key::Char('l'));
-    step(&mut pty, "HIGH");
+    step(&mut pty, "CHARGED TWICE");
+    step(&mut pty, "REFUND +ch_");
     still::keep("ticket", &pty.view());
     pty.press(Key::Ctrl('z'));
     pty.type_text("2a");
     pty.wait_quiet(Duration::from_millis(300));
     assert_taken_over(&pty);
-    pty.wait_for("Ticket > charged twice");
+    pty.wait_for("Ticket > ");
     assert!(!pty.screen().contains("2 Stuck"), "{}", pty.screen());
 }
 

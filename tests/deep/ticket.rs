@@ -128,7 +128,11 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
         "{second}\n{}",
         pty.screen()
     );
-    assert!(output(&pty, "NEXT").starts_with("refund ch_"), "{}", pty.screen());
+    assert!(
+        output(&pty, "NEXT").starts_with("refund ch_"),
+        "{}",
+        pty.screen()
+    );
     let text = reply(&mut pty);
     assert!(
         text.contains("more than one charge") && !text.contains("refund"),
