@@ -86,7 +86,7 @@ Enter
 
 # One stuck record fewer, and less money at risk.
 Type "1"
-Wait+Screen /2 Stuck 5/
+Wait+Screen /(?s)2 Stuck 5.*DONE 1 marked/
 Sleep 4s
 
 Type "q"

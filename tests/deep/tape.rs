@@ -383,7 +383,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         "2 Stuck 6",
         "ok DONE",
         "Verified: .*SUCCEEDED",
-        "2 Stuck 5",
+        "(?s)2 Stuck 5.*DONE 1 marked",
         "Press e to write the refund sheet",
         "400 +done",
         r"i Closed\.",
@@ -407,7 +407,11 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         .position(|wait| wait.contains("resume 5:"))
         .unwrap();
     // The later incidents are left out, because their screens depend on the machine's speed.
-    let first_incident = waits.iter().position(|wait| *wait == "2 Stuck 5").unwrap() + 1;
+    let first_incident = waits
+        .iter()
+        .position(|wait| *wait == "(?s)2 Stuck 5.*DONE 1 marked")
+        .unwrap()
+        + 1;
     for ((line, first), (_, second)) in one
         .waits
         .iter()

@@ -77,7 +77,7 @@ pub fn finishing() -> Console {
 /// Polls a database without an alarm, late enough to show all that the demo has played.
 fn poll_after_the_incident(console: &mut Console) {
     let stuck_after = console.model.world.setup.context.policy.stuck_after;
-    console.wait(stuck_after.0.try_into().unwrap());
+    console.wait(stuck_after.0);
     console.poll(Snapshot {
         db_now: stuck_after.after(console.now.0),
         ..healthy()
