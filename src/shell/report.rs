@@ -77,7 +77,11 @@ fn masked_order_or_record_id(
     masks.mask_personal_data_in_id(&name).into_owned()
 }
 
-fn add_summary(page: &mut ExportDocument, summary: IncidentSummary, masks: &mut SensitiveDataMasker) {
+fn add_summary(
+    page: &mut ExportDocument,
+    summary: IncidentSummary,
+    masks: &mut SensitiveDataMasker,
+) {
     page.add_labelled_value("What happened", summary.what);
     page.add_labelled_value("When", summary.when);
     page.add_labelled_value("Customers and money", summary.affected);
@@ -120,7 +124,11 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
     page.add_section("Period");
     page.add_labelled_value(
         "Covers",
-        format!("{} to {}", format_timestamp(report.range.from), format_timestamp(report.range.to)),
+        format!(
+            "{} to {}",
+            format_timestamp(report.range.from),
+            format_timestamp(report.range.to)
+        ),
     );
     page.add_labelled_value("Checked", format_timestamp(report.made_at));
     let outcomes = report.totals_by_outcome().into_iter();

@@ -179,21 +179,44 @@ async fn an_order_number_is_found_without_its_prefix_and_with_other_separators()
              UPDATE shop.payments SET id = 101438 WHERE id = 16",
         )
         .await;
-    for text in ["#101438", "R-101438", "r 101 438", "my order r 101 438 was charged twice"] {
+    for text in [
+        "#101438",
+        "R-101438",
+        "r 101 438",
+        "my order r 101 438 was charged twice",
+    ] {
         let answer = ask(&place, text, "charged_once", "tell_customer", "pi_other");
         assert_eq!(answer["order_code"], "R101438", "{text}");
         assert_eq!(answer["unused_terms"], json!([]), "{text}");
     }
-    ask(&place, "S-101438", "not_known", "hand_over", "Nothing was found");
+    ask(
+        &place,
+        "S-101438",
+        "not_known",
+        "hand_over",
+        "Nothing was found",
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_email_address_with_one_order_is_answered_at_once() {
     let (_ground, _stripe, place) = shop().await;
-    let answer = ask(&place, "C@example.org", "charged_once", "tell_customer", "pi_other");
+    let answer = ask(
+        &place,
+        "C@example.org",
+        "charged_once",
+        "tell_customer",
+        "pi_other",
+    );
     assert_eq!(answer["order_code"], "KQ7C");
     assert!(!answer.to_string().contains("example.org"), "{answer:#}");
-    ask(&place, "a@example.org", "not_known", "hand_over", "2 candidates");
+    ask(
+        &place,
+        "a@example.org",
+        "not_known",
+        "hand_over",
+        "2 candidates",
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -71,7 +71,11 @@ pub struct RecordsWithSameCause {
 impl RecordsWithSameCause {
     /// Whether the group says why its records are unresolved, and does not only describe them.
     pub fn is_explained(&self) -> bool {
-        let descriptions = [NO_COMMON_CAUSE_TEXT, AWAITING_SERVICE_CAUSE, OLD_RECORD_CAUSE];
+        let descriptions = [
+            NO_COMMON_CAUSE_TEXT,
+            AWAITING_SERVICE_CAUSE,
+            OLD_RECORD_CAUSE,
+        ];
         !descriptions.iter().any(|text| self.why.ends_with(text))
     }
 

@@ -250,7 +250,9 @@ impl IncidentReport {
     /// Finds the causes of the unfinished payments. A finished one no longer shows which worker had left it.
     pub fn find_causes(&mut self, snapshot: &Snapshot) {
         let records = self.payments.iter().map(|one| &one.record);
-        let unfinished: Vec<&Record> = records.filter(|record| record.status != RecordStatus::Done).collect();
+        let unfinished: Vec<&Record> = records
+            .filter(|record| record.status != RecordStatus::Done)
+            .collect();
         self.causes = group_records_by_cause(snapshot, &unfinished);
         self.causes.retain(RecordsWithSameCause::is_explained);
     }

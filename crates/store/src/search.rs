@@ -12,7 +12,9 @@ use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
-use triage::search_term::{AmountAndDateTerm, SearchTerm, TypedOrderNumber, alternative_id_spellings};
+use triage::search_term::{
+    AmountAndDateTerm, SearchTerm, TypedOrderNumber, alternative_id_spellings,
+};
 use triage::verdict::DoubleChargeCause;
 use triage::zone::ShopTimeZone;
 
@@ -173,7 +175,10 @@ impl PgStore {
         &self,
         number: &TypedOrderNumber,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-        let rows = match self.newest_paid_payments(number.sample, ORDER_NUMBER_SAMPLE).await {
+        let rows = match self
+            .newest_paid_payments(number.sample, ORDER_NUMBER_SAMPLE)
+            .await
+        {
             Err(StoreError::CannotAnswer { .. }) => Vec::new(),
             rows => rows?,
         };

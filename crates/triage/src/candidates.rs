@@ -69,7 +69,9 @@ impl PaymentSearchMatch {
     pub fn weak_match_reason(&self, asked: &str) -> Option<&'static str> {
         let is_number = asked.trim().bytes().all(|byte| byte.is_ascii_digit());
         let has_other_digits = |code: &OrderId| {
-            code.as_str().trim_start_matches(|c: char| !c.is_ascii_digit()) != asked.trim()
+            code.as_str()
+                .trim_start_matches(|c: char| !c.is_ascii_digit())
+                != asked.trim()
         };
         match self.matched {
             SearchMatchKind::Id

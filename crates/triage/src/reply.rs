@@ -159,7 +159,10 @@ fn reply_despite_loose_end(
     let has_whole_charges = (triage.orders.iter()).all(|order| order.charges.len() <= 1)
         && partial_refunds(case, triage).is_empty();
     let has_refund = triage.orders.iter().any(|order| !order.refunded.is_empty());
-    match (triage.loose_end.filter(|_| has_whole_charges)?, triage.verdict) {
+    match (
+        triage.loose_end.filter(|_| has_whole_charges)?,
+        triage.verdict,
+    ) {
         (
             LooseEnd::RepeatedOrder,
             DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders,

@@ -335,7 +335,12 @@ impl SearchTermQueue {
         let whole_was_it = self.tried == 0 && found > 0;
         let no_id_is_left = matches!(
             self.more.front(),
-            Some(SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_))
+            Some(
+                SearchTerm::Respelled(_)
+                    | SearchTerm::OrderNumber(_)
+                    | SearchTerm::Hint(_)
+                    | SearchTerm::Paid(_)
+            )
         );
         if whole_was_it || found >= MAX_SEARCH_CANDIDATES || (no_id_is_left && found > 0) {
             self.more.clear();

@@ -441,7 +441,8 @@ mod tests {
             matched: SearchMatchKind::Hint,
             names: PaymentDisplayInfo::default(),
         };
-        let opens = |all: &[PaymentSearchMatch]| record_to_open_directly(all, "ida@example.org").is_some();
+        let opens =
+            |all: &[PaymentSearchMatch]| record_to_open_directly(all, "ida@example.org").is_some();
         assert!(opens(&[found("1", "e-mail")]));
         assert!(!opens(&[found("1", "e-mail"), found("2", "e-mail")]));
         assert!(!opens(&[found("1", "last four digits")]));

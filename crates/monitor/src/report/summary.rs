@@ -65,7 +65,11 @@ fn what_happened(report: &IncidentReport) -> String {
     match report.payments.len() {
         0 if report.problems.is_empty() => "No affected payment was found.".to_owned(),
         0 => "No affected payment was found, but see \"Other problems\" below.".to_owned(),
-        all => format!("{} needed attention: {}.", count(all, "payment"), fates.join("; ")),
+        all => format!(
+            "{} needed attention: {}.",
+            count(all, "payment"),
+            fates.join("; ")
+        ),
     }
 }
 
@@ -96,27 +100,48 @@ fn when(report: &IncidentReport) -> String {
     } else {
         format!("For {length}, from {from} (first affected payment) to {to} (last).")
     }];
-    let is_stray = |one: &&AffectedPayment| !(period.from..=period.to).contains(&one.record.created_at);
+    let is_stray =
+        |one: &&AffectedPayment| !(period.from..=period.to).contains(&one.record.created_at);
     if let strays @ 1.. = report.payments.iter().filter(is_stray).count() {
-        sentences.push(format!("The report also counts {} from before or after that.", count(strays, "payment")));
+        sentences.push(format!(
+            "The report also counts {} from before or after that.",
+            count(strays, "payment")
+        ));
     }
     sentences.extend(report.closed_at().map(|at| {
         let after = format_duration_for_prose(age(period.from, at));
-        format!("The last change to these payments was at {}, {after} after the start.", format_timestamp(at))
+        format!(
+            "The last change to these payments was at {}, {after} after the start.",
+            format_timestamp(at)
+        )
     }));
     sentences.join(" ")
 }
 
 fn customers_and_money(report: &IncidentReport) -> String {
     if report.payments.is_empty() {
-        return if report.problems.is_empty() { "None found." } else { "NOT KNOWN." }.to_owned();
+        return if report.problems.is_empty() {
+            "None found."
+        } else {
+            "NOT KNOWN."
+        }
+        .to_owned();
     }
-    let nameless = (report.payments.iter()).filter(|one| one.names.customer_email_or_id().is_none());
+    let nameless =
+        (report.payments.iter()).filter(|one| one.names.customer_email_or_id().is_none());
     let purchases: BTreeSet<_> = nameless
-        .map(|AffectedPayment { record, .. }| (&record.id.scope, record.order.as_ref().ok_or(&record.id.key)))
+        .map(|AffectedPayment { record, .. }| {
+            (
+                &record.id.scope,
+                record.order.as_ref().ok_or(&record.id.key),
+            )
+        })
         .collect();
     let who = match (report.customer_count(), purchases.len()) {
-        (0, purchases) => format!("{} (the number of customers is NOT KNOWN)", count(purchases, "purchase")),
+        (0, purchases) => format!(
+            "{} (the number of customers is NOT KNOWN)",
+            count(purchases, "purchase")
+        ),
         (customers, 0) => count(customers, "customer"),
         (customers, purchases) => format!(
             "{}, and {} whose customer is NOT KNOWN",
@@ -129,7 +154,11 @@ fn customers_and_money(report: &IncidentReport) -> String {
         || "The amounts are NOT KNOWN.".to_owned(),
         |sum| format!("The payments, charged or not, are for {sum}."),
     );
-    let rest = if report.problems.is_empty() { "" } else { " This leaves out \"Other problems\" below." };
+    let rest = if report.problems.is_empty() {
+        ""
+    } else {
+        " This leaves out \"Other problems\" below."
+    };
     format!("{who}. {money}{rest}")
 }
 
@@ -152,11 +181,21 @@ fn cause(report: &IncidentReport) -> String {
         return sentences.join(" ");
     }
     sentences.push("NOT KNOWN.".to_owned());
-    let resumes = report.work.iter().filter(|work| is_resume_attempt(&work.first));
-    let reason = resumes.max_by_key(|work| work.count).and_then(|work| work.first.reason.as_ref());
-    sentences.extend(reason.map(|reason| format!("An operator gave this reason for a resume: \"{reason}\".")));
+    let resumes = report
+        .work
+        .iter()
+        .filter(|work| is_resume_attempt(&work.first));
+    let reason = resumes
+        .max_by_key(|work| work.count)
+        .and_then(|work| work.first.reason.as_ref());
+    sentences.extend(
+        reason.map(|reason| format!("An operator gave this reason for a resume: \"{reason}\".")),
+    );
     let start = report.incident_period().map(|period| period.from);
-    let before = report.changes.iter().filter(|change| Some(change.at) <= start);
+    let before = report
+        .changes
+        .iter()
+        .filter(|change| Some(change.at) <= start);
     sentences.extend(before.max_by_key(|change| change.at).map(|change| {
         format!(
             "The last change before it, which may be unrelated, was \"{}\" ({}) at {}.",
@@ -169,15 +208,33 @@ fn cause(report: &IncidentReport) -> String {
 }
 
 fn still_open(report: &IncidentReport) -> String {
-    let over = || report.payments.iter().filter(|one| !one.keeps_incident_open() && !one.is_acknowledged);
+    let over = || {
+        report
+            .payments
+            .iter()
+            .filter(|one| !one.keeps_incident_open() && !one.is_acknowledged)
+    };
     let uncharged = over().filter(|one| one.outcome.is_open_and_uncharged());
-    let not_final = over().filter(|one| one.state == State::NotFinal && !one.outcome.is_open_and_uncharged());
+    let not_final =
+        over().filter(|one| one.state == State::NotFinal && !one.outcome.is_open_and_uncharged());
     let acknowledged = report.acknowledged.iter().map(|one| one.money.as_ref());
     let apart = join_present([
         tally(acknowledged, "acknowledged finding", ""),
-        tally(not_final.map(|one| one.record.money.as_ref()), "payment", "not final at the provider"),
-        tally(uncharged.map(|_| None), "unfinished payment", "without a charge"),
-        tally(report.earlier.iter().map(|_| None), "finding", "from before the incident"),
+        tally(
+            not_final.map(|one| one.record.money.as_ref()),
+            "payment",
+            "not final at the provider",
+        ),
+        tally(
+            uncharged.map(|_| None),
+            "unfinished payment",
+            "without a charge",
+        ),
+        tally(
+            report.earlier.iter().map(|_| None),
+            "finding",
+            "from before the incident",
+        ),
     ]);
     let status = report.status_sentence();
     match (report.is_closed(), apart.is_empty()) {
@@ -196,12 +253,20 @@ fn sum<'a>(amounts: impl Iterator<Item = Option<&'a Money>>) -> Option<String> {
     let amounts = Vec::from_iter(amounts);
     let totals: Totals = amounts.iter().copied().flatten().cloned().collect();
     let sums: Vec<String> = totals.iter().map(|sum| sum.to_string()).collect();
-    let bound = if amounts.contains(&None) { "at least " } else { "" };
+    let bound = if amounts.contains(&None) {
+        "at least "
+    } else {
+        ""
+    };
     (!sums.is_empty()).then(|| format!("{bound}{}", sums.join(" and ")))
 }
 
 /// Counts some things and sums their money, as in `3 refunds owed (EUR 90.00)`. Returns `None` if there are none.
-fn tally<'a>(amounts: impl Iterator<Item = Option<&'a Money>>, noun: &str, state: &str) -> Option<String> {
+fn tally<'a>(
+    amounts: impl Iterator<Item = Option<&'a Money>>,
+    noun: &str,
+    state: &str,
+) -> Option<String> {
     let amounts = Vec::from_iter(amounts);
     let things = format!("{} {state}", count(amounts.len(), noun));
     let money = sum(amounts.iter().copied()).map(|sum| format!(" ({sum})"));
@@ -251,7 +316,10 @@ mod tests {
         IncidentReport {
             environment: "production".to_owned(),
             ticket: None,
-            range: TimeWindow { from: seconds_before_sample_now(86_400), to: sample_now() },
+            range: TimeWindow {
+                from: seconds_before_sample_now(86_400),
+                to: sample_now(),
+            },
             made_at: sample_now(),
             payments: vec![
                 stuck("a", 3_000, Money::new(1_000, "EUR")),
@@ -301,8 +369,14 @@ mod tests {
             why: String::new(),
         });
         let summary = report.summary();
-        assert_eq!(summary.what, "3 payments needed attention: 2 charged but not recorded; 1 charged twice.");
-        assert!(summary.when.starts_with("For 20 min, from ") && summary.when.ends_with("(last)."), "{summary:?}");
+        assert_eq!(
+            summary.what,
+            "3 payments needed attention: 2 charged but not recorded; 1 charged twice."
+        );
+        assert!(
+            summary.when.starts_with("For 20 min, from ") && summary.when.ends_with("(last)."),
+            "{summary:?}"
+        );
         assert_eq!(
             summary.affected,
             "3 purchases (the number of customers is NOT KNOWN). The payments, charged or not, are for EUR 35.00 and JPY 900."
@@ -318,8 +392,15 @@ mod tests {
     fn a_closed_incident_says_what_had_happened_and_what_is_left_aside() {
         let mut report = resumed();
         let summary = report.summary();
-        assert!(summary.what.ends_with("3 charged but not recorded, and since marked as paid."));
-        assert!(summary.when.ends_with("40 min after the start."), "{summary:?}");
+        assert!(
+            summary
+                .what
+                .ends_with("3 charged but not recorded, and since marked as paid.")
+        );
+        assert!(
+            summary.when.ends_with("40 min after the start."),
+            "{summary:?}"
+        );
         assert_eq!(summary.open, "Nothing. Closed.");
 
         report.payments.push(AffectedPayment {
@@ -327,7 +408,10 @@ mod tests {
             is_set_aside: true,
             ..stuck("d", 1_900, Money::new(1, "EUR"))
         });
-        assert_eq!(report.summary().open, "Closed. Not counted as open: 1 unfinished payment without a charge.");
+        assert_eq!(
+            report.summary().open,
+            "Closed. Not counted as open: 1 unfinished payment without a charge."
+        );
     }
 
     #[test]
@@ -336,7 +420,9 @@ mod tests {
         report.payments[0].names.email = Some("ida@example.org".to_owned());
         report.payments[1].names.email = Some("Ida@example.org".to_owned());
         report.payments[2].record.money = None;
-        report.problems.push("A charge has no payment row.".to_owned());
+        report
+            .problems
+            .push("A charge has no payment row.".to_owned());
         assert_eq!(
             report.summary().affected,
             "1 customer, and 1 purchase whose customer is NOT KNOWN. The payments, charged or not, are for at least \
@@ -369,7 +455,10 @@ mod tests {
     #[test]
     fn neither_a_deploy_nor_an_operators_reason_is_called_the_cause() {
         let mut report = resumed();
-        report.changes = vec![change("deploy", "shop 2.1", 3_300), change("deploy", "shop 2.2", 900)];
+        report.changes = vec![
+            change("deploy", "shop 2.1", 3_300),
+            change("deploy", "shop 2.2", 900),
+        ];
         report.work = group_operator_actions(vec![LogEntry {
             id: LogId(1),
             at: sample_now(),
@@ -387,7 +476,12 @@ mod tests {
             intent: None,
         }]);
         let cause = report.summary().cause;
-        assert!(cause.starts_with("NOT KNOWN. An operator gave this reason for a resume: \"Webhooks were lost\"."));
-        assert!(cause.contains("may be unrelated, was \"shop 2.1\" (deploy)"), "{cause}");
+        assert!(cause.starts_with(
+            "NOT KNOWN. An operator gave this reason for a resume: \"Webhooks were lost\"."
+        ));
+        assert!(
+            cause.contains("may be unrelated, was \"shop 2.1\" (deploy)"),
+            "{cause}"
+        );
     }
 }

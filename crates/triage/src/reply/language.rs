@@ -47,8 +47,14 @@ pub(super) enum CustomerReplyKind {
 /// The texts that a file may lack, each with the text that is used in its place.
 const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 3] = [
     (CustomerReplyKind::Found, CustomerReplyKind::Checking),
-    (CustomerReplyKind::TwiceRefunded, CustomerReplyKind::Refunded),
-    (CustomerReplyKind::RepeatedOrder, CustomerReplyKind::TwoOrders),
+    (
+        CustomerReplyKind::TwiceRefunded,
+        CustomerReplyKind::Refunded,
+    ),
+    (
+        CustomerReplyKind::RepeatedOrder,
+        CustomerReplyKind::TwoOrders,
+    ),
 ];
 
 #[derive(Debug, Clone, Default, Deserialize)]

@@ -128,14 +128,22 @@ pub(super) fn extract_order_numbers(text: &str, words: &[CandidateIdInMessage]) 
         let (before, rest) = tokens.split_at(start);
         let pairs = rest.iter().zip(rest.iter().skip(1));
         let groups = pairs.take_while(|(last, next)| !last.ends_clause && is_digits(next.text));
-        let run: Vec<&str> = [first.text].into_iter().chain(groups.map(|(_, next)| next.text)).collect();
+        let run: Vec<&str> = [first.text]
+            .into_iter()
+            .chain(groups.map(|(_, next)| next.text))
+            .collect();
         let lead = before.iter().rev().map(|token| token.text).find(|word| {
-            !is_in_word_list(SYNONYMS_OF_NUMBER, word) && !is_in_word_list(VERBS_BEFORE_ID_NUMBER, word)
+            !is_in_word_list(SYNONYMS_OF_NUMBER, word)
+                && !is_in_word_list(VERBS_BEFORE_ID_NUMBER, word)
         });
         let is_led = lead.is_some_and(|word| is_in_word_list(WORDS_BEFORE_ORDER_NUMBER, word));
         // In "order 1041 2 times", the last number is a quantity.
-        let is_grouped = run.iter().skip(1).all(|group| group.len() > MAX_QUANTITY_DIGITS);
-        let is_keyword = is_id_keyword(first.text) || is_in_word_list(VERBS_BEFORE_ID_NUMBER, first.text);
+        let is_grouped = run
+            .iter()
+            .skip(1)
+            .all(|group| group.len() > MAX_QUANTITY_DIGITS);
+        let is_keyword =
+            is_id_keyword(first.text) || is_in_word_list(VERBS_BEFORE_ID_NUMBER, first.text);
         if run.len() > 1 && !is_keyword && (run.len() == tokens.len() || (is_led && is_grouped)) {
             numbers.push(run.join(" "));
         }
@@ -149,7 +157,12 @@ pub(super) fn extract_order_numbers(text: &str, words: &[CandidateIdInMessage]) 
         PossibleIdKind::AnyId => true,
         PossibleIdKind::Unclear => false,
     };
-    numbers.extend(words.iter().filter(may_be_order).map(|word| word.text.clone()));
+    numbers.extend(
+        words
+            .iter()
+            .filter(may_be_order)
+            .map(|word| word.text.clone()),
+    );
     numbers
 }
 

@@ -9,8 +9,8 @@ use super::next::{SupportFollowUpAction, next};
 use super::remark::Remark;
 use super::to_refund::charges_to_refund;
 use super::{
-    Confidence, DoubleChargeVerdict, LooseEnd, OrderVerdict, SupportCaseVerdict, SupportNextStep, nearby,
-    payer, unattributed,
+    Confidence, DoubleChargeVerdict, LooseEnd, OrderVerdict, SupportCaseVerdict, SupportNextStep,
+    nearby, payer, unattributed,
 };
 use crate::case::{LoggedApiRequest, money_if_known};
 use payments::calibration::LookUpCalibrationResult;

@@ -7,8 +7,8 @@ use super::cause::{self, DoubleChargedPurchase};
 use super::next::SupportFollowUpAction;
 use super::remark::{Place, Remark, sentence};
 use super::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, caveats, exits, findings,
-    labels, note, order, other_method, proof, unattributed,
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, caveats, exits,
+    findings, labels, note, order, other_method, proof, unattributed,
 };
 use payments::balance::{Balance, Charged, DoubtKind, FindingKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;

@@ -6,7 +6,8 @@ use super::doubts::{self, MAX_FRESH_LOOKUP_AGE};
 use super::next::SupportFollowUpAction as Need;
 use super::remark::Remark;
 use super::{
-    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, findings, note,
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, findings,
+    note,
 };
 use crate::case::RecommendedRecoveryStep;
 use payments::balance::{

@@ -145,15 +145,19 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
 /// Returns the loose end of a purchase whose rows differ from the provider only by refunds of whole charges.
 pub(super) fn unbooked_refund(ticket: Ticket<'_, '_>) -> Option<LooseEnd> {
     let is_whole_refund = |one: &Discrepancy| {
-        let charge = one.entry.and_then(|index| ticket.purchase.charges.get(index));
-        matches!(one.kind, FindingKind::Refunded | FindingKind::RefundedStillOpen)
-            && charge.is_some_and(|LinkedCharge { seen, .. }| {
-                // A reversal without a refunded amount may be a released hold or a bounced debit.
-                seen.source == ChargeStateSource::Provider
-                    && seen.charge.is_fully_refunded()
-                    && seen.charge.money.refunded.is_some_and(|minor| minor > 0)
-                    && seen.charge.money.captured != Some(0)
-            })
+        let charge = one
+            .entry
+            .and_then(|index| ticket.purchase.charges.get(index));
+        matches!(
+            one.kind,
+            FindingKind::Refunded | FindingKind::RefundedStillOpen
+        ) && charge.is_some_and(|LinkedCharge { seen, .. }| {
+            // A reversal without a refunded amount may be a released hold or a bounced debit.
+            seen.source == ChargeStateSource::Provider
+                && seen.charge.is_fully_refunded()
+                && seen.charge.money.refunded.is_some_and(|minor| minor > 0)
+                && seen.charge.money.captured != Some(0)
+        })
     };
     let all = &ticket.balance.discrepancies;
     (!all.is_empty() && all.iter().all(is_whole_refund)).then_some(LooseEnd::UnbookedRefund)

@@ -67,17 +67,19 @@ pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
             DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::NotCharged
         );
         // A payment without an order may be a second charge of this purchase.
-        let is_separate = row.order.is_some() && nearby.charges.iter().all(|id| !own.charges.contains(id));
+        let is_separate =
+            row.order.is_some() && nearby.charges.iter().all(|id| !own.charges.contains(id));
         let is_charged_once = matches!(
             nearby.verdict,
             Some(DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::PaidNotRecorded)
-        ) && nearby.confidence == Some(Confidence::High) && charges.len() == 1
+        ) && nearby.confidence == Some(Confidence::High)
+            && charges.len() == 1
             && nearby.note != Some(ChargedOnceNote::Refunded);
         all.push(match need.filter(|_| is_all_clear) {
             Some(need) => Remark::lead(sentence)
                 .needs(need)
                 .at_most(Confidence::Medium)
-.only_about((is_separate && is_charged_once).then_some(LooseEnd::RepeatedOrder)),
+                .only_about((is_separate && is_charged_once).then_some(LooseEnd::RepeatedOrder)),
             None => Remark::detail(sentence),
         });
     }

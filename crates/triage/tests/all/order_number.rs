@@ -55,7 +55,10 @@ fn no_prefix_is_guessed_for_what_may_be_something_else() {
         "2026-11-30",
     ] {
         let all = spellings(text, &["R100001"]);
-        assert!(all.iter().all(|one| !one.starts_with('R')), "{text}: {all:?}");
+        assert!(
+            all.iter().all(|one| !one.starts_with('R')),
+            "{text}: {all:?}"
+        );
     }
     let random_codes = ["A1", "B2", "C3", "D4", "E5", "F6"];
     assert_eq!(spellings("#1041", &random_codes), [""; 0]);
@@ -79,7 +82,10 @@ fn match_of(code: &str, why: &str) -> PaymentSearchMatch {
 }
 
 /// Searches a shop in which 101438 is the id of a stranger's row, and returns the matches and the unused terms.
-fn search(text: &str, order: Option<&PaymentSearchMatch>) -> (Vec<PaymentSearchMatch>, Vec<String>) {
+fn search(
+    text: &str,
+    order: Option<&PaymentSearchMatch>,
+) -> (Vec<PaymentSearchMatch>, Vec<String>) {
     let mut terms = SearchTermQueue::from_text(text, sample_now());
     let mut all = Vec::new();
     while let Some(term) = terms.next(all.len()) {
@@ -97,7 +103,11 @@ fn search(text: &str, order: Option<&PaymentSearchMatch>) -> (Vec<PaymentSearchM
 fn an_order_number_without_its_prefix_wins_over_a_row_id() {
     let order = match_of("R101438", "order");
     for text in ["#101438", "order 101438 please", "r 101 438"] {
-        assert_eq!(search(text, Some(&order)), (vec![order.clone()], vec![]), "{text}");
+        assert_eq!(
+            search(text, Some(&order)),
+            (vec![order.clone()], vec![]),
+            "{text}"
+        );
     }
     assert_eq!(order.weak_match_reason("101438"), None);
 

@@ -7,8 +7,8 @@ use payments::time::Instant;
 use triage::case::{Charge, PaymentRow, SettlementLine, SupportCase};
 use triage::reply::*;
 use triage::verdict::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
-    SupportNextStep,
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
+    SupportCaseVerdict, SupportNextStep,
 };
 
 const VERDICTS: [DoubleChargeVerdict; 8] = [
@@ -71,7 +71,7 @@ fn every() -> Vec<SupportCaseVerdict> {
                         missing: Vec::new(),
                         too_much: payments::money::Totals::default(),
                         orders: Vec::new(),
- loose_end: None,
+                        loose_end: None,
                     });
                 }
             }
@@ -282,7 +282,10 @@ fn what_was_refunded_in_part_is_reported_by_what_is_left() {
 #[test]
 fn only_a_refunded_charge_of_the_price_was_a_double_charge() {
     let double = reported(&[(5_000, 0), (5_000, 5_000)], None);
-    assert!(double.contains("only one charge remains, EUR 50.00"), "{double}");
+    assert!(
+        double.contains("only one charge remains, EUR 50.00"),
+        "{double}"
+    );
     let verification = reported(&[(5_000, 0), (100, 100)], None);
     assert!(!verification.contains("more than once"), "{verification}");
 }
@@ -290,7 +293,9 @@ fn only_a_refunded_charge_of_the_price_was_a_double_charge() {
 #[test]
 fn a_file_of_an_earlier_release_answers_with_its_own_texts() {
     let is_newer = |line: &&str| {
-        ["found ", "twice_refunded ", "repeated_order "].iter().any(|key| line.starts_with(key))
+        ["found ", "twice_refunded ", "repeated_order "]
+            .iter()
+            .any(|key| line.starts_with(key))
     };
     let lines = include_str!("../../replies/en.toml").lines();
     let file: Vec<&str> = lines.filter(|line| !is_newer(line)).collect();
@@ -300,7 +305,10 @@ fn a_file_of_an_earlier_release_answers_with_its_own_texts() {
 
     let (case, triage) = judged(&[(5_000, 0), (5_000, 5_000)], None);
     let text = customer_reply_text(&case, &triage, ours);
-    assert!(text.contains("The other amount was already refunded"), "{text}");
+    assert!(
+        text.contains("The other amount was already refunded"),
+        "{text}"
+    );
 
     let (case, mut triage) = judged(&[(5_000, 0)], None);
     triage.loose_end = Some(LooseEnd::RepeatedOrder);

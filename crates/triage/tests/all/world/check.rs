@@ -57,9 +57,15 @@ const CLAIMS: &[Claim] = &[
         truth.taken() == 0 && !truth.coming()
     }),
     ("We found more than one payment", |truth| truth.taken() > 1),
-    ("This purchase was charged more than once", |truth| truth.taken() > 1),
-    ("only one charge remains", |truth| truth.is(DoubleChargeVerdict::ChargedOnce)),
-    ("They belong to separate orders", |truth| truth.is(DoubleChargeVerdict::TwoOrders)),
+    ("This purchase was charged more than once", |truth| {
+        truth.taken() > 1
+    }),
+    ("only one charge remains", |truth| {
+        truth.is(DoubleChargeVerdict::ChargedOnce)
+    }),
+    ("They belong to separate orders", |truth| {
+        truth.is(DoubleChargeVerdict::TwoOrders)
+    }),
     ("We cannot yet say", |_| true),
 ];
 

@@ -21,7 +21,11 @@ fn assert_replies((case, triage): &(SupportCase, SupportCaseVerdict), words: &st
     assert!(text.contains(words), "{text}\n{triage:#?}");
     let languages = ReplyLanguages::default();
     let vietnamese = customer_reply_text(case, triage, languages.find_by_code("vi").unwrap());
-    assert_eq!(vietnamese.contains("49,00 EUR"), words != NOT_KNOWN, "{vietnamese}");
+    assert_eq!(
+        vietnamese.contains("49,00 EUR"),
+        words != NOT_KNOWN,
+        "{vietnamese}"
+    );
     assert!(!(text + &vietnamese).contains("SO-"), "no order is named");
 }
 
@@ -111,8 +115,16 @@ fn with_extra_charge(
 
 #[test]
 fn a_refunded_double_charge_is_explained_whatever_its_row_says() {
-    for status in [PaymentStatus::Succeeded, PaymentStatus::Pending, PaymentStatus::Failed] {
-        for booking in [RefundBooking::None, RefundBooking::Whole, RefundBooking::Any] {
+    for status in [
+        PaymentStatus::Succeeded,
+        PaymentStatus::Pending,
+        PaymentStatus::Failed,
+    ] {
+        for booking in [
+            RefundBooking::None,
+            RefundBooking::Whole,
+            RefundBooking::Any,
+        ] {
             let answer = with_extra_charge(status.clone(), ChargeStatusClass::Reversed, booking);
             assert_replies(&answer, REFUNDED);
         }
@@ -121,8 +133,11 @@ fn a_refunded_double_charge_is_explained_whatever_its_row_says() {
 
 #[test]
 fn an_unbooked_refund_still_goes_to_a_person() {
-    let (_, triage) =
-        with_extra_charge(PaymentStatus::Succeeded, ChargeStatusClass::Reversed, RefundBooking::Any);
+    let (_, triage) = with_extra_charge(
+        PaymentStatus::Succeeded,
+        ChargeStatusClass::Reversed,
+        RefundBooking::Any,
+    );
     assert_eq!(triage.next, SupportNextStep::Escalate);
 }
 
