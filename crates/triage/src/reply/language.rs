@@ -51,9 +51,10 @@ const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 3] = [
         CustomerReplyKind::TwiceRefunded,
         CustomerReplyKind::Refunded,
     ),
+    // The text `two_orders` would deny that the orders are one purchase.
     (
         CustomerReplyKind::RepeatedOrder,
-        CustomerReplyKind::TwoOrders,
+        CustomerReplyKind::Checking,
     ),
 ];
 

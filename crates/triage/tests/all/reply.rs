@@ -313,7 +313,7 @@ fn a_file_of_an_earlier_release_answers_with_its_own_texts() {
     let (case, mut triage) = judged(&[(5_000, 0)], None);
     triage.loose_end = Some(LooseEnd::RepeatedOrder);
     let text = customer_reply_text(&case, &triage, ours);
-    assert!(text.contains("each was for a separate purchase"), "{text}");
+    assert!(text.contains("cannot yet say"), "{text}");
 }
 
 #[test]

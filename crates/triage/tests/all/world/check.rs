@@ -64,7 +64,8 @@ const CLAIMS: &[Claim] = &[
         truth.is(DoubleChargeVerdict::ChargedOnce)
     }),
     ("They belong to separate orders", |truth| {
-        truth.is(DoubleChargeVerdict::TwoOrders)
+        // The orders may still be one purchase that was sent again.
+        truth.orders.len() > 1 && truth.each().all(|order| order.standing().len() == 1)
     }),
     ("We cannot yet say", |_| true),
 ];

@@ -7,6 +7,7 @@ use payments::balance::{Books, RefundBooking};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
+use payments::terms::PaymentBooks;
 use triage::case::{Charge, NearbyCustomerOrder, PayerCharges, SupportCase, file};
 use triage::reply::{ReplyLanguages, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep, decide_support_case_verdict};
@@ -104,13 +105,27 @@ fn with_extra_charge(
     shop.rows[0].status = status;
     (shop.charges[0].class, shop.charges[0].is_declined) = (class, false);
     let mut read = shop.read(ASKED);
+    let mut operations = shop.operations(ASKED);
+    let books = Books {
+        refund_booking,
+        ..Books::default()
+    };
     for row in read.payments.iter_mut().flatten() {
-        row.books = Some(Books {
-            refund_booking,
-            ..Books::default()
-        });
+        row.books = Some(books.clone());
+        for operation in &mut operations {
+            let known = PaymentBooks {
+                created_at: row.created_at,
+                books: books.clone(),
+            };
+            operation
+                .detail
+                .terms
+                .rows
+                .books
+                .insert(row.id.clone().unwrap(), known);
+        }
     }
-    judge(&read, &shop.operations(ASKED))
+    judge(&read, &operations)
 }
 
 #[test]
