@@ -37,6 +37,21 @@ async fn all_plans_corrections_only_when_no_other_step_is_left() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_reversal_and_a_correction_share_one_plan_because_both_wait_for_an_approver() {
+    let mut shop = Box::pin(Shop::open()).await;
+    shop.refunded("c").await;
+    shop.charged("e", "paid", "paid").await;
+    shop.ground.run(&attempt("f", "e", "pending")).await;
+    shop.stripe.add(intent("f", PRICE, "succeeded"));
+    shop.stripe.refund("f", PRICE);
+    let plan = shop.plan_all();
+    assert_eq!(of_steps(&plan, "key"), ["c", "f"], "{plan}");
+    assert_eq!(of_steps(&plan, "step"), ["reverse"; 2], "{plan}");
+    shop.correct(&plan);
+    assert_eq!(shop.plan_all()["steps"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn while_they_are_off_a_named_payment_shows_its_correction_and_nothing_is_planned() {
     let shop = with_every_kind(&direct_writes().replace(TURNED_ON, "")).await;
     let all = shop.plan_all();

@@ -7,7 +7,7 @@ use guard::approval::{ApprovalRequest, ApprovalState};
 use payments::time::{Seconds, age};
 
 /// An approved run counts as running for this long after its last change. A batch takes less.
-const MAX_PAUSE_OF_APPROVED_RUN: Seconds = Seconds(30);
+const MAX_PAUSE_OF_APPROVED_RUN: Seconds = Seconds(60);
 
 /// The same for a run without approval, whose end nothing stored marks.
 const MAX_PAUSE_OF_OTHER_RUN: Seconds = Seconds(10);

@@ -20,7 +20,7 @@ use payments::record::Record;
 pub enum Exit {
     Resume(Mark),
     Refund,
-    /// A plan of corrections, which is made only when no other step can be planned.
+    /// A correction, which is planned only when no other step but reversals is left.
     Correct(Mark),
     /// A person opens the purchase, and takes the step that its page names.
     Decide,
@@ -105,7 +105,7 @@ pub struct Purchases {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Checklist {
     pub lines: BTreeMap<LineKey, Purchases>,
-    /// How many of the payments put no money at risk, and are here only because a plan can finish them.
+    /// How many of the payments are among the open ones that put no money at risk.
     pub without_risk: usize,
     records: HashSet<RecordId>,
     orders: HashSet<OrderId>,
@@ -141,6 +141,27 @@ impl Checklist {
     pub fn to_refund(&self) -> Vec<RecordId> {
         let lines = self.with_exit(|exit| exit == Exit::Refund);
         lines.flat_map(|(_, all)| all.ids.clone()).collect()
+    }
+
+    /// Moves the reversals to the corrections' lines if nothing else can be resumed, because one plan then has both.
+    fn join_reversals_to_corrections(&mut self) {
+        let reversal = Exit::Resume(Mark::Reversed);
+        let has_others = self.count(|exit| matches!(exit, Exit::Resume(_)) && exit != reversal) > 0;
+        if has_others || self.count(|exit| matches!(exit, Exit::Correct(_))) == 0 {
+            return;
+        }
+        let moved: Vec<_> = self
+            .lines
+            .extract_if(.., |key, _| key.exit == reversal)
+            .collect();
+        for (key, all) in moved {
+            let exit = Exit::Correct(Mark::Reversed);
+            let line = self.lines.entry(LineKey { exit, ..key }).or_default();
+            line.count += all.count;
+            line.ids.extend(all.ids);
+            line.rule = line.rule.or(all.rule);
+            all.money.iter().for_each(|sum| line.money.add(&sum));
+        }
     }
 
     fn add<'m>(
@@ -186,7 +207,6 @@ impl ConsoleData {
             let known = self.payment_state_and_recovery_step(record);
             if known.as_ref().is_some_and(|one| one.is_finishable) {
                 self.add_open_payment(&mut list, record, known.as_ref());
-                list.without_risk += 1;
             }
         }
         let counted = snapshot.at_risk.as_ref().and_then(|all| all.count);
@@ -208,6 +228,9 @@ impl ConsoleData {
                 self.add_findings(&mut list, &findings);
             }
         }
+        let at_rest = self.risk_free_open_payments().into_iter();
+        list.without_risk = at_rest.filter(|one| list.records.contains(&one.id)).count();
+        list.join_reversals_to_corrections();
         list
     }
 

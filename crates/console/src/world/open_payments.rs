@@ -143,7 +143,10 @@ impl ConsoleData {
         let open = [self.unresolved_records(), declined].concat();
         let has_ordinary_step = |record: &&Record| {
             self.payment_state_and_recovery_step(record)
-                .is_some_and(|one| one.is_finishable && one.next != CORRECTION_STEP_NAME)
+                .is_some_and(|one| {
+                    one.is_finishable
+                        && !matches!(one.next.as_str(), CORRECTION_STEP_NAME | "reversed")
+                })
         };
         let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
         if !open.iter().any(has_ordinary_step) {

@@ -46,10 +46,10 @@ impl<'a> PlanningJob<'a> {
         Self { at_once, ..self }
     }
 
-    /// Whether the payments that were looked up so far give a plan whose steps are no corrections.
+    /// Whether the payments that were looked up so far give a plan that leaves corrections out.
     pub fn has_ordinary_steps(&self) -> bool {
         let mut selected = select_bulk_steps(self.proposals.clone()).into_iter();
-        selected.any(|one| one.planned.is_some() && one.correction.is_none())
+        selected.any(|one| one.goes_before_corrections())
     }
 
     /// Goes on with more payments, after all earlier ones were looked up.

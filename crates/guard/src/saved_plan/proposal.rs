@@ -268,6 +268,11 @@ impl ProposedRecoveryStep {
         by_order.unwrap_or_else(|| self.record.id.to_string())
     }
 
+    /// Whether the step is planned, and is one that a correction in the same plan could hold up.
+    pub fn goes_before_corrections(&self) -> bool {
+        self.planned.is_some() && self.correction.is_none() && self.step != "reverse"
+    }
+
     fn order_to_mark_paid(&self) -> Option<&OrderId> {
         let order = self.record.order.as_ref();
         order.filter(|_| self.batch == BulkPlanEligibility::Adopt)
@@ -284,17 +289,20 @@ impl ProposedRecoveryStep {
 }
 
 /// Returns the proposals of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
-/// they are left out while any other step can be planned.
+/// they are left out while one of those can be planned. A reversal always waits for an approver too, and is not held up.
 pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> Vec<ProposedRecoveryStep> {
     let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
         .into_iter()
         .partition(|proposal| proposal.correction.is_some());
     exclude_unbatchable_steps(&mut others);
-    if others.iter().any(|proposal| proposal.planned.is_some()) {
+    if others
+        .iter()
+        .any(ProposedRecoveryStep::goes_before_corrections)
+    {
         return others;
     }
-    exclude_unbatchable_steps(&mut corrections);
     corrections.append(&mut others);
+    exclude_unbatchable_steps(&mut corrections);
     corrections
 }
 

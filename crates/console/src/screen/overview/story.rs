@@ -369,10 +369,6 @@ impl OverviewSummaryBuilder {
         let Some(first) = groups.first() else { return };
         let changes = cause::change_events_before_incident(first.since, snapshot);
         let off = cause::recovery_worker_off_event(snapshot);
-        let has_cause = groups.len() > 1 || first.why != cause::NO_COMMON_CAUSE_TEXT;
-        if !has_cause && changes.is_empty() && off.is_none() {
-            return;
-        }
         let digits = first.count_label().len();
         let (shown, rest) = groups.split_at(groups.len().min(MAX_CAUSES_SHOWN));
         for (place, group) in shown.iter().enumerate() {
