@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
+use guard::saved_plan::PlanId;
 use payments::balance::State;
 use payments::money::{Money, Totals};
 use payments::time::{age, format_duration_for_prose, format_timestamp};
@@ -80,7 +81,7 @@ fn fate(payment: &AffectedPayment) -> &'static str {
         (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
         (Paid, Some("adopt")) => "charged but not recorded, and since marked as paid",
         (Paid, _) => "paid",
-        (NotPaid, Some("reverse")) => PaymentState::Refunded.label(),
+        (NotPaid, Some("reverse")) => "charged and refunded, and since marked as reversed",
         (NotPaid, _) => "not paid",
         (Open(PaymentState::NotKnown) | Unconfirmed, _) => "whose result is NOT KNOWN",
         (Open(PaymentState::NoCharge), _) => "without a charge",
@@ -187,7 +188,10 @@ fn cause(report: &IncidentReport) -> String {
         .filter(|work| is_resume_attempt(&work.first));
     let reason = resumes
         .max_by_key(|work| work.count)
-        .and_then(|work| work.first.reason.as_ref());
+        .and_then(|work| work.first.reason.as_deref())
+        .map(|reason| {
+            PlanId::parse_from_reason(reason).map_or(reason, |id| id.strip_from_reason(reason))
+        });
     sentences.extend(
         reason.map(|reason| format!("An operator gave this reason for a resume: \"{reason}\".")),
     );
@@ -469,7 +473,7 @@ mod tests {
             session_user: "dana".to_owned(),
             environment: "production".to_owned(),
             plan_hash: None,
-            reason: Some("Webhooks were lost".to_owned()),
+            reason: Some("Webhooks were lost [plan 0123456789abcdef]".to_owned()),
             ticket: None,
             result: Some("done".to_owned()),
             detail: None,
