@@ -143,6 +143,12 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         {
             true
         }
+        ConsolePage::Screen(ScreenId::OVERVIEW)
+            if command == Command::Row(RowCommand::FinishAll) =>
+        {
+            model.world.unresolved_records().is_empty()
+                && model.world.correction_candidates().is_empty()
+        }
         // Letters start the search there.
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
             if command == Command::App(AppCommand::Quit) =>

@@ -217,11 +217,9 @@ impl Order {
         use ChargeState::{Cancelled, ChargedBack, Disputed, Held, Paid, Refunded};
         use Trace::{NoRow, RowWithoutId, Stored};
         // Razorpay states no expiry, and its holds last three days.
-        let ago = rng.i64(match story {
-            Story::Held => 12 * HOUR..44 * HOUR,
-            Story::HoldExpiring => 50 * HOUR..60 * HOUR,
-            _ => 12 * HOUR..60 * HOUR,
-        });
+        let youngest = if story == Story::HoldExpiring { 50 } else { 12 };
+        let oldest = if story == Story::Held { 44 } else { 60 };
+        let ago = rng.i64(youngest * HOUR..oldest * HOUR);
         let later = ago - rng.i64(2 * HOUR..11 * HOUR);
         let paid = (ago, Paid, Stored("paid"));
         let declined = (ago, Cancelled, Stored("failed"));

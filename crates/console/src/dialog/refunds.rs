@@ -160,6 +160,15 @@ impl RefundDialog {
             .map(|name| name.chars().count())
             .max()
             .unwrap_or(0);
+        let widest = |text: fn(&RefundSheetRow) -> String| {
+            sheet
+                .rows()
+                .map(|row| text(row).chars().count())
+                .max()
+                .unwrap_or(0)
+        };
+        let ids = widest(|row| row.back.charge.to_string());
+        let sums = widest(|row| row.back.money.to_string());
         for (place, (row, name)) in sheet.rows().zip(names).enumerate() {
             lines.push(
                 selection_marker(place == self.cursor)
@@ -168,8 +177,11 @@ impl RefundDialog {
                         StyleRole::Critical,
                         format!("{:<8}", Advice::Refund.label()),
                     )
-                    .append_styled(StyleRole::Heading, row.back.charge.to_string())
-                    .append_plain(format!("  {}", row.back.money)),
+                    .append_styled(
+                        StyleRole::Heading,
+                        format!("{:<ids$}", row.back.charge.as_str()),
+                    )
+                    .append_plain(format!("  {:>sums$}", row.back.money.to_string())),
             );
             lines.extend(row.keep.iter().map(|keep| {
                 let text = format!(" {:width$}  {:<8}{keep}", "", Advice::Keep.label());

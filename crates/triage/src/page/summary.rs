@@ -170,12 +170,12 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
                 format!("Charged once. {meaning}"),
             );
         }
-        (_, Some((state, meaning))) => (Tone::Caution, state.label(), meaning),
-        (DoubleChargeVerdict::PaidNotRecorded, None) => (
-            Tone::Caution,
+        (_, Some((State::NotRecorded, _))) | (DoubleChargeVerdict::PaidNotRecorded, None) => (
+            Tone::Critical,
             State::NotRecorded.label(),
             NOT_RECORDED_MEANING,
         ),
+        (_, Some((state, meaning))) => (Tone::Caution, state.label(), meaning),
         (DoubleChargeVerdict::InDoubt, None) => (
             Tone::Unknown,
             verdict.verdict.as_str(),

@@ -2,6 +2,7 @@
 
 use super::next_step::{provider_name_of_open_payments, suggest_next_action};
 use super::{OverviewLinkTarget, OverviewRow, style_for_alarm_level};
+use crate::msg::ReportStatus;
 use crate::place::ScreenId;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
@@ -126,6 +127,13 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
     if let Some(done) = snapshot.details.work.sentence(at) {
         let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
         story.add_labelled_line("DONE", Line::plain(done), Some(&item));
+    }
+    if let Some((ReportStatus::Closed, written)) = world.report.filter(|_| list.lines.is_empty()) {
+        let text = format!(
+            "The report of {} says Closed.",
+            time::format_hh_mm_dated_unless_today(written, at)
+        );
+        story.add_labelled_line("", Line::new(StyleRole::Heading, text), None);
     }
     match alarms.first() {
         Some(_) if assessment.waiting.is_some() => story.add_causes_section(world, snapshot, at),
