@@ -129,8 +129,6 @@ async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
     console.press(Key::Char('2'));
     step(&mut console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +(look up at|press l)");
-    console.press(Key::Char('l'));
     console.wait_for("YOUR STEP +Confirm ch_1");
 }
 

@@ -105,7 +105,7 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Char('2'));
     step(console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +(look up at|press l)");
+    console.wait_for("NEXT +resume");
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));

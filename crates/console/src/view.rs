@@ -67,7 +67,7 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
                 model
                     .screens
                     .purchase
-                    .draw(world, id, &mut canvas, body, now)
+                    .draw(world, id, &mut canvas, body, now);
             }
         }
         canvas.set_overlay_style(None);

@@ -128,7 +128,12 @@ fn describe(action: &str, count: usize) -> Option<String> {
 fn list_names<'a>(names: impl Iterator<Item = &'a str>) -> String {
     const MAX_LISTED: usize = 3;
     let names: BTreeSet<&str> = names.collect();
-    let listed = Vec::from_iter(names.iter().copied().take(MAX_LISTED)).join(", ");
+    let listed = names
+        .iter()
+        .copied()
+        .take(MAX_LISTED)
+        .collect::<Vec<_>>()
+        .join(", ");
     match names.len().saturating_sub(MAX_LISTED) {
         0 => listed,
         more => format!("{listed} and {more} more"),

@@ -16,7 +16,7 @@ use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;
 use triage::page::charges::{Advice, ChargeRow};
-use triage::page::summary::{NextStep, PurchaseSummary};
+use triage::page::summary::{Amounts, NextStep, PurchaseSummary};
 use triage::reply::{ReplyLanguage, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep};
 
@@ -134,7 +134,7 @@ pub fn build_record_details_page(
                     .map(|one| format!("{} ({})", one.charge, one.money));
                 format!(
                     "refund {} at the provider.",
-                    Vec::from_iter(named).join(" and ")
+                    named.collect::<Vec<_>>().join(" and ")
                 )
             }
             Some(NextStep::Answer(next)) if next != SupportNextStep::TellCustomer => {
@@ -172,7 +172,7 @@ fn add_purchase(
         summary.state.to_uppercase(),
         summary.meaning
     ));
-    for (name, sum) in summary.amounts.iter().flat_map(|amounts| amounts.named()) {
+    for (name, sum) in summary.amounts.iter().flat_map(Amounts::named) {
         page.add_labelled_value(name, sum);
     }
     for why in summary.why.iter().map(String::as_str).chain(summary.doubt) {

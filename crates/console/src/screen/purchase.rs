@@ -433,12 +433,10 @@ impl PurchasePage {
         area: Rect,
         now: Now,
     ) {
-        match &self.others {
-            Some(others) => others.draw_case_list(world, canvas, area),
-            None => {
-                let lines = view::page_lines(world, self, id, area.width.into(), now);
-                draw_scrolled_lines(canvas, area, &lines, self.from);
-            }
+        if let Some(others) = &self.others {
+            return others.draw_case_list(world, canvas, area);
         }
+        let lines = view::page_lines(world, self, id, area.width.into(), now);
+        draw_scrolled_lines(canvas, area, &lines, self.from);
     }
 }

@@ -205,7 +205,7 @@ fn checklist_of(console: &Console) -> Vec<String> {
         .lines()
         .skip(5)
         .map(|line| line.trim_start_matches(['>', '▌']));
-    let lines = lines.map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+    let lines = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
     lines
         .filter(|line| {
             line.starts_with(|first: char| first.is_ascii_digit()) || line.starts_with("DO")

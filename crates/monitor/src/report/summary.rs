@@ -254,7 +254,7 @@ fn count(number: usize, noun: &str) -> String {
 
 /// Returns one sum for each currency, or `None` if no amount is known.
 fn sum<'a>(amounts: impl Iterator<Item = Option<&'a Money>>) -> Option<String> {
-    let amounts = Vec::from_iter(amounts);
+    let amounts = amounts.collect::<Vec<_>>();
     let totals: Totals = amounts.iter().copied().flatten().cloned().collect();
     let sums: Vec<String> = totals.iter().map(|sum| sum.to_string()).collect();
     let bound = if amounts.contains(&None) {
@@ -271,14 +271,14 @@ fn tally<'a>(
     noun: &str,
     state: &str,
 ) -> Option<String> {
-    let amounts = Vec::from_iter(amounts);
+    let amounts = amounts.collect::<Vec<_>>();
     let things = format!("{} {state}", count(amounts.len(), noun));
     let money = sum(amounts.iter().copied()).map(|sum| format!(" ({sum})"));
     (!amounts.is_empty()).then(|| format!("{}{}", things.trim_end(), money.unwrap_or_default()))
 }
 
 fn join_present(parts: impl IntoIterator<Item = Option<String>>) -> String {
-    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]

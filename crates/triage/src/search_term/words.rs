@@ -149,12 +149,11 @@ pub(super) fn extract_order_numbers(text: &str, words: &[CandidateIdInMessage]) 
         }
     }
     let may_be_order = |word: &&CandidateIdInMessage| match word.meaning {
-        PossibleIdKind::Order => true,
         // Four digits alone may be those of a card.
         PossibleIdKind::AnyId if is_digits(&word.text) => {
             tokens.len() == 1 && word.text.len() > MIN_ORDER_NUMBER_DIGITS
         }
-        PossibleIdKind::AnyId => true,
+        PossibleIdKind::Order | PossibleIdKind::AnyId => true,
         PossibleIdKind::Unclear => false,
     };
     numbers.extend(

@@ -92,7 +92,10 @@ fn search(
         let found = match term {
             SearchTerm::Id(id) if id == "101438" => vec![match_of("R201438", "payment")],
             SearchTerm::OrderNumber(_) => Vec::from_iter(order.cloned()),
-            _ => Vec::new(),
+            SearchTerm::Id(_)
+            | SearchTerm::Respelled(_)
+            | SearchTerm::Hint(_)
+            | SearchTerm::Paid(_) => Vec::new(),
         };
         all.extend(terms.filter_and_flag_uncertain_matches(found));
     }

@@ -14,6 +14,7 @@ use monitor::alarm::Alarm;
 use monitor::approvals::{describe_requested_action, group_plan_id};
 use monitor::plans::{OpenPlan, open_plans};
 use monitor::snapshot::Snapshot;
+use payments::ids::ProviderName;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuggestedAction {
@@ -204,7 +205,7 @@ fn resume(
             Some(result) => format!("{some} {result}"),
             None => format!("{some} with their order"),
         });
-    let what = format!("resume {count}: {}", Vec::from_iter(steps).join(", "));
+    let what = format!("resume {count}: {}", steps.collect::<Vec<_>>().join(", "));
     let note = match world.setup.acting {
         WriteMode::On => " (shows the plan first)",
         WriteMode::Off => " (restart with --act first)",
@@ -303,7 +304,7 @@ pub(super) fn provider_name_of_open_payments(world: &ConsoleData) -> &str {
         .filter_map(|record| Some(record.provider.as_ref()?.as_str()))
         .collect();
     if names.is_empty() {
-        names.extend(world.setup.context.terms.keys().map(|name| name.as_str()));
+        names.extend(world.setup.context.terms.keys().map(ProviderName::as_str));
     }
     match names.split_first() {
         Some((first, others)) if others.iter().all(|other| other == first) => first,
