@@ -42,7 +42,9 @@ async fn a_reversal_and_a_correction_share_one_plan_because_both_wait_for_an_app
     shop.refunded("c").await;
     shop.charged("e", "paid", "paid").await;
     shop.ground.run(&attempt("f", "e", "pending")).await;
-    shop.stripe.add(intent("f", PRICE, "succeeded"));
+    let ids = json!({"metadata": {"payment_id": "pay_f", "order_id": "ord_e"}});
+    shop.stripe
+        .add(with_fields(intent("f", PRICE, "succeeded"), &ids));
     shop.stripe.refund("f", PRICE);
     let plan = shop.plan_all();
     assert_eq!(of_steps(&plan, "key"), ["c", "f"], "{plan}");
