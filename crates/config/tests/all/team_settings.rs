@@ -73,7 +73,7 @@ fn own_keys_move_and_never_reach_a_dialog() {
             .selected_record_id()
     );
     console.keys("aoi").shows("[1 Plan]");
-    console.keys("<Esc>?").shows("Your own keys");
+    console.keys("<Esc>??").shows("Your own keys");
 }
 
 #[test]
@@ -112,26 +112,26 @@ fn mistakes_in_a_teams_sections_are_named_with_their_line() {
 }
 
 #[test]
-fn a_record_shows_its_tries_and_links_and_y_copies_them() {
+fn a_record_shows_its_tries_and_links_and_c_copies_them() {
     let mut console = with(
         "[links]\nlogs = \"https://l/?q={order}&from={from}\"\ndashboard = \"https://d/{provider_ref}\"",
     );
     console
-        .keys("2<Enter>")
+        .keys("2<Enter>v")
         .shows("attempt 3")
         .shows("last error")
         .shows("next automatic try");
     console
         .shows("logs https://l/?q=ord_88213&from=20")
         .shows_not("https://d/")
-        .keys("y");
+        .keys("c");
     assert!(
-        console.copied[0].starts_with("shop-eu/ord-88213-7Q4K91\nlogs https://l/?q=ord_88213&"),
+        console.copied[0].starts_with("logs https://l/?q=ord_88213&"),
         "{:?}",
         console.copied
     );
     console
-        .keys("l<Esc><Esc>2<Enter>G")
+        .keys("l<C-d>")
         .shows("the provider's request id req_8Kq2");
     let link = console::world::team::LinkTemplate::parse("https://l/{key}?o={order}").unwrap();
     let hostile = record("s", "../{order}&\u{1b}", "o", 1, 60, RecoveryPoint::Created);
