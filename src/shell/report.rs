@@ -105,7 +105,8 @@ fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
 fn action_label(action: &str) -> &str {
     match action {
         "adopt" => "mark as paid",
-        "fail" | "not_charged" | "reverse" => "mark as failed",
+        "fail" | "not_charged" => "mark as failed",
+        "reverse" => "mark as reversed",
         "hand_back" => "let the service retry",
         "hand_over" => "escalate",
         other => other,

@@ -294,6 +294,7 @@ async fn add_looked_up_payments(
                 record,
                 names,
                 resumed_with: None,
+                kept: balance.map(|balance| balance.kept).unwrap_or_default(),
                 is_set_aside: false,
                 is_acknowledged: false,
             });

@@ -16,6 +16,8 @@ const MAX_PAUSE_OF_OTHER_RUN: Seconds = Seconds(10);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpenPlan<'s> {
     Waiting(&'s ApprovalRequest),
+    /// The plan was approved a moment ago. A run reads every charge again before its first change.
+    Starting(&'s ApprovalRequest),
     /// The plan is approved, and no run of it is changing payments.
     Approved(&'s ApprovalRequest),
     /// The value is the plan's newest work.
@@ -46,7 +48,13 @@ pub fn open_plans(snapshot: &Snapshot) -> Vec<OpenPlan<'_>> {
             };
             let run = changed_within(MAX_PAUSE_OF_APPROVED_RUN).filter(is_its);
             let run = run.max_by_key(|work| work.last_at);
-            Some(run.map_or(OpenPlan::Approved(request), OpenPlan::Running))
+            let is_new =
+                (request.decided_at).is_some_and(|at| age(at, now) <= MAX_PAUSE_OF_APPROVED_RUN);
+            Some(match run {
+                Some(work) => OpenPlan::Running(work),
+                None if is_new => OpenPlan::Starting(request),
+                None => OpenPlan::Approved(request),
+            })
         }
         ApprovalState::Refused
         | ApprovalState::Withdrawn

@@ -9,7 +9,7 @@ use guard::log::LogEntry;
 use payments::balance::{Balance, State};
 use payments::ids::{ProviderRef, RecordId};
 use payments::live::ReconciliationFinding;
-use payments::money::Money;
+use payments::money::{Money, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
@@ -138,6 +138,8 @@ pub struct AffectedPayment {
     pub next: Option<String>,
     /// The action of the audit log with which an operator last resumed the payment.
     pub resumed_with: Option<String>,
+    /// What the provider keeps for the payment's purchase.
+    pub kept: Totals,
     /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
     pub is_set_aside: bool,
     /// Whether a person has acknowledged every finding about the payment's purchase.

@@ -221,6 +221,11 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/worker.rs",
+        "lock",
+        "a wait for another refund list, which is no action",
+    ),
+    (
+        "crates/engine/src/worker.rs",
         "find_due_refunds",
         "a read for the refund sheet, which is no action",
     ),

@@ -9,6 +9,7 @@ use crate::notice::Notice;
 use crate::out::UiRequests;
 use crate::ui::StyleRole;
 use crate::world::latest_poll::{DataFreshness, PollResultHandling};
+use crate::world::team::ConsoleUserRole;
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
@@ -58,9 +59,13 @@ pub fn apply_poll_result(
     let is_back = matches!(world.data_freshness(now), DataFreshness::Lost(_));
     // The dialogs of a resume and of its review follow the approval themselves.
     let has_group = matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.batches().is_some());
-    let answered = world.snapshot().filter(|_| !has_group).and_then(|before| {
-        approvals::approval_change_notice(before, &snapshot, &world.setup.context)
-    });
+    let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
+    let answered = world
+        .snapshot()
+        .filter(|_| !has_group && is_on_call)
+        .and_then(|before| {
+            approvals::approval_change_notice(before, &snapshot, &world.setup.context)
+        });
     let retry_requests = snapshot.resumes.clone();
     if world.latest_poll.record_success(generation, snapshot, now) != PollResultHandling::Shown {
         return UiRequests::none();

@@ -247,6 +247,8 @@ impl ConsoleData {
             _ if self.is_escalated(&record.id) => Exit::Escalated,
             None => Exit::Ask,
             Some(one) if one.state == PaymentState::ChargedTwice => Exit::Refund,
+            // Only the finding is known so far, and the look-up that names the step is on its way.
+            Some(one) if one.state == PaymentState::Refunded && one.next == "lookup" => Exit::Ask,
             Some(_) if self.is_leased_to_another(record) => Exit::Wait,
             Some(_) if self.needs_manual_attention(record) => Exit::Decide,
             Some(_) => Exit::Wait,
@@ -272,6 +274,8 @@ impl ConsoleData {
         let mut ids = findings.iter().filter_map(|one| one.record.as_ref());
         let survey = self.snapshot().and_then(|all| all.survey.as_ref());
         let known = (survey.zip(first.record.as_ref())).and_then(|(all, id)| all.newest_result(id));
+        // A look-up from before the refund is being repeated.
+        let known = known.filter(|one| one.state != PaymentState::ChargedTwice);
         let exit = match (known, &first.record) {
             _ if ids.any(|id| self.was_escalated(id)) => Exit::Escalated,
             (_, Some(_)) if first.kind == FindingKind::ChargedTwice => Exit::Refund,

@@ -81,6 +81,9 @@ fn fate(payment: &AffectedPayment) -> &'static str {
         (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
         (Paid, Some("adopt")) => "charged but not recorded, and since marked as paid",
         (Paid, _) => "paid",
+        (NotPaid, Some("reverse")) if payment.kept.iter().any(|sum| sum.minor > 0) => {
+            "charged twice, and since refunded and marked as reversed"
+        }
         (NotPaid, Some("reverse")) => "charged and refunded, and since marked as reversed",
         (NotPaid, _) => "not paid",
         (Open(PaymentState::NotKnown) | Unconfirmed, _) => "whose result is NOT KNOWN",
@@ -311,6 +314,7 @@ mod tests {
             state: State::NotRecorded,
             next: None,
             resumed_with: None,
+            kept: Totals::default(),
             is_set_aside: false,
             is_acknowledged: false,
         }

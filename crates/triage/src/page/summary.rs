@@ -9,7 +9,7 @@ use payments::recovery::RecoveryStep;
 use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
 use crate::verdict::{
-    ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict,
+    ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
     OrderVerdict, SupportCaseVerdict, SupportNextStep,
 };
 
@@ -191,6 +191,15 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             verdict.verdict.as_str(),
             "Nothing was charged, or all of it was refunded.",
         ),
+        (DoubleChargeVerdict::ChargedOnce, None)
+            if verdict.loose_end == Some(LooseEnd::RepeatedOrder) =>
+        {
+            (
+                Tone::Caution,
+                verdict.verdict.as_str(),
+                "The customer has also paid another order of this amount.",
+            )
+        }
         (DoubleChargeVerdict::ChargedOnce, None) => (
             Tone::Good,
             verdict.verdict.as_str(),

@@ -89,12 +89,17 @@ fn follow_plans(
     let plans = open_plans(snapshot);
     let to_review = plans.iter().find_map(|plan| match plan {
         OpenPlan::Waiting(request) if !is_own(request) => Some(review(world, request)),
-        OpenPlan::Waiting(_) | OpenPlan::Approved(_) | OpenPlan::Running(_) => None,
+        OpenPlan::Waiting(_)
+        | OpenPlan::Starting(_)
+        | OpenPlan::Approved(_)
+        | OpenPlan::Running(_) => None,
     });
     // A plan whose payments are done, or need something else by now, holds nobody up.
     let is_pending = list.count(|exit| matches!(exit, Exit::Resume(_) | Exit::Correct(_))) > 0;
     let follow = |plan: &OpenPlan<'_>| match plan {
-        OpenPlan::Approved(request) if is_own(request) && group_plan_id(request).is_none() => {
+        OpenPlan::Starting(request) | OpenPlan::Approved(request)
+            if is_own(request) && group_plan_id(request).is_none() =>
+        {
             let what = format!(
                 "run your approved plan: {}",
                 describe_requested_action(request)
@@ -107,13 +112,19 @@ fn follow_plans(
         _ if !is_pending => None,
         OpenPlan::Waiting(request) => group_plan_id(request)
             .map(|_| SuggestedAction::elsewhere("wait for the approver of your plan".to_owned())),
-        OpenPlan::Approved(request) if is_own(request) => {
+        OpenPlan::Starting(request) | OpenPlan::Approved(request) if is_own(request) => {
             let what = format!(
                 "run your approved plan: {}",
                 describe_requested_action(request)
             );
             Some(SuggestedAction::press("F", what, ""))
         }
+        OpenPlan::Starting(request) => group_plan_id(request).map(|_| {
+            SuggestedAction::elsewhere(format!(
+                "wait: the plan of {} is approved",
+                request.operator
+            ))
+        }),
         OpenPlan::Approved(request) => group_plan_id(request).map(|_| {
             SuggestedAction::elsewhere(format!(
                 "ask {} to run the plan: it is approved, and not running",
@@ -148,6 +159,19 @@ fn review(world: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
             what,
         )
     }
+}
+
+/// Whether a plan for many payments is under way, so that this operator is not to make another.
+pub(super) fn is_plan_under_way(world: &ConsoleData) -> bool {
+    let context = &world.setup.context;
+    let plans = world.snapshot().map(open_plans).unwrap_or_default();
+    plans.iter().any(|plan| match plan {
+        OpenPlan::Waiting(request) => group_plan_id(request).is_some(),
+        OpenPlan::Starting(request) | OpenPlan::Approved(request) => {
+            group_plan_id(request).is_some() && !request.is_from_current_operator(context)
+        }
+        OpenPlan::Running(work) => work.operator != context.operator.as_str(),
+    })
 }
 
 /// Returns the first exit that needs the operator. Corrections wait for the refunds of a written sheet, because those

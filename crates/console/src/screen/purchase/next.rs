@@ -98,19 +98,19 @@ fn for_support(next: SupportNextStep) -> &'static [&'static str] {
         ],
         SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
         SupportNextStep::RefundOne => &[
-            "have payments on-call refund the charge marked REFUND. ",
+            "ask payments on-call for the refund (",
             "Y",
-            " copies the message.",
+            " copies the message), and send the reply.",
         ],
         SupportNextStep::Resume => &[
-            "have payments on-call resume the payment. ",
+            "ask payments on-call to resume it (",
             "Y",
-            " copies the message.",
+            " copies the message), and send the reply.",
         ],
         SupportNextStep::Escalate => &[
-            "escalate it to payments on-call. ",
+            "escalate it to payments on-call (",
             "Y",
-            " copies the message.",
+            " copies the message), and send the reply.",
         ],
     }
 }

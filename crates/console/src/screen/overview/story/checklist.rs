@@ -1,6 +1,7 @@
 //! Draws the checklist: one line for each state, with its count, its money and the key of its exit.
 
 use super::super::OverviewLinkTarget;
+use super::super::next_step::is_plan_under_way;
 use super::OverviewSummaryBuilder;
 use crate::ui::{Line, StyleRole};
 use crate::world::ConsoleData;
@@ -92,7 +93,13 @@ fn exit_words(
 ) -> (&'static str, &'static str) {
     let has_ordinary_steps = list.count(|exit| matches!(exit, Exit::Resume(_))) > 0;
     match key.exit {
+        Exit::Correct(_) if has_ordinary_steps && is_plan_under_way(world) => {
+            ("", "in a second plan")
+        }
         Exit::Correct(_) if has_ordinary_steps => ("F", "in a second plan"),
+        Exit::Resume(_) | Exit::Correct(_) if is_plan_under_way(world) => {
+            ("", "a plan is under way")
+        }
         Exit::Resume(mark) | Exit::Correct(mark) => ("F", mark.label()),
         Exit::Refund if world.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
         Exit::Refund => ("Enter", "refund list"),
