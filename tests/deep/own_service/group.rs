@@ -251,7 +251,7 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
         console.press(Key::Enter);
         console.wait_for("2 Stuck 0");
         console.press(Key::Char('e'));
-        console.wait_for(r"Closed\. Every affected payment \(30\)");
+        console.wait_for(r"Closed\. Written to");
         console.press(Key::Char('q'));
         assert_eq!(console.wait_exit(), Ended::Code(0));
     });
