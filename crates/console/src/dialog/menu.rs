@@ -263,9 +263,10 @@ fn depends_on_new_look_up(world: &ConsoleData, id: &RecordId, now: Now) -> bool 
         Some(RecoveryStep::Wait { look_again, .. }) => {
             look_again <= world.database_time_for_ages(now)
         }
-        Some(_) => record
-            .newest_provider_look_up()
-            .is_none_or(|newest| newest.operator != world.setup.context.operator),
+        // The look-up that the page makes by itself is not stored, and a write relies on a stored one.
+        Some(_) => record.newest_provider_look_up().is_none_or(|newest| {
+            newest.id.is_none() || newest.operator != world.setup.context.operator
+        }),
     }
 }
 
