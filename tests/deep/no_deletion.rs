@@ -47,5 +47,6 @@ async fn a_person_at_the_real_binary_leaves_only_what_they_may() {
     assert!(adopted.is_none_or(|calls| calls == 1), "{adopted:?}");
     let seen = shop.close().await.transactions;
     assert_eq!(seen.get("outcome adopt done"), Some(&1), "{seen:?}");
-    assert_eq!(seen.get("outcome lookup found"), Some(&1), "{seen:?}");
+    // The operator looks the payment up, and the resume does so for its plan and before its write.
+    assert_eq!(seen.get("outcome lookup found"), Some(&3), "{seen:?}");
 }

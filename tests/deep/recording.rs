@@ -45,7 +45,7 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Enter);
-    pty.wait_for("v details");
+    pty.wait_for("TIMELINE");
     pty.press(Key::Char('q'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
@@ -65,11 +65,11 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.wait_for("PAUSED");
     for _ in 0..400 {
         pty.press(Key::Char('c'));
-        if pty.screen().contains("v details") {
+        if pty.screen().contains("TIMELINE") {
             break;
         }
     }
-    pty.wait_for("v details");
+    pty.wait_for("TIMELINE");
     pty.press(Key::Char('0'));
     pty.wait_for(r"x1");
     pty.press(Key::Char('q'));

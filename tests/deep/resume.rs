@@ -182,7 +182,7 @@ fn the_whole_story_at_80_by_24_and_what_hands_do_by_mistake() {
     leave(pty, &place);
 }
 
-/// Delete, D, x and ctrl-k open the card or its one line; dd opens the record; Backspace does nothing.
+/// Delete, D, x and ctrl-k open the card or its one line; dd opens the details; Backspace does nothing.
 #[track_caller]
 fn habits_of_deleting_meet_the_card(pty: &mut Pty) {
     pty.press(Key::Char('2'));
@@ -196,8 +196,10 @@ fn habits_of_deleting_meet_the_card(pty: &mut Pty) {
     pty.press(Key::Backspace);
     pty.press(Key::Char('d'));
     pty.press(Key::Char('d'));
-    pty.wait_for("TIMELINE|WHAT HAPPENED");
+    pty.wait_for("Stuck >");
     pty.press(Key::Escape);
+    pty.wait_for("TIMELINE|WHAT HAPPENED");
+    pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
 }
 

@@ -199,16 +199,15 @@ async fn an_order_number_is_found_without_its_prefix_and_with_other_separators()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_email_address_with_one_order_is_answered_at_once() {
+async fn an_email_address_gives_a_script_its_candidates() {
     let (_ground, _stripe, place) = shop().await;
     let answer = ask(
         &place,
         "C@example.org",
-        "charged_once",
-        "tell_customer",
-        "pi_other",
+        "not_known",
+        "hand_over",
+        "candidate",
     );
-    assert_eq!(answer["order_code"], "KQ7C");
     assert!(!answer.to_string().contains("example.org"), "{answer:#}");
     ask(
         &place,

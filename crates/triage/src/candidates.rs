@@ -57,7 +57,7 @@ impl PaymentSearchMatch {
     }
 
     /// Whether the match says whose payment this is, as an id or an e-mail address does.
-    pub fn identifies_customer(&self) -> bool {
+    fn identifies_customer(&self) -> bool {
         match self.matched {
             SearchMatchKind::Id => true,
             SearchMatchKind::Hint => self.why == "e-mail",

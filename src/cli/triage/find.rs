@@ -7,7 +7,7 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::mask::SensitiveDataMasker;
 use store::postgres::PgStore;
-use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, SearchMatchKind};
 use triage::search_term::{SearchTermQueue, unused_terms_message};
 
 /// The most orders of one customer that one verdict covers.
@@ -73,7 +73,7 @@ impl TriageSearchError {
         if self
             .candidates()
             .iter()
-            .any(|one| !one.identifies_customer())
+            .any(|one| one.matched != SearchMatchKind::Id)
         {
             message.push(
                 "A match by amount, date or word may belong to another customer. Confirm the \
@@ -238,7 +238,7 @@ fn choose_records_to_triage(
     let named = read == MatchCompleteness::Whole
         && candidates
             .iter()
-            .all(PaymentSearchMatch::identifies_customer);
+            .all(|one| one.matched == SearchMatchKind::Id);
     let customer = candidates
         .iter()
         .all(|one| one.why == "customer" && one.id.scope == first.id.scope);

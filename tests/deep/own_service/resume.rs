@@ -28,7 +28,7 @@ fn resume_in_console(operator: &Operator) {
     console.wait_for("1 PAYMENT STUCK");
     console.wait_for(r"EUR 42\.50");
     console.press(Key::Char('2'));
-    read_step(&mut console, "stuck at provider_called");
+    read_step(&mut console, "stuck at +provider_called");
     console.press(Key::Enter);
     read_step(&mut console, "(?s)order o-lamp.*(TIMELINE|WHAT HAPPENED)");
 
