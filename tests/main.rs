@@ -1,15 +1,9 @@
-//! The first tier, `cargo test`: what is pure, the store on one shared PostgreSQL, the screens.
+//! The first tier, `cargo test`: the quick tests that need the binary or PostgreSQL, and the scans of the tree.
 
-#[cfg(test)]
-mod age;
 #[cfg(test)]
 mod audit;
 #[cfg(test)]
-mod bulk;
-#[cfg(test)]
-mod calm;
-#[cfg(test)]
-mod causes;
+mod change_feed;
 #[cfg(test)]
 mod cli;
 #[cfg(test)]
@@ -17,29 +11,21 @@ mod cluster;
 #[cfg(test)]
 mod corrections;
 #[cfg(test)]
+mod data_warnings;
+#[cfg(test)]
 mod docs;
-#[cfg(test)]
-mod drill;
-#[cfg(test)]
-mod fleet;
-#[cfg(test)]
-mod flows;
-#[cfg(test)]
-mod habits;
 #[cfg(test)]
 mod init;
 #[cfg(test)]
-mod keys;
-#[cfg(test)]
 mod layers;
 #[cfg(test)]
-mod linked;
+mod live_reconciliation;
 #[cfg(test)]
-mod live;
-#[cfg(test)]
-mod lower_bounds;
+mod lookups;
 #[cfg(test)]
 mod mapped;
+#[cfg(test)]
+mod no_deletion;
 #[cfg(test)]
 mod own_rules;
 #[cfg(test)]
@@ -47,17 +33,11 @@ mod postgres;
 #[cfg(test)]
 mod presets;
 #[cfg(test)]
-mod proof;
-#[cfg(test)]
 mod providers;
 #[cfg(test)]
 mod purchases;
 #[cfg(test)]
 mod queries;
-#[cfg(test)]
-mod reconciliation;
-#[cfg(test)]
-mod recording;
 #[cfg(test)]
 mod rehearse;
 #[cfg(test)]
@@ -65,18 +45,9 @@ mod resume;
 #[cfg(test)]
 mod roles;
 #[cfg(test)]
-mod screens;
-#[cfg(test)]
-mod second;
-#[cfg(test)]
-mod service_retry;
-#[cfg(test)]
 mod shell;
 #[cfg(test)]
 mod simulator;
 #[cfg(test)]
 #[expect(dead_code, reason = "the other tier uses the rest")]
 mod support;
-#[cfg(test)]
-#[cfg(test)]
-mod ticket;

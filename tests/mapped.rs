@@ -1,9 +1,9 @@
 //! Schemas that no team wrote for this console: each is described by a few lines, and its numbers are right.
 
 mod application;
-mod beside;
-mod decided;
+mod decisions;
 mod holds;
+mod logs_and_events;
 mod mistakes;
 mod orders;
 mod others;
@@ -24,9 +24,9 @@ use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
-use super::calm::{assess, line};
 use crate::support::acting::described;
 use crate::support::command::Place;
+use crate::support::model::alarms::{assess, line};
 use crate::support::store::{Ground, Tables};
 
 /// A database with these tables, and the console on it with this description.
@@ -375,7 +375,7 @@ async fn only_an_index_that_refuses_every_breach_proves_a_rule() {
 }
 
 #[tokio::test]
-async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() {
+async fn card_digits_give_candidates_and_only_an_e_mail_address_gives_an_answer() {
     let (mut ground, _) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
     ground
         .run("ALTER TABLE shop.transfers ADD mail text, ADD tail text")
@@ -397,9 +397,17 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
         let ran = place.run(&["triage", text]);
         ran.output + &ran.complained
     };
+    for text in [
+        "ada@example.org",
+        "Charged twice! Regards, Ada <ADA@example.org>.",
+    ] {
+        let reported = reported(text);
+        assert!(
+            reported.contains("ANSWER") && reported.contains("Order        7"),
+            "{text}: {reported}"
+        );
+    }
     for (text, by) in [
-        ("ada@example.org", "e-mail"),
-        ("Charged twice! Regards, Ada <ADA@example.org>.", "e-mail"),
         ("my card ending in 4242, EUR 10.50", "last four digits"),
         ("card number 4242", "last four digits"),
         ("**** **** **** 4242", "last four digits"),

@@ -7,7 +7,7 @@ use std::path::Path;
 use nix::sys::signal::Signal;
 
 use crate::support::closed_port::with_closed_port;
-use crate::support::demo::{Place, wait_for_console};
+use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
@@ -32,7 +32,7 @@ fn assert_terminal_restored(pty: &Pty) {
 
 #[test]
 fn a_demo_is_recorded_and_played_without_it() {
-    let (place, folder) = (Place::new(), tempfile::tempdir().expect("a folder"));
+    let (place, folder) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
     let file = folder.path().join("night.rec");
     let mut pty = place
         .demo_with(
@@ -45,8 +45,7 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Enter);
-    pty.wait_for("TIMELINE|WHAT HAPPENED");
-    pty.wait_for("record created");
+    pty.wait_for("TIMELINE");
     pty.press(Key::Char('q'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
@@ -66,11 +65,11 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.wait_for("PAUSED");
     for _ in 0..400 {
         pty.press(Key::Char('c'));
-        if pty.screen().contains("record created") {
+        if pty.screen().contains("TIMELINE") {
             break;
         }
     }
-    pty.wait_for("record created");
+    pty.wait_for("TIMELINE");
     pty.press(Key::Char('0'));
     pty.wait_for(r"x1");
     pty.press(Key::Char('q'));

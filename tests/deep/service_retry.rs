@@ -12,13 +12,13 @@ use regex::Regex;
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
-use crate::support::demo::{Place, Provider, wait_for_console};
+use crate::support::demo::{DemoFolder, Provider, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Pty};
-use crate::support::retry_approval::{Two, brisk_service, never_arrived};
-use crate::support::scene::Scene;
-use crate::support::seat::{Seat, step};
+use crate::support::retry_approval::{TwoConsoles, brisk_service, never_arrived};
+use crate::support::shop::Shop;
+use crate::support::terminal::{Terminal, step};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_answers_and_a_colleague_withdraws_it() {
@@ -29,21 +29,20 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
         recoverer: down,
         ..brisk_service()
     };
-    let mut scene = Scene::open("nobody answers", options).await;
-    let mut two = Box::pin(Two::at(&mut scene)).await;
-    scene
-        .run("SELECT unstuck.set_limit('resume_answer_s', 1)")
+    let mut shop = Shop::open("nobody answers", options).await;
+    let mut two = Box::pin(TwoConsoles::at(&mut shop)).await;
+    shop.run("SELECT unstuck.set_limit('resume_answer_s', 1)")
         .await;
     let cast = vec![("K001-ABCD".to_owned(), "ord_1".to_owned(), never_arrived())];
-    let stuck = scene.stuck_as(cast.into_iter()).await.remove(0);
+    let stuck = shop.stuck_as(cast.into_iter()).await.remove(0);
     two.retry_request(&stuck).await;
-    let pats = scene.login_in("pat", "unstuck_operator").await;
-    let Some(seat) = Seat::for_login(shared().await, &scene, &pats, "pat", "demo") else {
-        scene.close().await;
+    let pats = shop.login_in("pat", "unstuck_operator").await;
+    let Some(terminal) = Terminal::for_login(shared().await, &shop, &pats, "pat", "demo") else {
+        shop.close().await;
         return;
     };
     tokio::task::spawn_blocking(move || {
-        let mut pty = seat.sit();
+        let mut pty = terminal.sit();
         pty.wait_for(r"! released for retry 1 NOT CLAIMED · oldest \d+");
         pty.press(Key::Char('2'));
         step(&mut pty, "(?i)rows stay in place");
@@ -70,14 +69,18 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 0);
     assert_eq!(
-        scene
-            .number("SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn'")
+        shop.provider_control()
+            .list_order_charges(&stuck.order)
+            .len(),
+        0
+    );
+    assert_eq!(
+        shop.number("SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn'")
             .await,
         1
     );
-    let seen = scene.close().await.transactions;
+    let seen = shop.close().await.transactions;
     assert_eq!(seen.get("outcome withdraw done"), Some(&1), "{seen:?}");
 }
 
@@ -149,7 +152,7 @@ fn open_the_absent_one(pty: &mut Pty) -> String {
 /// From "stuck" to the recoverer's end, with one person in each of two terminals.
 #[test]
 fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
-    let place = Place::new();
+    let place = DemoFolder::new();
     let mut first = place
         .demo("oom-kill")
         .size(120, 32)
@@ -198,46 +201,32 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.press(Key::Tab);
     first.type_text("INC-1");
     first.press(Key::Enter);
-    step(&mut first, "NOTHING IS CHANGED");
-    first.press(Key::Enter);
-    step(&mut first, r"alone\? Type :second");
-    let output = first.screen();
-    let hash = Regex::new(":approve ([0-9a-f]{6})")
-        .expect("a pattern")
-        .captures(&output)
-        .expect("a hash")[1]
-        .to_owned();
-    first.press(Key::Enter);
+    let hash = first.wait_for("plan [0-9a-f]{6}").replace("plan ", "");
+    confirm(&mut first, r"demo shop-kw \S+ KWD [\d.]+");
+    step(&mut first, "(?s)WAITING FOR AN APPROVER.*demo --join");
 
     second.wait_for("plan is waiting for approval|asks for approval");
     second.press(Key::Char(':'));
     second.type_text(&format!("approve {hash}"));
     second.press(Key::Enter);
-    step(&mut second, "WAITING");
-    look_up(&mut second);
-    step(&mut second, "your look-up at");
+    step(&mut second, "YOUR LOOK-UP +NOT.FOUND at");
     second.press(Key::Char('A'));
     confirm(&mut second, r"approve demo shop-kw \S+ KWD [\d.]+");
-    step(&mut second, "ok DONE +Approved");
+    step(&mut second, "ok APPROVED");
     assert_eq!(
         provider.charges_that_may_move_money(&order),
         0,
         "a yes charges nothing"
     );
 
-    // The page can show the approval before this notice, which would then replace that of the look-up.
-    first.wait_for(r"ap_\d+ for \S+: approved by second at");
-    look_up(&mut first);
-    first.wait_for("NEXT");
-    first.press(Key::Char('a'));
-    step(&mut first, NOTHING_SENT_NOTICE);
-    first.press(Key::Char('r'));
-    step(&mut first, r"ok ap_\d+ approved by second");
+    step(&mut first, "Enter asks the provider once more");
+    assert_eq!(
+        provider.charges_that_may_move_money(&order),
+        0,
+        "it does not start by itself"
+    );
     first.press(Key::Enter);
-    step(&mut first, "two look-ups found nothing");
-    first.press(Key::Enter);
-    confirm(&mut first, r"demo shop-kw \S+ KWD [\d.]+");
-    step(&mut first, "ok DONE +Resume");
+    step(&mut first, "ok STORED|ok DONE");
     // The page follows it to the end, and reads the record back.
     first.wait_for(r"ok FINISHED +hb_1, by recoverer at");
     first.wait_for("at most ONE charge, with key");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use unstuck::shell::recording::ConsoleRecording;
 
-use crate::support::demo::Place;
+use crate::support::demo::DemoFolder;
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::tape::cast::written;
@@ -343,9 +343,9 @@ fn a_warning_about_the_provider_makes_no_other_screen() {
 }
 
 fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
-    let place = Place::new();
-    let played = play("demo.tape", tape, place.shell().size(COLUMNS, ROWS), pace)
-        .unwrap_or_else(|why| panic!("{why}"));
+    let (place, files) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
+    let shell = place.shell().folder(files.path()).size(COLUMNS, ROWS);
+    let played = play("demo.tape", tape, shell, pace).unwrap_or_else(|why| panic!("{why}"));
     assert!(
         played.last.trim_end().ends_with('>'),
         "the shell is back:\n{}",
@@ -366,7 +366,7 @@ fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
 fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     let tape = demo_tape();
     if std::env::var_os("UNSTUCK_FILM").is_some() {
-        recording(&tape);
+        return recording(&tape);
     }
     let waits: Vec<&str> = tape
         .steps
@@ -382,10 +382,11 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     for wanted in [
         "2 Stuck 6",
         "ok DONE",
-        "Looked up: charged but not recorded",
-        "ok yes +SUCCEEDED",
-        "2 Stuck 5",
+        "Verified: .*SUCCEEDED",
+        "(?s)2 Stuck 5.*DONE 1 marked",
+        "Press e to write the refund sheet",
         "400 +done",
+        r"i Closed\.",
     ] {
         assert!(
             waits.contains(&wanted),
@@ -405,8 +406,12 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         .iter()
         .position(|wait| wait.contains("resume 5:"))
         .unwrap();
-    // The second incident is left out, because the causes of its 400 payments depend on the machine's speed.
-    let first_incident = waits.iter().position(|wait| *wait == "2 Stuck 5").unwrap() + 1;
+    // The later incidents are left out, because their screens depend on the machine's speed.
+    let first_incident = waits
+        .iter()
+        .position(|wait| *wait == "(?s)2 Stuck 5.*DONE 1 marked")
+        .unwrap()
+        + 1;
     for ((line, first), (_, second)) in one
         .waits
         .iter()

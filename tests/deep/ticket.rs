@@ -11,8 +11,8 @@ use regex::Regex;
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::{Ended, Pty};
-use crate::support::scene::{Scene, Stuck, by_hand};
-use crate::support::seat::{Seat, step};
+use crate::support::shop::{Shop, Stuck, by_hand};
+use crate::support::terminal::{Terminal, step};
 
 const COPIED: &str = "Copied, if your terminal";
 
@@ -25,42 +25,38 @@ fn order(key: &str, order: &str) -> Stuck {
 }
 
 /// One charge; the client's retry was given the stored answer.
-async fn once(scene: &Scene) {
+async fn once(shop: &Shop) {
     let paid = order("ONCE-0001", "ord_once");
-    assert_eq!(scene.pay(0, &paid).await, Some(201));
+    assert_eq!(shop.pay(0, &paid).await, Some(201));
     assert_eq!(
-        scene
-            .reported(1, &paid)
-            .await
-            .map(|reported| reported.fresh),
+        shop.reported(1, &paid).await.map(|reported| reported.fresh),
         Some(false),
         "a replay"
     );
 }
 
 /// The provider charged, and its answer was lost.
-async fn lost(scene: &Scene, key: &str, order: &str) {
+async fn lost(shop: &Shop, key: &str, order: &str) {
     let fate = MockChargeBehaviour {
         answer: ChargeResponseDelivery::Lost,
         ..MockChargeBehaviour::default()
     };
-    scene
-        .stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate)))
+    shop.stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate)))
         .await;
 }
 
 /// The answer to the first attempt was lost, and the second attempt came with another key.
-async fn twice(scene: &Scene) {
-    lost(scene, "TWIC-0001", "ord_twice").await;
-    scene
-        .desk()
+async fn twice(shop: &Shop) {
+    lost(shop, "TWIC-0001", "ord_twice").await;
+    shop.provider_control()
         .set_mock_charge_behaviour("ord_twice", MockChargeBehaviour::default());
     assert_eq!(
-        scene.pay(0, &order("TWIC-0002", "ord_twice")).await,
+        shop.pay(0, &order("TWIC-0002", "ord_twice")).await,
         Some(201)
     );
     assert_eq!(
-        scene.desk().count_succeeded_or_open_charges("ord_twice"),
+        shop.provider_control()
+            .count_succeeded_or_open_charges("ord_twice"),
         2,
         "the provider took it twice"
     );
@@ -86,7 +82,7 @@ fn answer(pty: &mut Pty, what: &str) -> String {
     pty.type_text(what);
     pty.press(Key::Enter);
     step(pty, "NEXT +");
-    output(pty, "ANSWER")
+    output(pty, r"(?:!!|!|\?|ok)")
 }
 
 /// What `y` put on the clipboard, as far as the screen repeats it.
@@ -104,23 +100,22 @@ fn reply(pty: &mut Pty) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
-    let mut scene = Scene::open("three customers", by_hand()).await;
-    once(&scene).await;
-    twice(&scene).await;
-    lost(&scene, "DARK-0001", "ord_dark").await;
+    let mut shop = Shop::open("three customers", by_hand()).await;
+    once(&shop).await;
+    twice(&shop).await;
+    lost(&shop, "DARK-0001", "ord_dark").await;
     // As one customer's orders of the same amount and minute, each would be brought up in the answers about the others.
-    scene
-        .run("UPDATE payments SET customer_id = 'cus_' || order_id")
+    shop.run("UPDATE payments SET customer_id = 'cus_' || order_id")
         .await;
-    let login = scene.login("kim").await;
-    let Some(seat) = Seat::at(shared().await, &scene, &login) else {
-        return scene.close().await.broken.clear();
+    let login = shop.login("kim").await;
+    let Some(terminal) = Terminal::at(shared().await, &shop, &login) else {
+        return shop.close().await.broken.clear();
     };
-    let mut pty = seat.sit();
+    let mut pty = terminal.sit();
 
     let first = answer(&mut pty, "ord_once");
     assert!(
-        first.starts_with("Charged ONCE."),
+        first.starts_with("CHARGED ONCE"),
         "{first}\n{}",
         pty.screen()
     );
@@ -129,11 +124,15 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 
     let second = answer(&mut pty, "Why was I charged twice? It was order ord_twice.");
     assert!(
-        second.starts_with("Charged TWICE."),
+        second.starts_with("CHARGED TWICE"),
         "{second}\n{}",
         pty.screen()
     );
-    assert!(output(&pty, "NEXT").contains("press Y"), "{}", pty.screen());
+    assert!(
+        output(&pty, "NEXT").starts_with("refund ch_"),
+        "{}",
+        pty.screen()
+    );
     let text = reply(&mut pty);
     assert!(
         text.contains("more than one charge") && !text.contains("refund"),
@@ -142,18 +141,17 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     pty.press(Key::Char('w'));
     step(&mut pty, r"1 in the last 24 hours\. At risk: EUR 42\.50\.");
     pty.press(Key::Escape);
-    step(&mut pty, "ANSWER +");
+    step(&mut pty, "REPLY in English");
 
     // The provider no longer answers: nobody can know.
-    scene
-        .desk()
+    shop.provider_control()
         .set_default_behaviour(DefaultProviderBehaviour {
             reading: EndpointAvailability::Unavailable,
             ..DefaultProviderBehaviour::default()
         });
     let third = answer(&mut pty, "ord_dark");
     assert!(
-        third.starts_with("IN DOUBT.") || third.starts_with("NOT KNOWN."),
+        third.starts_with("IN DOUBT") || third.starts_with("NOT KNOWN"),
         "{third}\n{}",
         pty.screen()
     );
@@ -163,15 +161,17 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
     pty.wait_for(r"1 record escalated and not yet claimed");
-    let check = seat.check(&["--json"]);
+    let check = terminal.check(&["--json"]);
     assert!(check.contains("handed"), "{check}");
 
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    let charges = ["ord_once", "ord_twice", "ord_dark"]
-        .map(|order| scene.desk().count_succeeded_or_open_charges(order));
+    let charges = ["ord_once", "ord_twice", "ord_dark"].map(|order| {
+        shop.provider_control()
+            .count_succeeded_or_open_charges(order)
+    });
     assert_eq!(charges, [1, 2, 1], "answering charged nobody");
-    scene.close().await;
+    shop.close().await;
 }
 
 /// `a h`, to whoever takes it, with what was seen.
@@ -180,13 +180,11 @@ fn escalate(pty: &mut Pty) {
     pty.press(Key::Char('a'));
     step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('h'));
-    step(pty, "Escalate");
-    pty.press(Key::Enter);
     step(pty, "Escalate to .*leave empty");
     pty.press(Key::Tab);
     pty.type_text("customer asks, provider does not answer");
     pty.press(Key::Enter);
     step(pty, "ok DONE");
     pty.press(Key::Enter);
-    step(pty, "ANSWER +");
+    step(pty, "REPLY in English");
 }

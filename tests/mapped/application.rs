@@ -10,7 +10,7 @@ use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
-use crate::support::seat::step;
+use crate::support::terminal::step;
 
 const ORDERS: &str = r#"
     [schemas.till.tables.orders]
@@ -129,8 +129,6 @@ async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
     console.press(Key::Char('2'));
     step(&mut console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +(look up at|press l)");
-    console.press(Key::Char('l'));
     console.wait_for("YOUR STEP +Confirm ch_1");
 }
 

@@ -8,7 +8,7 @@ use super::service::{MAPPING, Service};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::Pty;
-use crate::support::seat::step;
+use crate::support::terminal::step;
 
 const WAITING: &str = "waiting for your service";
 
@@ -105,7 +105,7 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Char('2'));
     step(console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +(look up at|press l)");
+    console.wait_for("NEXT +resume");
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));
@@ -139,7 +139,7 @@ async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
         .env("UNSTUCK_OPERATOR", "kim")
         .start();
     resume_in(&mut console);
-    console.wait_for("ok DONE +The decision is stored");
+    console.wait_for("(?s)ok STORED.*Waiting for your service");
     console.wait_for(r"\[schemas.till.finish\]");
     let untrue = Regex::new("(?i)does not confirm it|charging|recoverer|retry").unwrap();
     assert!(!untrue.is_match(&console.screen()), "{}", console.screen());

@@ -2,17 +2,18 @@
 //!
 //! An effect that changes a payment, an approval or a finding carries an [`Armed`], an
 //! [`ApprovalAction`], an [`Acknowledgement`], a [`ConfirmedPlan`] or a [`ApprovalReviewDecision`], which only the
-//! guard's checks can create. All other effects read, look up, copy or quit.
+//! guard's checks can create. All other effects read, look up, copy or quit, except the one that only a
+//! demo carries out.
 
 use serde::{Deserialize, Serialize};
 
 use guard::acknowledgement::Acknowledgement;
-use guard::approval::ApprovalAction;
+use guard::approval::{ApprovalAction, ApprovalRequest};
 use guard::log::RefusedActionEvent;
 use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::snapshot::Snapshot;
-use payments::ids::{LogId, RecordId};
+use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
@@ -51,9 +52,23 @@ pub enum SupportScreenRequest {
     Customer(RecordId),
     /// Finds the other purchases that the same cause has affected since the given time.
     Others(DoubleChargeCause, Instant),
-    /// Looks up every purchase with the same cause since a given time, and writes the charges to refund to a file. The
-    /// response is `Msg::Exported`.
-    Refunds(DoubleChargeCause, Instant, RecordId),
+    /// Looks up purchases at the provider, and finds their charges to refund.
+    Refunds(RefundScope, RefundPurpose),
+}
+
+/// The purchases of a refund list. The double charges that live reconciliation has found are always among them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RefundScope {
+    pub ids: Vec<RecordId>,
+    /// Adds the purchases that this cause has affected since this time.
+    pub cause: Option<(DoubleChargeCause, Instant)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RefundPurpose {
+    Show,
+    WriteSheet,
 }
 
 /// A task that the console requests for a group of payments. Its responses arrive as `PlanDialogResponse::Group`.
@@ -63,12 +78,38 @@ pub enum BulkPaymentTask {
     LookUp(Vec<RecordId>),
     /// Look up these records at the provider and make one plan for them.
     Plan(Vec<RecordId>),
-    /// Read the approval requests of a plan.
-    Review(PlanId),
+    /// Look up one record and plan its resume, which may be a step that a plan for many leaves out.
+    PlanOne(RecordId),
+    /// Read approval requests.
+    Review(ReviewSubject),
     Apply(Box<ConfirmedPlan>),
     Decide(Box<ApprovalReviewDecision>),
     /// Stops the running bulk task once it has processed its current batch of payments.
     Stop,
+}
+
+/// The approval requests that are read and decided together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReviewSubject {
+    Plan(PlanId),
+    Request(RecordId, ApprovalId),
+}
+
+impl ReviewSubject {
+    /// Returns the plan for many payments that the request belongs to, or else the request itself.
+    pub fn of(request: &ApprovalRequest) -> Self {
+        monitor::approvals::group_plan_id(request).map_or_else(
+            || Self::Request(request.id.clone(), request.number),
+            Self::Plan,
+        )
+    }
+
+    pub fn includes(&self, request: &ApprovalRequest) -> bool {
+        match self {
+            Self::Plan(id) => id.is_suffix_of_audit_reason(&request.reason),
+            Self::Request(_, number) => request.number == *number,
+        }
+    }
 }
 
 /// A file to write to the current directory.
@@ -96,11 +137,11 @@ pub enum Effect {
     /// Runs a confirmed action and then reads its record again. A look-up is sent to the payment provider, and every
     /// other action to the database. The response is `PlanDialogResponse::Acted`.
     Act(DialogRunNumber, Box<Armed>),
-    /// Makes, decides or withdraws an approval request, and then reads the payment record again. The response is
+    /// Withdraws a retry request or a decision, and then reads the payment record again. The response is
     /// `PlanDialogResponse::Acted`, without a provider look-up.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
-    /// Write the incident report for this time window to files. The response is `Msg::Exported`.
+    /// Write the incident report for this time window to files. The response is `Msg::Reported`.
     Report(TimeWindow, Box<Snapshot>),
     /// Log that a finding is acknowledged. The response is `Msg::Notice`.
     Acknowledge(Box<Acknowledgement>),
@@ -115,6 +156,9 @@ pub enum Effect {
     Export(Vec<ExportFile>),
     /// Log that the console refused something.
     Refused(RefusedActionEvent),
+    /// Have the demo refund these charges at its simulated provider. No other console can carry this out. The response
+    /// is `Msg::Notice`.
+    SimulateRefunds(Vec<ProviderRef>),
 }
 
 impl Effect {
@@ -125,11 +169,13 @@ impl Effect {
             Self::Act(..)
             | Self::ApprovalAction(..)
             | Self::Acknowledge(_)
+            | Self::SimulateRefunds(_)
             | Self::Group(_, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_)) => true,
             Self::Group(
                 _,
                 BulkPaymentTask::LookUp(_)
                 | BulkPaymentTask::Plan(_)
+                | BulkPaymentTask::PlanOne(_)
                 | BulkPaymentTask::Review(_)
                 | BulkPaymentTask::Stop,
             )

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::effect::{DialogRunNumber, SearchSequenceNumber};
+use super::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordWithHistory;
-use guard::saved_plan::{ApprovalReview, BulkTaskProgress, PlanStepReport, SavedPlan};
+use guard::saved_plan::{ApprovalReview, BulkTaskProgress, DraftPlan, PlanStepReport};
 use guard::server::DatabaseServerInfo;
 pub use monitor::snapshot::SnapshotPollResult;
 use monitor::store_error::StoreError;
@@ -17,6 +17,7 @@ use triage::candidates::PaymentSearchMatch;
 use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
+use triage::refunds::RefundSheet;
 use triage::verdict::DoubleChargeCause;
 
 /// The result of reading a record in full. It is `None` if the record does not exist.
@@ -51,8 +52,8 @@ pub enum Msg {
     Ticket(TicketScreenResponse),
     /// A notice to show, such as a finished copy or a failed task.
     Notice(String),
-    /// A refund sheet or an incident report has been written, or has failed. The text says which.
-    Exported(String),
+    /// The incident report has been written, or has failed. The text says so.
+    Reported(ReportStatus, String),
     /// The demo has played the last event of its incident.
     IncidentUnfolded,
     /// The process was asked to end (SIGTERM, SIGHUP).
@@ -82,10 +83,9 @@ pub enum BulkTaskResponse {
     Batch(BulkTaskProgress, Vec<PlanStepReport>),
     /// The number of payments in the current batch whose changes have been sent to the database so far.
     Sent(usize),
-    /// A batch of provider look-ups has ended. They were made only to show the results, not to build a resume plan.
+    /// A batch of provider look-ups has ended. The console keeps their results for its pages.
     LookedUp(BulkTaskProgress, Vec<PaymentLookUpResult>),
-    /// The plan, and a sentence for each payment that could not be read or looked up.
-    Planned(Box<SavedPlan>, Vec<String>),
+    Planned(Box<DraftPlan>),
     Requests(ApprovalReview),
     /// The bulk run has ended, because every plan step has a result or because the run was stopped.
     Ended,
@@ -114,6 +114,23 @@ pub enum TicketScreenResponse {
         Instant,
         Result<Vec<AffectedPurchase>, StoreError>,
     ),
+    Refunds(RefundPurpose, Result<RefundList, StoreError>),
+}
+
+/// The charges to refund, as they were just read at the provider.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefundList {
+    pub sheet: RefundSheet,
+    /// Says how many charges there are, what the search has left out, and where the sheet was saved.
+    pub summary: String,
+}
+
+/// What an incident report says about its incident.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReportStatus {
+    Closed,
+    Open,
+    Failed,
 }
 
 /// The result of an action, with the record as it was afterwards.

@@ -1,14 +1,18 @@
 //! Applies one message to the model and returns the effects. It uses no IO, clock or runtime.
 
-use crate::dialog::group::BulkPlanDialog;
+use crate::dialog::batches::Batches;
+use crate::dialog::form::FieldName;
 use crate::dialog::plan::PlanDialog;
 use crate::dialog::steps::StopRequest;
 use crate::dialog::{Dialog, reader};
-use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
+use crate::effect::{
+    BulkPaymentTask, DialogRunNumber, Effect, RefundPurpose, SupportScreenRequest,
+};
 use crate::model::{Model, QuitState};
 use crate::msg::{
-    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, TicketScreenResponse,
+    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, RefundList, TicketScreenResponse,
 };
+use crate::notice::Notice;
 use crate::out::UiRequests;
 use crate::place::{ConsolePage, ScreenId};
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
@@ -41,10 +45,14 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
     let writes_file = |effect: &&Effect| {
         matches!(
             effect,
-            Effect::Report(..) | Effect::Ticket(SupportScreenRequest::Refunds(..))
+            Effect::Report(..)
+                | Effect::Ticket(SupportScreenRequest::Refunds(_, RefundPurpose::WriteSheet))
         )
     };
     model.files_in_progress += effects.iter().filter(writes_file).count();
+    if let (Some(drill), [Effect::SimulateRefunds(_)]) = (&mut model.drill, effects.as_slice()) {
+        drill.on_refunds_made(&model.world);
+    }
     if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
         model.leave = QuitState::Now;
     }
@@ -75,7 +83,9 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
             return pending_tab::apply_pending_tab_switch(model);
         }
-        Msg::Wake => model.update_plan_dialog(|plan, world| plan.refuse_if_expired(world, now)),
+        Msg::Wake => {
+            return model.update_plan_dialog(|plan, world| plan.on_time_passed(world, now));
+        }
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);
             let message = model.world.facts.take().and_then(|before| before.read_only);
@@ -112,18 +122,24 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         {
             return model
                 .screens
-                .answer
+                .purchase
                 .on_support_case_loaded(&model.world, id, read, now);
         }
         Msg::Ticket(TicketScreenResponse::LookedUp(id, result))
             if model.place.id_of_open_record() == Some(&id) =>
         {
-            model.screens.answer.on_look_up_result(&model.world, result);
+            for (id, evidence) in result.iter().flat_map(|all| &all.evidence) {
+                model.world.keep_found_charges(id, evidence);
+            }
+            model
+                .screens
+                .purchase
+                .on_look_up_result(&model.world, result);
         }
         Msg::Ticket(TicketScreenResponse::Customer(id, payments))
             if model.place.id_of_open_record() == Some(&id) =>
         {
-            model.screens.answer.on_customer_payments(payments);
+            model.screens.purchase.on_customer_payments(payments);
         }
         Msg::Ticket(
             TicketScreenResponse::Case(..)
@@ -131,7 +147,10 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             | TicketScreenResponse::Customer(..),
         ) => {}
         Msg::Ticket(TicketScreenResponse::Others(cause, since, found)) => {
-            model.screens.answer.on_similar_cases(cause, since, found);
+            model.screens.purchase.on_similar_cases(cause, since, found);
+        }
+        Msg::Ticket(TicketScreenResponse::Refunds(purpose, list)) => {
+            return on_refund_list(model, purpose, list, now);
         }
         Msg::Notice(text) => return UiRequests::info_notice(text, now),
         Msg::IncidentUnfolded => {
@@ -139,10 +158,11 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
                 drill.on_incident_unfolded(&model.world, now);
             }
         }
-        Msg::Exported(text) => {
+        Msg::Reported(status, text) => {
+            model.world.report = Some((status, model.world.database_time_for_ages(now)));
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
             return UiRequests {
-                say: Some(crate::notice::Notice::for_finished_slow_task(text, now)),
+                say: Some(Notice::for_finished_slow_task(text, now)),
                 ..UiRequests::none()
             };
         }
@@ -177,6 +197,30 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
     UiRequests::none()
 }
 
+fn on_refund_list(
+    model: &mut Model,
+    purpose: RefundPurpose,
+    list: Result<RefundList, StoreError>,
+    now: Now,
+) -> UiRequests {
+    let mut out = UiRequests::none();
+    if purpose == RefundPurpose::WriteSheet {
+        model.files_in_progress = model.files_in_progress.saturating_sub(1);
+        let rows = list.iter().flat_map(|list| list.sheet.rows());
+        (model.world.on_sheets).extend(rows.filter_map(|row| row.record.clone()));
+        let text = list.as_ref().map_or_else(
+            |error| format!("The refund sheet was not written: {error}."),
+            |list| list.summary.clone(),
+        );
+        out.say = Some(Notice::for_finished_slow_task(text, now));
+    }
+    if let Some(Dialog::Refunds(dialog)) = &mut model.dialog {
+        dialog.on_list(purpose, list);
+        out.say = None;
+    }
+    out
+}
+
 fn on_payment_record_loaded(
     model: &mut Model,
     id: RecordId,
@@ -191,7 +235,7 @@ fn on_payment_record_loaded(
                 && before
                     .is_some_and(|old| old.detail.record.version != facts.detail.record.version);
             model.world.cache_record(&mut facts);
-            model.screens.answer.recompute_verdict(&model.world);
+            model.screens.purchase.recompute_verdict(&model.world);
             None
         }
         Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
@@ -219,7 +263,7 @@ fn on_record_search_result(
             now,
         ),
         Ok([]) => UiRequests::info_notice(format!("No record matches {text}."), now),
-        Ok([one]) => UiRequests::navigate_to(ConsolePage::Record(
+        Ok([one]) => UiRequests::navigate_to(ConsolePage::Purchase(
             one.id.clone(),
             model.place.underlying_screen_id(),
         )),
@@ -267,19 +311,26 @@ fn on_action_or_look_up_response(
         _ => return UiRequests::none(),
     };
     if plan.active_bulk_run_number().is_some() {
-        plan.steps
-            .form
-            .operator_input()
-            .ticket
-            .trim()
-            .clone_into(&mut model.last_ticket);
+        if plan.resume_dialog().is_some() {
+            let typed = |name| plan.steps.form.field_text(name).trim().to_owned();
+            (model.last_reason, model.last_ticket) =
+                (typed(FieldName::Reason), typed(FieldName::Ticket));
+        }
         let out = plan.on_response(&model.world, msg, now);
+        let requests = &mut model.world.retry_requests;
+        // A poll may have brought the new request first.
+        if let Some(left) = plan.left_to_service()
+            && requests
+                .newest_for_record(left.id)
+                .map(|seen| seen.request.number)
+                <= left.after
+        {
+            requests.track_own_retry_request(left.id.clone(), left.after);
+        }
         let leaves =
             model.leave == QuitState::WhenSettled && plan.active_bulk_run_number().is_none();
         if matches!(model.leave, QuitState::WhenSettled | QuitState::Now) {
-            model.last_summary = plan
-                .bulk_plan_dialog()
-                .map(BulkPlanDialog::result_summary_text);
+            model.last_summary = plan.batches().map(Batches::summary);
         }
         return out.with_effects(leaves.then_some(Effect::Quit));
     }
@@ -289,22 +340,6 @@ fn on_action_or_look_up_response(
         model.world.cache_records_from_dialog_response(&mut msg);
         return plan.on_response(&model.world, msg, now);
     };
-    if let Some(made) = plan
-        .single_record_dialog()
-        .and_then(|one| one.submitted_retry_request(&acted.outcome))
-    {
-        model
-            .world
-            .retry_requests
-            .track_own_retry_request(id.clone(), made.after);
-    }
-    if let Some(unstored) = acted
-        .evidence
-        .clone()
-        .filter(|evidence| evidence.id.is_none())
-    {
-        model.world.keep_look_up_in_memory(id.clone(), unstored);
-    }
     if let Some(ticket) =
         Some(plan.steps.form.operator_input().ticket.trim()).filter(|ticket| !ticket.is_empty())
     {
@@ -322,7 +357,7 @@ fn on_action_or_look_up_response(
 /// Recomputes the verdict of the open customer support case, and returns the effect that rereads the case.
 fn refresh_support_verdict(model: &mut Model) -> Option<Effect> {
     // Scroll to the top of the new answer.
-    model.screens.answer.from = 0;
-    model.screens.answer.recompute_verdict(&model.world);
+    model.screens.purchase.from = 0;
+    model.screens.purchase.recompute_verdict(&model.world);
     model.load_support_case_effect()
 }

@@ -6,11 +6,10 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::dialog::plan::PlanDialog;
-use crate::drill::coach::{LearnerPageAndCursor, coach_hint};
+use crate::drill::coach::coach_hint;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::model::{LineInputPurpose, Model};
 use crate::place::{ConsolePage, ScreenId};
-use crate::screen::record;
 use crate::texts::DATABASE_LOST_BANNER;
 use crate::ui::layout::{LayoutSize, ScreenAreas, inset_horizontally, split_bottom, split_top};
 use crate::ui::widgets::band::{self, StatusBar};
@@ -64,16 +63,12 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
                     .into_iter()
                     .for_each(|screen| screen.view(world, &mut canvas, body, now));
             }
-            ConsolePage::Record(id, _) => {
-                let record = record::RecordPageData {
-                    world,
-                    id,
-                    answer: model.screens.answer.case_verdict(),
-                    now,
-                };
-                model.screens.record.draw(record, &mut canvas, body);
+            ConsolePage::Purchase(id, _) => {
+                model
+                    .screens
+                    .purchase
+                    .draw(world, id, &mut canvas, body, now);
             }
-            ConsolePage::Ticket(..) => model.screens.answer.draw(world, &mut canvas, body),
         }
         canvas.set_overlay_style(None);
     }
@@ -141,31 +136,32 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         ConsolePage::Screen(ScreenId::OVERVIEW)
             if matches!(
                 command,
-                Command::App(AppCommand::Actions | AppCommand::Sql | AppCommand::Pause)
+                Command::App(AppCommand::Actions)
+                    | Command::Row(RowCommand::LookUpAll)
                     | Command::Ticket(SupportCaseCommand::Export)
             ) =>
         {
             true
         }
+        ConsolePage::Screen(ScreenId::OVERVIEW)
+            if command == Command::Row(RowCommand::FinishAll) =>
+        {
+            model.world.unresolved_records().is_empty()
+                && model.world.correction_candidates().is_empty()
+        }
         // Letters start the search there.
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
-            if matches!(
-                command,
-                Command::App(
-                    AppCommand::Quit | AppCommand::Pause | AppCommand::Copy | AppCommand::Sql
-                )
-            ) =>
+            if command == Command::App(AppCommand::Quit) =>
         {
             model.has_no_dialog_or_prompt()
         }
         ConsolePage::Screen(here) => only_on
             .iter()
             .any(|(only, screens)| *only == command && !screens.contains(&here)),
-        ConsolePage::Ticket(..) => !model
+        ConsolePage::Purchase(..) => !model
             .screens
-            .answer
+            .purchase
             .shows_command_in_footer(&model.world, command),
-        ConsolePage::Record(..) => false,
     };
     model.world.setup.team.seat.allows_command(command)
         && !(is_idle && model.has_no_dialog_or_prompt())
@@ -181,20 +177,16 @@ fn lay_out_coaching_hint(
 ) -> Option<(Rect, Vec<Line>)> {
     // A dialog explains its own keys.
     let drill = model.drill.as_ref().filter(|_| model.dialog.is_none())?;
-    let target = model.selected_record_id();
-    let here = LearnerPageAndCursor {
-        place: &model.place,
-        target: target.as_ref(),
-    };
     let line = Line::new(
         StyleRole::Info,
         format!(" COACH {}  ", drill.timer_text(now)),
     )
-    .append_plain(coach_hint(drill, &model.world, here, now)?);
+    .append_plain(coach_hint(drill, model, now));
     let mut rows = wrap_lines(&[line], usize::from(page.body.width), canvas);
     rows.truncate(2);
+    let notice = notice_rows(model, canvas, page.notice, now);
     let (body, place) = split_bottom(
-        page.body,
+        split_bottom(page.body, rows_above(&notice, page.notice)).0,
         u16::try_from(rows.len())
             .unwrap_or(1)
             .min(page.body.height / 3),
@@ -278,7 +270,7 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
 
 fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.place {
-        ConsolePage::Record(id, from) | ConsolePage::Ticket(id, from) => {
+        ConsolePage::Purchase(id, from) => {
             let from_title = model
                 .screens
                 .get(*from)
@@ -288,26 +280,16 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 .record_list(*from)
                 .map_or(&[][..], |list| list.list.row_order());
             let mut right = Line::empty();
-            let walks = matches!(model.place, ConsolePage::Record(..));
-            if let Some(place) = order.iter().position(|other| other == id).filter(|_| walks) {
+            if let Some(place) = order.iter().position(|other| other == id) {
                 let text = format!("{} of {}  ", place.saturating_add(1), order.len());
                 right = Line::new(StyleRole::Dim, text)
                     .append_styled(StyleRole::Key, "J/K")
                     .append_plain(" next ");
             }
-            let what = match &model.place {
-                ConsolePage::Ticket(..) => "charged twice? > ",
-                ConsolePage::Record(..) | ConsolePage::Screen(_) => "",
-            };
-            let lead = format!(" {from_title} > {what}");
+            let lead = format!(" {from_title} > ");
             let taken = lead.len() + right.width(canvas.charset()) + 4;
             let room = usize::from(area.width).saturating_sub(taken);
-            let name = match &model.place {
-                ConsolePage::Ticket(..) => model.screens.answer.title(id),
-                ConsolePage::Record(..) | ConsolePage::Screen(_) => {
-                    model.world.payment_display_label(id)
-                }
-            };
+            let name = model.screens.purchase.title(&model.world, id);
             let name = truncate_to_width(&name, room, EndKeptOnTruncation::End, canvas.charset());
             canvas.draw_line(
                 area,
@@ -401,6 +383,26 @@ fn database_lost_banner_text(model: &Model, now: Now) -> String {
     format!("XX {DATABASE_LOST_BANNER}{since}. {seen} Actions are off. XX")
 }
 
+/// Returns the visible notice, wrapped to the width of `area`.
+fn notice_rows(model: &Model, canvas: &Canvas<'_>, area: Rect, now: Now) -> Vec<Line> {
+    let Some(notice) = model.notice.as_ref().filter(|one| one.is_visible(now)) else {
+        return Vec::new();
+    };
+    let sign = if notice.role == StyleRole::Caution {
+        " ! "
+    } else {
+        " i "
+    };
+    let text = Line::new(notice.role, format!("{sign}{}", notice.text));
+    wrap_lines(&[text], usize::from(area.width), canvas)
+}
+
+/// Returns how many rows above its own `area` a long notice uses, which is at most three.
+fn rows_above(notice: &[Line], area: Rect) -> u16 {
+    let needed = u16::try_from(notice.len().saturating_sub(1)).unwrap_or(u16::MAX);
+    needed.min(3).min(area.y.saturating_sub(3))
+}
+
 fn draw_notice_or_input_line(
     model: &Model,
     canvas: &mut Canvas<'_>,
@@ -431,24 +433,15 @@ fn draw_notice_or_input_line(
         canvas.draw_line(area, &shown);
         return;
     }
-    if let Some(notice) = model.notice.as_ref().filter(|n| n.is_visible(now)) {
-        let sign = if notice.role == StyleRole::Caution {
-            " ! "
-        } else {
-            " i "
-        };
-        let text = Line::new(notice.role, format!("{sign}{}", notice.text));
-        let rows = wrap_lines(&[text], usize::from(area.width), canvas);
-        // A long notice also uses up to three rows above.
-        let needed = u16::try_from(rows.len().saturating_sub(1)).unwrap_or(u16::MAX);
-        let more = needed.min(3).min(area.y.saturating_sub(3));
+    if let rows @ [_, ..] = notice_rows(model, canvas, area, now).as_slice() {
+        let more = rows_above(rows, area);
         let place = Rect {
             y: area.y.saturating_sub(more),
             height: area.height.saturating_add(more),
             ..area
         };
         canvas.clear(place, StyleRole::Normal);
-        canvas.draw_lines(place, &rows);
+        canvas.draw_lines(place, rows);
         return;
     }
     if model.files_in_progress > 0 {

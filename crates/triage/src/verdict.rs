@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::case::SupportCase;
+use payments::balance::State;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
@@ -96,6 +97,15 @@ pub enum Confidence {
     Low,
 }
 
+/// Something that a person still has to settle, although every charge is known with high confidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LooseEnd {
+    /// The customer has paid several orders of one amount, and may have wanted only one.
+    RepeatedOrder,
+    /// The provider has refunded a charge in full, and our database does not show that.
+    UnbookedRefund,
+}
+
 /// The verdict on one support case: whether the customer was charged twice, why, and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SupportCaseVerdict {
@@ -121,6 +131,9 @@ pub struct SupportCaseVerdict {
     /// The verdict on each order that the support case asks about, most urgent first.
     #[serde(default)]
     pub orders: Vec<OrderVerdict>,
+    /// The loose end, if it alone explains the next step and the confidence. Only the reply uses it.
+    #[serde(skip)]
+    pub loose_end: Option<LooseEnd>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -145,12 +158,32 @@ pub struct OrderVerdict {
     pub to_refund: Vec<ChargeToRefund>,
     /// How strongly the evidence supports the verdict on this order.
     pub confidence: Confidence,
+    #[serde(skip)]
+    pub balance: OrderBalance,
+}
+
+/// The parts of an order's balance that only its page and the refund list show.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OrderBalance {
+    pub state: State,
+    pub due: Totals,
+    pub booked: Totals,
+    /// The charge that pays an order which was charged twice.
+    pub keep: Option<ProviderRef>,
 }
 
 impl OrderVerdict {
     /// Returns the order number that customers quote, or else the order id.
     pub fn order_number(&self) -> Option<&OrderId> {
         self.order_code.as_ref().or(self.order.as_ref())
+    }
+
+    /// Returns the charges that may be refunded without a person's check. Only these go on a sheet or are marked on a page.
+    pub fn certain_refunds(&self) -> &[ChargeToRefund] {
+        let is_certain = self.verdict == DoubleChargeVerdict::ChargedTwice
+            && self.confidence == Confidence::High
+            && self.next == SupportNextStep::RefundOne;
+        if is_certain { &self.to_refund } else { &[] }
     }
 }
 
@@ -242,6 +275,7 @@ pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
         });
         // One tenant saw another tenant's data, which always needs escalation.
         triage.next = SupportNextStep::Escalate;
+        triage.loose_end = None;
     }
     if triage.confidence == Confidence::Low {
         triage.next = SupportNextStep::Escalate;

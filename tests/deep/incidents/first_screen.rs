@@ -10,7 +10,7 @@ use tokio::task::block_in_place;
 
 use super::staged::StagedIncident;
 use crate::support::pty::Pty;
-use crate::support::team::{Team, ask, money, setting, world};
+use crate::support::team::{Team, ask, money, setting, start_demo};
 
 /// Longer than any rule waits for its turn on a busy machine.
 const LIMIT: Duration = Duration::from_mins(2);
@@ -28,9 +28,10 @@ struct Expectation {
 }
 
 const FINISH: &[&str] = &["charged but not recorded", "DO F resume"];
-const LOOK_UP: &[&str] = &["AT LABPAY", "DO "];
+const REFUND: &[&str] = &["charged twice", "DO Enter list the refunds"];
 const SEE_CONFLICTS: &[&str] = &["DO Tab 4"];
-const SEE_RULE: &[&str] = &["DO See rule", "in tab 5."];
+/// A rule's advice, which a step of the checklist replaces once live reconciliation has the findings.
+const ANY_STEP: &[&str] = &["DO "];
 
 const ALL: fn(&IncidentAffectedPayment) -> bool = |_| true;
 const TWICE: fn(&IncidentAffectedPayment) -> bool =
@@ -39,18 +40,18 @@ const TWICE: fn(&IncidentAffectedPayment) -> bool =
 #[rustfmt::skip]
 const EXPECTATIONS: [Expectation; 14] = [
     Expectation { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: FINISH },
-    Expectation { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: LOOK_UP },
-    Expectation { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: SEE_RULE },
-    Expectation { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: LOOK_UP },
+    Expectation { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: FINISH },
+    Expectation { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: ANY_STEP },
+    Expectation { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: REFUND },
     Expectation { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", advice: SEE_CONFLICTS },
-    Expectation { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a timeout is stored", advice: SEE_RULE },
-    Expectation { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: LOOK_UP },
-    Expectation { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: LOOK_UP },
-    Expectation { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: SEE_RULE },
-    Expectation { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: SEE_RULE },
-    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: SEE_RULE },
-    Expectation { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: SEE_RULE },
-    Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: SEE_RULE },
+    Expectation { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a timeout is stored", advice: ANY_STEP },
+    Expectation { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: FINISH },
+    Expectation { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: FINISH },
+    Expectation { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: ANY_STEP },
+    Expectation { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: REFUND },
+    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: &["DO Treat this as a data leak"] },
+    Expectation { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: REFUND },
+    Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: &["DO Do not compensate"] },
     Expectation { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },
 ];
 
@@ -85,8 +86,8 @@ fn shown(console: &mut Pty, words: &[String]) -> String {
 }
 
 /// Two deploys that did nothing, in the minutes before.
-pub async fn deploy_innocently(world: &DemoEnvironment) {
-    let mut dice = fastrand::Rng::with_seed(world.options().seed);
+pub async fn deploy_innocently(demo: &DemoEnvironment) {
+    let mut dice = fastrand::Rng::with_seed(demo.options().seed);
     for _ in 0..2 {
         let what = format!(
             "{} {}.0",
@@ -95,7 +96,7 @@ pub async fn deploy_innocently(world: &DemoEnvironment) {
         );
         let sql = "INSERT INTO service_events (at, kind, what, who) VALUES";
         ask(
-            world,
+            demo,
             &format!(
                 "{sql} (now() - interval '{} s', 'deploy', '{what}', 'innocent')",
                 dice.u16(..500)
@@ -105,37 +106,34 @@ pub async fn deploy_innocently(world: &DemoEnvironment) {
     }
 }
 
-pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
-    let (began, ended) = (world.began, world.ended);
-    let (name, seed) = (world.options().incident.unwrap().name, world.options().seed);
+pub async fn shows_number_money_since_cause_and_key(demo: &StagedIncident) {
+    let (began, ended) = (demo.began, demo.ended);
+    let (name, seed) = (demo.options().incident.unwrap().name, demo.options().seed);
     let reported = EXPECTATIONS
         .iter()
         .find(|reported| reported.incident == name)
         .expect("every incident but the calm day has its row");
-    let story = world.wait_until_incident_set_up().await.unwrap();
+    let story = demo.wait_until_incident_set_up().await.unwrap();
     let counted: Vec<_> = story
         .records
         .iter()
         .filter(|record| (reported.counts)(record))
         .collect();
     let count = match counted.len() {
-        0 => ask(
-            world,
-            "SELECT count(*) FROM api_requests WHERE status = 422",
-        )
-        .await
-        .remove(0),
+        0 => ask(demo, "SELECT count(*) FROM api_requests WHERE status = 422")
+            .await
+            .remove(0),
         count => count.to_string(),
     };
     let guilty = "SELECT what FROM service_events WHERE kind IN ('deploy', 'config') AND who <> 'innocent' ORDER BY id";
-    let mut words = ask(world, &format!("{guilty} LIMIT 1")).await;
+    let mut words = ask(demo, &format!("{guilty} LIMIT 1")).await;
     words.extend([
         format!("{count} {}", reported.what),
         money(counted),
         reported.why.to_owned(),
     ]);
     words.extend(reported.advice.iter().copied().map(str::to_owned));
-    let team = Team::for_world(world).await;
+    let team = Team::for_demo(demo).await;
     let screen = shown(&mut team.console(&[]).start(), &words);
     println!("{}, seed {seed}:\n{screen}", reported.incident);
 
@@ -158,14 +156,14 @@ pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
     assert!(!blamed.is_match(&screen), "{screen}");
 }
 
-pub async fn without_the_events_no_cause_is_invented(world: &DemoEnvironment) {
-    let story = world.wait_until_incident_set_up().await.unwrap();
+pub async fn without_the_events_no_cause_is_invented(demo: &DemoEnvironment) {
+    let story = demo.wait_until_incident_set_up().await.unwrap();
     ask(
-        world,
+        demo,
         "UPDATE service_events SET at = at - interval '1 day' WHERE who <> 'innocent'",
     )
     .await;
-    let team = Team::for_world(world).await;
+    let team = Team::for_demo(demo).await;
     let screen = shown(
         &mut team.console(&[]).start(),
         &[money(&story.records), "no common cause found".into()],
@@ -173,8 +171,8 @@ pub async fn without_the_events_no_cause_is_invented(world: &DemoEnvironment) {
     assert!(!screen.contains("killed"), "{screen}");
 }
 
-pub async fn a_calm_day_shows_no_alarm(world: &DemoEnvironment) {
-    let team = Team::for_world(world).await;
+pub async fn a_calm_day_shows_no_alarm(demo: &DemoEnvironment) {
+    let team = Team::for_demo(demo).await;
     let mut console = team.console(&[]).start();
     console.wait_for("Nothing stuck, nothing unknown");
     // Whatever is red or amber has this sign too.
@@ -193,9 +191,9 @@ async fn two_incidents_at_once_are_both_named() {
         (&EXPECTATIONS[0], &EXPECTATIONS[1]),
         (&EXPECTATIONS[10], &EXPECTATIONS[4]),
     ] {
-        let world = world(first.incident, seed).await;
-        let mut records = world.wait_until_incident_set_up().await.unwrap().records;
-        let more = world
+        let demo = start_demo(first.incident, seed).await;
+        let mut records = demo.wait_until_incident_set_up().await.unwrap().records;
+        let more = demo
             .simulate_another_incident(
                 incident::find_incident_by_name(second.incident).unwrap(),
                 seed + 1,
@@ -209,7 +207,7 @@ async fn two_incidents_at_once_are_both_named() {
             first.why.into(),
             second.why.into(),
         ];
-        let team = Team::for_world(&world).await;
+        let team = Team::for_demo(&demo).await;
         println!("{}", shown(&mut team.console(&[]).start(), &words));
     }
 }

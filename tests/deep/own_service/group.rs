@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-use super::main_job::read_step;
 use super::operator::Operator;
+use super::resume::read_step;
 use super::schema::Schema;
 use super::service::{Fate, Purchase, Stop};
 use super::shop::Shop;
@@ -188,6 +188,8 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
     assert_eq!(ran.code, 0, "{ran:?}");
     let markdown = operator.run(&["report"]).await;
     for words in [
+        "- What happened: 30 payments needed attention: 27 charged but not recorded, and since marked as paid; 3 not paid.",
+        "- Cause: NOT KNOWN.",
         "Closed",
         "dana",
         "The workers died after the call",
@@ -242,14 +244,14 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
         let mut console = operator.open_console();
         console.wait_for(r"27 charged but not recorded +EUR 1,353\.78");
         console.wait_for(r"3 declined +EUR 150\.57");
-        console.wait_for("F +resume 30: mark 27 as paid, 3 as failed");
+        console.wait_for("F +resume 30: 27 as paid, 3 as failed");
         console.press(Key::Char('F'));
         finish_all(&mut console);
         read_step(&mut console, "(?s)ok DONE.*30 +done");
         console.press(Key::Enter);
         console.wait_for("2 Stuck 0");
         console.press(Key::Char('e'));
-        console.wait_for(r"Closed\. Every affected payment \(30\)");
+        console.wait_for(r"Closed\. Written to");
         console.press(Key::Char('q'));
         assert_eq!(console.wait_exit(), Ended::Code(0));
     });
@@ -266,7 +268,7 @@ async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
     let approver = shop.member("lee", "unstuck_approver").await;
     block_in_place(|| {
         let mut console = operator.open_console();
-        console.wait_for("F +resume 30: mark 27 as paid, 3 as failed");
+        console.wait_for("F +resume 30: 27 as paid, 3 as failed");
         console.press(Key::Char('F'));
         finish_all(&mut console);
         read_step(&mut console, "WAITING FOR AN APPROVER +The request is open");

@@ -216,7 +216,10 @@ impl Order {
     fn draw(number: usize, story: Story, rng: &mut Rng) -> Self {
         use ChargeState::{Cancelled, ChargedBack, Disputed, Held, Paid, Refunded};
         use Trace::{NoRow, RowWithoutId, Stored};
-        let ago = rng.i64(12 * HOUR..60 * HOUR);
+        // Razorpay states no expiry, and its holds last three days.
+        let youngest = if story == Story::HoldExpiring { 50 } else { 12 };
+        let oldest = if story == Story::Held { 44 } else { 60 };
+        let ago = rng.i64(youngest * HOUR..oldest * HOUR);
         let later = ago - rng.i64(2 * HOUR..11 * HOUR);
         let paid = (ago, Paid, Stored("paid"));
         let declined = (ago, Cancelled, Stored("failed"));

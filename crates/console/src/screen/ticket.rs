@@ -171,7 +171,7 @@ impl TicketScreenState {
         );
         let out = record_to_open_directly(&found, &self.asked)
             .map_or_else(UiRequests::none, |id| {
-                UiRequests::navigate_to(ConsolePage::Ticket(id.clone(), TICKET_SCREEN_INFO.id))
+                UiRequests::navigate_to(ConsolePage::Purchase(id.clone(), TICKET_SCREEN_INFO.id))
             });
         self.finding = SearchProgress::Found(found);
         out
@@ -253,7 +253,7 @@ impl Screen for TicketScreenState {
     ) -> Option<UiRequests> {
         let opened = self.target(world).map_or_else(
             || DialogToOpen::FindBox.into(),
-            |id| UiRequests::navigate_to(ConsolePage::Ticket(id, TICKET_SCREEN_INFO.id)),
+            |id| UiRequests::navigate_to(ConsolePage::Purchase(id, TICKET_SCREEN_INFO.id)),
         );
         (command == RowCommand::Enter).then_some(opened)
     }
@@ -420,4 +420,31 @@ fn search_box_lines_with_label(rows: Vec<String>, role: StyleRole) -> Vec<Line> 
         .enumerate()
         .map(|(nth, row)| Line::new(StyleRole::Heading, label(nth)).append_styled(role, row))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use payments::names::PaymentDisplayInfo;
+    use triage::candidates::SearchMatchKind;
+
+    use super::*;
+
+    #[test]
+    fn an_email_address_with_one_match_opens_its_answer() {
+        let found = |key: &str, why: &str| PaymentSearchMatch {
+            id: RecordId::new("payment", key),
+            order: None,
+            payment: None,
+            why: why.to_owned(),
+            money: None,
+            at: None,
+            matched: SearchMatchKind::Hint,
+            names: PaymentDisplayInfo::default(),
+        };
+        let opens =
+            |all: &[PaymentSearchMatch]| record_to_open_directly(all, "ida@example.org").is_some();
+        assert!(opens(&[found("1", "e-mail")]));
+        assert!(!opens(&[found("1", "e-mail"), found("2", "e-mail")]));
+        assert!(!opens(&[found("1", "last four digits")]));
+    }
 }

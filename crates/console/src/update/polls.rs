@@ -9,6 +9,7 @@ use crate::notice::Notice;
 use crate::out::UiRequests;
 use crate::ui::StyleRole;
 use crate::world::latest_poll::{DataFreshness, PollResultHandling};
+use crate::world::team::ConsoleUserRole;
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
@@ -36,8 +37,7 @@ pub fn apply_poll_result(
             world
                 .latest_poll
                 .record_failure(generation, error, next_try, now);
-            model.update_plan_dialog(|plan, world| plan.refuse_if_expired(world, now));
-            return UiRequests::none();
+            return model.update_plan_dialog(|plan, world| plan.on_time_passed(world, now));
         }
     };
     let before = world.snapshot().map_or(0, count_risk_free_payments);
@@ -57,12 +57,15 @@ pub fn apply_poll_result(
             .push(snapshot.db_now, pulse.count.lower_bound());
     }
     let is_back = matches!(world.data_freshness(now), DataFreshness::Lost(_));
-    // The dialog of a plan for many payments follows its approval itself.
-    let has_group =
-        matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.bulk_plan_dialog().is_some());
-    let answered = world.snapshot().filter(|_| !has_group).and_then(|before| {
-        approvals::approval_change_notice(before, &snapshot, &world.setup.context)
-    });
+    // The dialogs of a resume and of its review follow the approval themselves.
+    let has_group = matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.batches().is_some());
+    let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
+    let answered = world
+        .snapshot()
+        .filter(|_| !has_group && is_on_call)
+        .and_then(|before| {
+            approvals::approval_change_notice(before, &snapshot, &world.setup.context)
+        });
     let retry_requests = snapshot.resumes.clone();
     if world.latest_poll.record_success(generation, snapshot, now) != PollResultHandling::Shown {
         return UiRequests::none();
@@ -86,7 +89,7 @@ pub fn apply_poll_result(
         model.update_plan_dialog(|plan, world| plan.on_poll(world, now)),
         report_retry_progress(model, now),
     );
-    let is_old = model.screens.answer.case_read_time().is_some_and(|at| {
+    let is_old = model.screens.purchase.case_read_time().is_some_and(|at| {
         age(at, model.world.database_time_for_ages(now)) > SUPPORT_CASE_REFRESH_INTERVAL
     });
     let mut behind = stale_visible_records(model, now);
@@ -116,10 +119,7 @@ fn count_risk_free_payments(snapshot: &Snapshot) -> u64 {
 
 /// Returns the id of the payment record whose retry request is tracked by the dialog that shows an action's result.
 fn retry_record_in_open_dialog(model: &Model) -> Option<&RecordId> {
-    model
-        .plan_dialog_if_open()?
-        .single_record_dialog()?
-        .record_id_of_submitted_retry()
+    Some(model.plan_dialog_if_open()?.left_to_service()?.id)
 }
 
 /// Returns the visible records that changed or were read too long ago.

@@ -138,7 +138,12 @@ pub fn plan_requested_action(
     hashed.extend(change.plan_hash_inputs());
     let hash = hash_plan_parts(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
     let need = approval_needed(&change, record_facts, &context.environment, &context.policy);
-    let phrase = ConfirmationPhrase::new(&context.environment, &record, &hash);
+    let phrase = ConfirmationPhrase::new(
+        &context.environment,
+        &record.id,
+        record.money.as_ref(),
+        &hash,
+    );
     let wording = describe_assumptions(&change, &promises, record_facts);
     Ok(Plan {
         request,
@@ -218,7 +223,7 @@ fn plan_provider_look_up(record_facts: &RecordWithHistory) -> PlannedChange {
     let Some(provider) = &record_facts.detail.record.provider else {
         return Err(StepRefusal::new(
             "The provider of this payment is not known.",
-            "Set it in unstuck.toml (see docs/your-provider.md), or escalate the record.",
+            "Set it in unstuck.toml (see docs/providers/your-provider.md), or escalate the record.",
         ));
     };
     let promises = vec![

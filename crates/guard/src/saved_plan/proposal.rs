@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{MAX_PLAN_STEPS, SavedPlanStep};
 use crate::action::{GuardedChange, RequestedAction};
-use crate::approval::ApprovalRequirement;
+use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
-use crate::plan::{Plan, current_recovery_decision, plan_requested_action};
+use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
 use crate::record_facts::RecordWithHistory;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
@@ -50,6 +50,8 @@ pub struct ProposedRecoveryStep {
     pub retry: Option<ClientRetry>,
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
+    pub(super) progress: ApprovalProgress,
+    pub(super) assumptions: Option<PlanAssumptions>,
     batch: BulkPlanEligibility,
 }
 
@@ -100,6 +102,7 @@ impl ProposedRecoveryStep {
                     instruction: facts.instruction_for_application(&next),
                     awaits_payment,
                     retry: ClientRetry::after(&next, &facts.detail, facts.at),
+                    progress: plan.approval_status(&facts, context),
                     ..Self::from_plan(&plan, facts.at)
                 };
             }
@@ -195,6 +198,8 @@ impl ProposedRecoveryStep {
             awaits_payment: false,
             retry: None,
             planned: None,
+            progress: ApprovalProgress::NotNeeded,
+            assumptions: None,
             batch: BulkPlanEligibility::Alone,
         }
     }
@@ -238,6 +243,8 @@ impl ProposedRecoveryStep {
                 planned_at,
                 mapping: plan.installed_functions_hash().map(str::to_owned),
             }),
+            progress: ApprovalProgress::NotNeeded,
+            assumptions: Some(plan.assumptions_and_guarantees().clone()),
             batch,
         }
     }
@@ -261,6 +268,11 @@ impl ProposedRecoveryStep {
         by_order.unwrap_or_else(|| self.record.id.to_string())
     }
 
+    /// Whether the step is planned, and is one that a correction in the same plan could hold up.
+    pub fn goes_before_corrections(&self) -> bool {
+        self.planned.is_some() && self.correction.is_none() && self.step != "reverse"
+    }
+
     fn order_to_mark_paid(&self) -> Option<&OrderId> {
         let order = self.record.order.as_ref();
         order.filter(|_| self.batch == BulkPlanEligibility::Adopt)
@@ -277,17 +289,20 @@ impl ProposedRecoveryStep {
 }
 
 /// Returns the proposals of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
-/// they are left out while any other step can be planned.
+/// they are left out while one of those can be planned. A reversal always waits for an approver too, and is not held up.
 pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> Vec<ProposedRecoveryStep> {
     let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
         .into_iter()
         .partition(|proposal| proposal.correction.is_some());
     exclude_unbatchable_steps(&mut others);
-    if others.iter().any(|proposal| proposal.planned.is_some()) {
+    if others
+        .iter()
+        .any(ProposedRecoveryStep::goes_before_corrections)
+    {
         return others;
     }
-    exclude_unbatchable_steps(&mut corrections);
     corrections.append(&mut others);
+    exclude_unbatchable_steps(&mut corrections);
     corrections
 }
 

@@ -13,6 +13,7 @@ mod lanes;
 #[cfg(test)]
 mod not_queried;
 #[cfg(test)]
+mod order_number;
 mod page;
 #[cfg(test)]
 mod page_answer;
@@ -25,6 +26,6 @@ mod search_term;
 #[cfg(test)]
 mod sequence;
 #[cfg(test)]
-mod verdict;
+mod simulation;
 #[cfg(test)]
-mod world;
+mod verdict;

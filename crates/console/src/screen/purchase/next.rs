@@ -1,0 +1,116 @@
+//! Words the one next step of a purchase for the person who reads its page.
+
+use super::PurchasePage;
+use crate::screen::record::next_recovery_step_lines;
+use crate::ui::{Line, StyleRole};
+use crate::world::ConsoleData;
+use crate::world::team::ConsoleUserRole;
+use payments::ids::RecordId;
+use payments::recovery::RecoveryStep;
+use payments::time::Now;
+use triage::page::summary::NextStep;
+use triage::verdict::{ChargeToRefund, SupportCaseVerdict, SupportNextStep};
+
+/// Returns the lines of the next step. Support can only reply and escalate, so it gets its own words.
+pub(super) fn next_step_lines(
+    world: &ConsoleData,
+    page: &PurchasePage,
+    (id, verdict): (&RecordId, &SupportCaseVerdict),
+    now: Now,
+) -> Vec<Line> {
+    if page.search.weakness.is_some() {
+        return vec![line(&[
+            "ask the customer for the order number, and search for it with ",
+            "/",
+            ".",
+        ])];
+    }
+    if world.setup.team.seat == ConsoleUserRole::Support {
+        let next = match NextStep::choose(verdict, None) {
+            NextStep::Answer(next) => next,
+            NextStep::Refund(_) | NextStep::Recover(_) => verdict.next,
+        };
+        return vec![line(for_support(next))];
+    }
+    let step = world.next_recovery_step(id, now);
+    match NextStep::choose(verdict, step.as_ref()) {
+        NextStep::Refund(charges) => vec![refund(&charges)],
+        // The page's own look-up is not stored, and a proof that there is no charge needs stored ones.
+        NextStep::Recover(RecoveryStep::LookUpFirst { .. })
+            if page.look_up.result().is_some()
+                && world
+                    .newest_known_record(id)
+                    .is_none_or(|record| !world.is_bulk_resumable(record))
+                && !world.is_left_to_service(id) =>
+        {
+            vec![line(&[
+                "ask the provider again (press ",
+                "l",
+                "), so that its answer is stored.",
+            ])]
+        }
+        NextStep::Recover(_) => next_recovery_step_lines(world, id, now),
+        NextStep::Answer(SupportNextStep::Escalate | SupportNextStep::RefundOne)
+            if world.is_escalated(id) =>
+        {
+            vec![line(&["nothing here, because it is escalated."])]
+        }
+        NextStep::Answer(next) => vec![line(for_on_call(next))],
+    }
+}
+
+/// Builds the line from pieces that alternate between text and the name of a key.
+fn line(pieces: &[&str]) -> Line {
+    let roles = [StyleRole::Normal, StyleRole::Key].into_iter().cycle();
+    pieces.iter().zip(roles).fold(
+        Line::new(StyleRole::Heading, "   NEXT  "),
+        |line, (piece, role)| line.append_styled(role, *piece),
+    )
+}
+
+fn refund(charges: &[&ChargeToRefund]) -> Line {
+    let named: Vec<String> = (charges.iter())
+        .map(|one| format!("{} ({})", one.charge, one.money))
+        .collect();
+    let what = format!("refund {} at the provider. ", named.join(" and "));
+    line(&[&what, "E", " opens the refund list."])
+}
+
+fn for_on_call(next: SupportNextStep) -> &'static [&'static str] {
+    match next {
+        SupportNextStep::TellCustomer => &["send the reply. ", "y", " copies it."],
+        SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
+        SupportNextStep::Resume => &["resume the order's open payment (press ", "F", ")."],
+        SupportNextStep::Wait => &["wait, and then ask the provider again (press ", "l", ")."],
+        SupportNextStep::RefundOne | SupportNextStep::Escalate => {
+            &["escalate it (press ", "a", ", then ", "h", ")."]
+        }
+    }
+}
+
+fn for_support(next: SupportNextStep) -> &'static [&'static str] {
+    match next {
+        SupportNextStep::TellCustomer => &["send the reply. ", "y", " copies it."],
+        SupportNextStep::Wait => &[
+            "send the reply, and check again later. ",
+            "y",
+            " copies it.",
+        ],
+        SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
+        SupportNextStep::RefundOne => &[
+            "ask payments on-call for the refund (",
+            "Y",
+            " copies the message), and send the reply.",
+        ],
+        SupportNextStep::Resume => &[
+            "ask payments on-call to resume it (",
+            "Y",
+            " copies the message), and send the reply.",
+        ],
+        SupportNextStep::Escalate => &[
+            "escalate it to payments on-call (",
+            "Y",
+            " copies the message), and send the reply.",
+        ],
+    }
+}
