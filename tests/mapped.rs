@@ -375,7 +375,7 @@ async fn only_an_index_that_refuses_every_breach_proves_a_rule() {
 }
 
 #[tokio::test]
-async fn card_digits_give_candidates_and_only_an_e_mail_address_gives_an_answer() {
+async fn card_digits_and_an_e_mail_address_give_candidates() {
     let (mut ground, _) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
     ground
         .run("ALTER TABLE shop.transfers ADD mail text, ADD tail text")
@@ -397,17 +397,9 @@ async fn card_digits_give_candidates_and_only_an_e_mail_address_gives_an_answer(
         let ran = place.run(&["triage", text]);
         ran.output + &ran.complained
     };
-    for text in [
-        "ada@example.org",
-        "Charged twice! Regards, Ada <ADA@example.org>.",
-    ] {
-        let reported = reported(text);
-        assert!(
-            reported.contains("ANSWER") && reported.contains("Order        7"),
-            "{text}: {reported}"
-        );
-    }
     for (text, by) in [
+        ("ada@example.org", "e-mail"),
+        ("Charged twice! Regards, Ada <ADA@example.org>.", "e-mail"),
         ("my card ending in 4242, EUR 10.50", "last four digits"),
         ("card number 4242", "last four digits"),
         ("**** **** **** 4242", "last four digits"),
