@@ -32,10 +32,9 @@ use payments::live::{
 };
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
-pub use steps::MAX_PAGES_PER_WINDOW;
-use steps::{
-    INITIAL_ROWS_PER_COMPARISON, ListingUser, MAX_ROWS_PER_COMPARISON, ReconciliationWorker,
-};
+pub use slices::MAX_PAGES_PER_WINDOW;
+use slices::SliceQueue;
+use steps::{ListingUser, ReconciliationWorker, Stretch};
 pub(crate) use storage::ReconciliationStorage;
 pub use storage::storage_key;
 use store::postgres::PgStore;
@@ -45,6 +44,7 @@ mod databases;
 mod feed;
 mod listing;
 mod recheck;
+mod slices;
 mod steps;
 mod storage;
 
@@ -101,7 +101,7 @@ pub enum ReconciliationPersistence {
 enum ReconciliationProgress {
     /// Another reconciliation round follows at once.
     CatchingUp,
-    WaitingForSlow,
+    WaitingForSlowDatabase,
     Finished,
 }
 
@@ -250,7 +250,7 @@ impl Reconciler {
         self.reconcile_or_recheck_mismatches(now, is_due).await;
         if self.databases.has_slow_database() {
             // Publish the findings of the fast databases first, and then wait for the slow one.
-            self.publish_summaries(now, ReconciliationProgress::WaitingForSlow);
+            self.publish_summaries(now, ReconciliationProgress::WaitingForSlowDatabase);
             self.databases.slow_databases = SlowDatabasePolicy::Await;
             self.databases.reset_failures_and_recheck().await;
             self.reconcile_or_recheck_mismatches(now, is_due).await;
@@ -367,12 +367,24 @@ impl Reconciler {
         now: Instant,
         backlog: Option<RemainingReconciliationWork>,
     ) -> ReconciliationRoundEnd {
+        let account = Arc::clone(&self.account);
+        let (slices, lister) = SliceQueue::new(account.provider());
+        let steps = Box::pin(self.run_steps(slices, now, backlog));
+        lister.run_during(steps).await
+    }
+
+    async fn run_steps(
+        &mut self,
+        mut slices: SliceQueue,
+        now: Instant,
+        backlog: Option<RemainingReconciliationWork>,
+    ) -> ReconciliationRoundEnd {
         let elapsed = clock::stopwatch();
         let mut state = self.state.clone();
         let scope = self.scope.clone();
         let mut round = ReconciliationRound::begin(&mut state, &scope, now);
         let mut problem = None;
-        let mut stretch = INITIAL_ROWS_PER_COMPARISON;
+        let mut stretch = Stretch::FIRST_OF_ROUND;
         let mut has_listed = false;
         let mut end = ReconciliationRoundEnd::NoMoreSteps;
         while problem.is_none() {
@@ -392,7 +404,7 @@ impl Reconciler {
             );
             let mut saving = None;
             if is_listing && has_listed {
-                stretch = stretch.saturating_mul(5).min(MAX_ROWS_PER_COMPARISON);
+                stretch = stretch.next();
                 // Save the progress, because a monitoring system may kill a long run.
                 round.cache_completely_listed_periods();
                 if self.databases.first_database_failure().is_some() {
@@ -407,7 +419,7 @@ impl Reconciler {
                 self.publish_partial_results(round.state(), now).await;
             }
             has_listed |= is_listing;
-            let mut worker = self.new_reconciliation_worker(now, stretch);
+            let mut worker = self.worker(&mut slices, now, stretch);
             let (done, _) = join(
                 worker.run_step(step, &mut round),
                 OptionFuture::from(saving),
@@ -415,7 +427,8 @@ impl Reconciler {
             .await;
             problem = done.err();
         }
-        self.new_reconciliation_worker(now, stretch)
+        slices.cancel_ahead();
+        self.worker(&mut slices, now, stretch)
             .recheck_tracked_charges(&mut round)
             .await;
         round.finish(problem.or_else(|| self.databases.first_database_failure()));
@@ -432,15 +445,17 @@ impl Reconciler {
         self.account.save_state(&self.databases).await;
     }
 
-    fn new_reconciliation_worker(
-        &mut self,
+    fn worker<'w>(
+        &'w mut self,
+        slices: &'w mut SliceQueue,
         now: Instant,
-        stretch: usize,
-    ) -> ReconciliationWorker<'_> {
+        stretch: Stretch,
+    ) -> ReconciliationWorker<'w> {
         ReconciliationWorker {
             provider: self.account.provider(),
             databases: &mut self.databases,
             now,
+            slices,
             stretch,
             user: ListingUser::Reconciliation,
         }
@@ -530,7 +545,7 @@ impl Reconciler {
         }
         let waiting = match progress {
             ReconciliationProgress::CatchingUp => (0..summaries.len()).collect(),
-            ReconciliationProgress::WaitingForSlow => {
+            ReconciliationProgress::WaitingForSlowDatabase => {
                 self.databases.slow_database_indexes().collect()
             }
             ReconciliationProgress::Finished => Vec::new(),

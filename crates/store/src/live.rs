@@ -183,6 +183,9 @@ impl PgStore {
         &self,
         selection: &BookedRefundSelection,
     ) -> Result<Vec<BookedRefund>, StoreError> {
+        if !self.maps_refunds() {
+            return Ok(Vec::new());
+        }
         let TimeWindow { from, to } = selection.window;
         let given = [
             SqlParameter::At(Seconds(1).before(from)),
@@ -205,6 +208,14 @@ impl PgStore {
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             Err(error) => Err(error),
         }
+    }
+
+    fn maps_refunds(&self) -> bool {
+        self.options.mapping.as_ref().is_none_or(|mapping| {
+            let payments = mapping.tables.get(&Relation::Payments);
+            mapping.tables.contains_key(&Relation::Refunds)
+                || payments.is_some_and(|table| table.has_column_role("refunded"))
+        })
     }
 
     pub async fn payments_to_look_up(

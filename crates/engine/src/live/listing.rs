@@ -12,13 +12,10 @@ use payments::live::{
 use payments::query::TimeWindow;
 
 use super::databases::SlowDatabasePolicy;
-use super::steps::{ListingUser, MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
+use super::slices::SliceQueue;
+use super::steps::{ListingUser, ReconciliationWorker, Stretch};
 use crate::account::ProviderAccountContext;
 use crate::clock;
-
-/// The first listing of the provider's charges covers the period of this many paid payment rows. Each later listing
-/// covers twice as many rows.
-const FIRST_LISTING_PAID_ROW_COUNT: usize = 2_000;
 
 /// Lists periods, newest first, until `budget` is used up. Returns what they add to the evidence.
 ///
@@ -49,35 +46,38 @@ pub async fn list_charges_for_look_up(
     let mut round = ReconciliationRound::begin(&mut state, scope, now);
     let mut databases = account.databases_using_account();
     databases.slow_databases = SlowDatabasePolicy::Await;
+    let (mut slices, lister) = SliceQueue::new(provider);
     let mut worker = ReconciliationWorker {
         provider,
         databases: &mut databases,
         now,
-        stretch: FIRST_LISTING_PAID_ROW_COUNT,
+        slices: &mut slices,
+        stretch: Stretch::FIRST_OF_LOOKUP,
         user: ListingUser::LookUp,
     };
-    for mut window in periods {
-        while window.from < window.to && elapsed() < budget {
-            let wanted = ChargePeriodToList {
-                window,
-                purpose: ChargeListingPurpose::Compare,
-                reach: ListingReach::AllAccounts,
-                accounts: vec![listed_account.clone()],
-            };
-            let listed = Box::pin(worker.list_newest_charges(wanted, &mut round)).await?;
-            worker
-                .databases
-                .first_database_failure()
-                .map_or(Ok(()), Err)?;
-            window.to = listed.from;
-            if window.from < window.to {
-                worker.stretch = worker
-                    .stretch
-                    .saturating_mul(2)
-                    .min(MAX_ROWS_PER_COMPARISON);
+    let listing = async {
+        for mut window in periods {
+            while window.from < window.to && elapsed() < budget {
+                let wanted = ChargePeriodToList {
+                    window,
+                    purpose: ChargeListingPurpose::Compare,
+                    reach: ListingReach::AllAccounts,
+                    accounts: vec![listed_account.clone()],
+                };
+                let listed = Box::pin(worker.list_newest_charges(wanted, &mut round)).await?;
+                worker
+                    .databases
+                    .first_database_failure()
+                    .map_or(Ok(()), Err)?;
+                window.to = listed.from;
+                if window.from < window.to {
+                    worker.stretch = worker.stretch.next();
+                }
             }
         }
-    }
+        Ok::<(), ReconciliationFailure>(())
+    };
+    Box::pin(lister.run_during(listing)).await?;
     if provider.can_fetch_charge_by_id() {
         let ids = round.sample_charge_ids_missing_from_list();
         worker

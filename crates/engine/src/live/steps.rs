@@ -1,13 +1,11 @@
 //! Performs the IO of each step of a reconciliation round, and passes the result back to the round.
 
-use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use futures_util::stream::{self, StreamExt as _};
-use tokio::sync::mpsc;
 
 use super::databases::{DatabasesSharingProvider, match_charges_and_check_clock};
+use super::slices::{ListedPages, SliceQueue, split_into_slices};
 use crate::calibration::calibrate_provider;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::ObservedCharge;
@@ -21,23 +19,34 @@ use payments::time::Instant;
 use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
 use store::postgres::PgStore;
 
-/// The number of paid payment rows that the first step of a reconciliation round compares with the provider. It is
-/// small so that a first result arrives soon.
-pub const INITIAL_ROWS_PER_COMPARISON: usize = 500;
-
 /// The maximum number of paid rows that are compared in one reconciliation step. This limits memory use, and how much
 /// work is lost if the program is interrupted.
-pub const MAX_ROWS_PER_COMPARISON: usize = 10_000;
+const MAX_ROWS_PER_COMPARISON: usize = 10_000;
 
-/// The provider's charges are listed in time slices of about this many paid rows, which is six pages.
-const PAID_ROWS_PER_TIME_SLICE: usize = 570;
+/// The number of paid rows whose period one step lists. It grows from step to step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stretch {
+    rows: usize,
+    growth: usize,
+}
 
-/// The number of time slices whose charges are listed at the same time.
-const MAX_CONCURRENT_CHARGE_LISTINGS: usize = 9;
+impl Stretch {
+    /// A round begins small, so that a first result arrives soon.
+    pub const FIRST_OF_ROUND: Self = Self {
+        rows: 500,
+        growth: 5,
+    };
+    pub const FIRST_OF_LOOKUP: Self = Self {
+        rows: 2_000,
+        growth: 2,
+    };
 
-/// The maximum number of pages of charges that are fetched for one time window. A longer list
-/// counts as a failure.
-pub const MAX_PAGES_PER_WINDOW: usize = 300;
+    #[must_use]
+    pub fn next(self) -> Self {
+        let rows = (self.rows * self.growth).min(MAX_ROWS_PER_COMPARISON);
+        Self { rows, ..self }
+    }
+}
 
 /// Says for whom charges are listed. A look-up keeps no checksums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,9 +60,8 @@ pub struct ReconciliationWorker<'w> {
     pub provider: &'w HttpProvider,
     pub databases: &'w mut DatabasesSharingProvider,
     pub now: Instant,
-    /// The number of paid payment rows to compare at a time. One listing of the provider's charges covers the period of
-    /// these rows.
-    pub stretch: usize,
+    pub slices: &'w mut SliceQueue,
+    pub stretch: Stretch,
     pub user: ListingUser,
 }
 
@@ -186,21 +194,31 @@ impl ReconciliationWorker<'_> {
         wanted: ChargePeriodToList,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<TimeWindow, ReconciliationFailure> {
-        let (window, mut paid) = self.narrow_window_to_row_limit(wanted.window).await;
+        let (window, mut paid, mut begun) =
+            if let Some((window, pages)) = self.slices.take_ahead(&wanted) {
+                (window, self.read_paid_rows(window).await, Some(pages))
+            } else {
+                let (window, paid) = self.narrow_window(wanted.window, self.stretch).await;
+                (window, paid, None)
+            };
+        let rest = TimeWindow {
+            to: window.from,
+            ..wanted.window
+        };
         let listing = ChargePeriodToList { window, ..wanted };
         let parts = match self.user {
             ListingUser::Reconciliation => round.parts_to_remember(&listing, &paid),
             ListingUser::LookUp => Vec::new(),
         };
         let checksums = self.read_checksums(&parts).await;
-        let slices = if self.provider.can_filter_charge_list_by_time() {
-            split_window_into_slices(window, &paid)
-        } else {
-            vec![window]
-        };
         for account in &listing.accounts {
+            let pages = begun.take().unwrap_or_else(|| {
+                self.slices
+                    .list(self.slice_cursors(account.as_ref(), window, &paid, round))
+            });
+            self.list_ahead(&listing, rest, round).await;
             match self
-                .list_account(account.as_ref(), &listing, &slices, round)
+                .compare_pages(pages, account.as_ref(), &listing, round)
                 .await
             {
                 Err(ReconciliationFailure::Provider { why }) => {
@@ -224,39 +242,65 @@ impl ReconciliationWorker<'_> {
         Ok(window)
     }
 
-    async fn list_account(
+    fn slice_cursors(
+        &self,
+        account: Option<&ProviderAccount>,
+        window: TimeWindow,
+        paid: &[Option<Vec<PaymentRow>>],
+        round: &ReconciliationRound<'_>,
+    ) -> Vec<ChargeListCursor> {
+        let slices = if self.provider.can_filter_charge_list_by_time() {
+            split_into_slices(window, paid)
+        } else {
+            vec![window]
+        };
+        let cursor = |slice: TimeWindow| {
+            let list = ChargeListCursor::from(slice).in_account(account.cloned());
+            list.starting_at(round.list_cursor(account, slice))
+        };
+        slices.into_iter().map(cursor).collect()
+    }
+
+    /// Queues the newest part of what this step leaves to the next one. With several accounts, that part would hold up
+    /// this step's other accounts.
+    async fn list_ahead(
         &mut self,
+        listing: &ChargePeriodToList,
+        rest: TimeWindow,
+        round: &mut ReconciliationRound<'_>,
+    ) {
+        if let [account] = listing.accounts.as_slice()
+            && rest.from < rest.to
+            && self.provider.can_filter_charge_list_by_time()
+        {
+            let (window, paid) = self.narrow_window(rest, self.stretch.next()).await;
+            let slices = self.slice_cursors(account.as_ref(), window, &paid, round);
+            let period = ChargePeriodToList {
+                window,
+                ..listing.clone()
+            };
+            self.slices.list_ahead(period, slices);
+        }
+    }
+
+    async fn compare_pages(
+        &mut self,
+        mut listed: ListedPages,
         account: Option<&ProviderAccount>,
         listing: &ChargePeriodToList,
-        slices: &[TimeWindow],
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
-        let list = |slice: &TimeWindow| {
-            let list = ChargeListCursor::from(*slice).in_account(account.cloned());
-            list.starting_at(round.list_cursor(account, *slice))
-        };
-        let (pages, mut listed) = mpsc::channel(2);
-        let reading =
-            list_charges_in_time_slices(self.provider, slices.iter().map(list).collect(), pages);
-        let comparing = async {
-            while self.databases.any_responding()
-                && let Some(pages) = listed.recv().await
-            {
-                let mut pages = pages.map_err(|why| ReconciliationFailure::Provider { why })?;
-                if let Some(cursor) = pages.restart.take() {
-                    round.note_list_cursor(account, listing.window, cursor);
-                }
-                self.compare_listed_charges_with_rows(pages, account, listing.purpose, round)
-                    .await?;
+        while self.databases.any_responding()
+            && let Some(pages) = listed.recv().await
+        {
+            let mut pages = pages.map_err(|why| ReconciliationFailure::Provider { why })?;
+            if let Some(cursor) = pages.restart.take() {
+                round.note_list_cursor(account, listing.window, cursor);
             }
-            Ok(())
-        };
-        // The provider is asked for more pages while the database answers about the last ones.
-        let mut comparing = pin!(comparing);
-        tokio::select! {
-            compared = &mut comparing => compared,
-            () = reading => comparing.await,
+            self.compare_listed_charges_with_rows(pages, account, listing.purpose, round)
+                .await?;
         }
+        Ok(())
     }
 
     async fn compare_listed_charges_with_rows(
@@ -282,11 +326,12 @@ impl ReconciliationWorker<'_> {
 
     /// Shortens a time window to its newest part that is small enough for one reconciliation step. Returns the
     /// shortened window, and each database's paid rows within it.
-    async fn narrow_window_to_row_limit(
+    async fn narrow_window(
         &mut self,
         mut window: TimeWindow,
+        stretch: Stretch,
     ) -> (TimeWindow, Vec<Option<Vec<PaymentRow>>>) {
-        let most = self.stretch;
+        let most = stretch.rows;
         let newest = self.databases.run_query_on_each(|store| async move {
             store.newest_paid_payments(window, most).await
         });
@@ -306,9 +351,13 @@ impl ReconciliationWorker<'_> {
         }
         window.from = window.from.max(from);
         // Further rows can have the same time as the last one.
+        (window, self.read_paid_rows(window).await)
+    }
+
+    async fn read_paid_rows(&mut self, window: TimeWindow) -> Vec<Option<Vec<PaymentRow>>> {
         let all =
             |store: Arc<_>| async move { PgStore::paid_payments_in_window(&store, window).await };
-        (window, self.databases.run_query_on_each(all).await)
+        self.databases.run_query_on_each(all).await
     }
 
     async fn read_charges_by_id(
@@ -364,71 +413,5 @@ impl ReconciliationWorker<'_> {
             .rows_matching_charges(self.provider, &charges)
             .await;
         round.compare_tracked_charges(&rows, self.now);
-    }
-}
-
-/// Splits a time window into shorter windows, newest first, that each contain about the same number of paid payment
-/// rows.
-fn split_window_into_slices(
-    window: TimeWindow,
-    paid: &[Option<Vec<PaymentRow>>],
-) -> Vec<TimeWindow> {
-    let rows = paid.iter().flatten().flatten();
-    let mut times: Vec<Instant> = rows.map(|row| row.created_at).collect();
-    times.sort_unstable_by(|one, other| other.cmp(one));
-    let mut slices = Vec::new();
-    let mut to = window.to;
-    for from in times.into_iter().step_by(PAID_ROWS_PER_TIME_SLICE).skip(1) {
-        if window.from < from && from < to {
-            slices.push(TimeWindow { from, to });
-            to = from;
-        }
-    }
-    slices.push(TimeWindow {
-        from: window.from,
-        to,
-    });
-    slices
-}
-
-/// Lists the provider's charges in these time slices, several at a time, and sends each group of pages, or the error,
-/// to the channel.
-async fn list_charges_in_time_slices(
-    provider: &HttpProvider,
-    slices: Vec<ChargeListCursor>,
-    pages: mpsc::Sender<Result<ChargePageBatch, String>>,
-) {
-    let mut lists = Vec::new();
-    for slice in slices {
-        lists.push(list_charges_in_one_slice(provider, slice, &pages));
-    }
-    stream::iter(lists)
-        .buffer_unordered(MAX_CONCURRENT_CHARGE_LISTINGS)
-        .collect::<()>()
-        .await;
-}
-
-async fn list_charges_in_one_slice(
-    provider: &HttpProvider,
-    list: ChargeListCursor,
-    sink: &mpsc::Sender<Result<ChargePageBatch, String>>,
-) {
-    let mut rest = Some(list);
-    let mut requests = 0;
-    while let Some(list) = rest.take() {
-        let mut pages = if requests < MAX_PAGES_PER_WINDOW {
-            provider.list_next_charge_pages(list).await
-        } else {
-            Err(format!(
-                "the provider's list of charges has more than {requests} pages"
-            ))
-        };
-        if let Ok(pages) = &mut pages {
-            rest = pages.rest.take();
-            requests += pages.requests.max(1);
-        }
-        if sink.send(pages).await.is_err() {
-            return;
-        }
     }
 }
