@@ -158,13 +158,9 @@ impl ProviderAccountContext {
         self.lock_shared_state().readings.extend(readings);
     }
 
-    /// Removes and returns what was read ahead about these charges, so that a reading is used only once.
-    pub(crate) fn take_readings<'i>(
-        &self,
-        ids: impl Iterator<Item = &'i ProviderRef>,
-    ) -> ChargeReadings {
-        let readings = &mut self.lock_shared_state().readings;
-        ids.filter_map(|id| readings.remove_entry(id)).collect()
+    /// Removes and returns what was read ahead, so that a reading is used only once.
+    pub(crate) fn take_readings(&self) -> ChargeReadings {
+        std::mem::take(&mut self.lock_shared_state().readings)
     }
 
     fn lock_shared_state(&self) -> MutexGuard<'_, SharedAccountState> {

@@ -8,12 +8,13 @@
 pub(super) mod call;
 pub(super) mod cut_off;
 mod many;
+pub(super) mod write_session;
 
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::{self, SqlParameter};
+use super::reading::SqlParameter;
 use call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
@@ -25,30 +26,9 @@ use payments::application::FinishCommandOutcome;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::LogId;
 use pgconnect::DatabaseSession;
-
-/// How long a connection that was opened ahead counts as new.
-const MAX_SPARE_SESSION_AGE: std::time::Duration = std::time::Duration::from_secs(5);
+pub(super) use write_session::open_write_session;
 
 impl PgStore {
-    /// Opens the connections with which a batch stores its look-ups and makes its changes, so that it need not wait for
-    /// them. One that cannot be opened now is opened when it is needed.
-    pub async fn open_write_sessions_ahead(&self) {
-        let open = || Box::pin(reading::open_console_session(&self.options));
-        let sessions = <[_; 2]>::from(tokio::join!(open(), open()));
-        let opened = sessions
-            .into_iter()
-            .flatten()
-            .map(|session| (crate::monotonic_now(), session));
-        *crate::lock_ignoring_poison(&self.write_sessions) = opened.collect();
-    }
-
-    pub async fn close_unused_write_sessions(&self) {
-        let unused = std::mem::take(&mut *crate::lock_ignoring_poison(&self.write_sessions));
-        for (_, session) in unused {
-            session.close().await;
-        }
-    }
-
     /// Carries out one change that has passed the guard, as a batch of one.
     pub async fn execute_guarded_change(&self, armed: Armed) -> Outcome {
         outcome_of_single_call_batch(self.execute_guarded_changes(vec![armed]).await)
@@ -233,23 +213,6 @@ fn approval_function_name(consent: &ApprovalAction) -> &'static str {
         "withdraw" => "do_withdraw",
         "dispute" => "do_dispute",
         _ => "do_decide",
-    }
-}
-
-/// Opens a new connection, provided that changes are allowed in this database.
-pub(super) async fn open_write_session(store: &PgStore) -> Result<DatabaseSession, StoreError> {
-    let bound = store.get_or_inspect_database().await?;
-    if let Some(why) = &bound.facts.read_only {
-        return Err(StoreError::CannotAnswer {
-            why: why.trim_end_matches('.').to_owned(),
-        });
-    }
-    let spare = crate::lock_ignoring_poison(&store.write_sessions).pop();
-    match spare {
-        Some((opened, session)) if crate::monotonic_now() < opened + MAX_SPARE_SESSION_AGE => {
-            Ok(session)
-        }
-        Some(_) | None => reading::open_console_session(&store.options).await,
     }
 }
 

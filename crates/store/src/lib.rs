@@ -46,6 +46,7 @@ mod set_aside;
 pub mod settlement;
 pub mod version;
 
+pub use act::write_session::WriteSessionKeeper;
 pub use case::MAX_CASE_ROWS_PER_SOURCE;
 pub use history::MAX_ACTIONS_PER_REPORT;
 pub use poll::MAX_REPLICA_LAG;

@@ -1,16 +1,17 @@
 //! The PostgreSQL store: its connections and the state that they share.
 //!
-//! Polls, interactive reads and background work each have their own connection, and every guarded
-//! call opens a new one. None waits for another while the server has free connections.
+//! Polls, interactive reads and background work each have their own connection, and so do guarded
+//! calls. None waits for another while the server has free connections.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
 use super::act::cut_off::InterruptedGuardedCall;
+use super::act::write_session::IdleSession;
 use super::connect::{self, DatabaseInspection, InspectionStatus, QueryTransaction};
 use super::known::DiscoveredIdsByRecord;
 use super::options::{StoreClientKind, StoreOptions};
@@ -33,8 +34,7 @@ pub struct PgStore {
     pub(super) shared_state: std::sync::Mutex<SharedPollingState>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<InterruptedGuardedCall>>,
     pub(super) background_connection: Mutex<Option<ReadOnlyConnection>>,
-    /// Unused connections for the next writes, with the times at which they were opened.
-    pub(super) write_sessions: std::sync::Mutex<Vec<(Instant, pgconnect::DatabaseSession)>>,
+    pub(super) idle_write_session: std::sync::Mutex<Weak<IdleSession>>,
     pub(super) operations: std::sync::Mutex<DiscoveredIdsByRecord>,
     pub(super) rewound: std::sync::Mutex<Box<SimulatedCrashState>>,
     /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
@@ -75,7 +75,7 @@ impl PgStore {
             shared_state: std::sync::Mutex::default(),
             cut_off: std::sync::Mutex::default(),
             background_connection: Mutex::default(),
-            write_sessions: std::sync::Mutex::default(),
+            idle_write_session: std::sync::Mutex::default(),
             operations: std::sync::Mutex::default(),
             rewound: std::sync::Mutex::default(),
             writes: watch::Sender::default(),

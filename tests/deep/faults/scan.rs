@@ -120,6 +120,21 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
+        "crates/engine/src/group/applying.rs",
+        "join_all",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/group/applying.rs",
+        "writing",
+        "stores the look-ups and makes the changes, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/ask_provider/from_lists.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
         "crates/provider/src/ask/listing.rs",
         "try_join_all",
         "runs calls that lead on at the same time",

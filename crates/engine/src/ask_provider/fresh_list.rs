@@ -21,6 +21,9 @@ const MIN_CHARGES_PER_LIST: usize = 3;
 
 const MAX_CONCURRENT_LISTS: usize = 10;
 
+/// The length of a slice, in tenths of a page. Shorter slices would waste requests on pages that are half empty.
+const SLICE_TENTHS_OF_PAGE: u64 = 54;
+
 /// A charge as this process has read it.
 #[derive(Debug, Clone)]
 pub(crate) struct ChargeReading {
@@ -100,8 +103,7 @@ fn runs(charges: &[ObservedCharge], can_filter_by_time: bool) -> Vec<&[ObservedC
         .collect()
 }
 
-/// Lists the first pages of a run, and then the rest in slices of that size side by side. Smaller slices would waste
-/// requests on pages that are half empty.
+/// Lists the first page of a run, which shows how busy the shop was, and then the rest in slices side by side.
 async fn list_run(
     provider: &HttpProvider,
     run: &[ObservedCharge],
@@ -110,23 +112,55 @@ async fn list_run(
     let Some(period) = period_of(run).filter(|_| provider.can_filter_charge_list_by_time()) else {
         return list_slice(provider, run, wanted).await;
     };
-    let Ok(first) = provider.list_next_charge_pages(period.into()).await else {
+    let probe = ChargeListCursor::from(period).page_by_page();
+    let Ok(first) = provider.list_next_charge_pages(probe).await else {
         return Vec::new();
     };
+    let page_length = time_covered_by(&first.charges);
     let mut related = first.charges;
     related.retain(|one| wanted.iter().any(|wanted| is_related(one, wanted)));
     let mut unread = run.to_vec();
     unread.retain(|charge| !related.iter().any(|one| one.is_same_charge(charge)));
-    let per_slice = run.len() - unread.len();
-    if first.rest.is_some() && per_slice >= first.requests.max(1) {
-        let mut slices = Vec::new();
-        for slice in unread.chunks(per_slice) {
-            slices.push(list_slice(provider, slice, wanted));
+    if first.rest.is_some() {
+        let mut lists = Vec::new();
+        for slice in slices_worth_listing(&unread, page_length) {
+            lists.push(list_slice(provider, slice, wanted));
         }
-        let slices = stream::iter(slices).buffer_unordered(MAX_CONCURRENT_LISTS);
-        related.extend(slices.concat().await);
+        let lists = stream::iter(lists).buffer_unordered(MAX_CONCURRENT_LISTS);
+        related.extend(lists.concat().await);
     }
     related
+}
+
+/// Returns how much time a page of charges covers. Providers state their times in whole seconds.
+fn time_covered_by(page: &[ObservedCharge]) -> Seconds {
+    let times = || page.iter().filter_map(ObservedCharge::made_at);
+    let span = times().min().zip(times().max());
+    Seconds(span.map_or(0, |(oldest, newest)| age(oldest, newest).0) + 1)
+}
+
+/// Divides charges, which are sorted by time, into slices of a few pages. A slice that has more pages than charges is
+/// left out, because those are read faster by their ids.
+fn slices_worth_listing(
+    charges: &[ObservedCharge],
+    page_length: Seconds,
+) -> Vec<&[ObservedCharge]> {
+    let seconds_between = |one: &ObservedCharge, later: &ObservedCharge| {
+        let times = one.created_at.zip(later.created_at);
+        times.map_or(0, |(one, later)| age(one, later).0)
+    };
+    let longest = page_length.0.saturating_mul(SLICE_TENTHS_OF_PAGE) / 10;
+    let (mut slices, mut rest) = (Vec::new(), charges);
+    while let Some(first) = rest.first() {
+        let count = rest.partition_point(|one| seconds_between(first, one) <= longest);
+        let (slice, later) = rest.split_at(count.max(1));
+        let span = slice.last().map_or(0, |last| seconds_between(first, last));
+        if usize::try_from(span / page_length.0).is_ok_and(|pages| pages < slice.len()) {
+            slices.push(slice);
+        }
+        rest = later;
+    }
+    slices
 }
 
 /// Returns the listed charges that are related to a wanted one. It stops once asking by id would have been cheaper.

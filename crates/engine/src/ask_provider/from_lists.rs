@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::join;
+
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge,
@@ -17,6 +19,7 @@ use payments::time::{Instant, Seconds, age, format_timestamp};
 
 use super::fresh_list::{ChargeReading, ChargeReadings, read_from_list};
 use super::{BatchLookUp, EvidenceFreshness, PaymentBeingLookedUp};
+use crate::account::ProviderAccountContext;
 
 /// Fewer payments than this are always looked up one by one.
 const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
@@ -47,13 +50,18 @@ impl BatchLookUp<'_> {
             && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
             && !self.account.provider().look_ups_warn_about_paid_charges()
             && !self.store.finish_needs_whole_charge().await;
-        if !is_possible || !self.list_charges_in_uncovered_periods(subjects).await {
+        if !is_possible {
             return vec![None; subjects.len()];
         }
-        if self.basis == EvidenceFreshness::Saved {
+        let read_ahead = current_readings(self.account, self.basis, self.asked_at);
+        let (is_listed, readings) =
+            join(self.list_charges_in_uncovered_periods(subjects), read_ahead).await;
+        if !is_listed {
+            vec![None; subjects.len()]
+        } else if self.basis == EvidenceFreshness::Saved {
             self.look_up_payments_in_charge_cache(subjects).await
         } else {
-            self.look_up_in_fresh_charge_list(subjects).await
+            self.look_up_in_fresh_charge_list(subjects, readings).await
         }
     }
 
@@ -109,7 +117,9 @@ impl BatchLookUp<'_> {
             .collect();
         let oldest = saved.iter().flatten().map(|one| one.read_at).min();
         let changed = match oldest {
-            Some(oldest) if oldest < self.asked_at => self.refunded_or_disputed_since(oldest).await,
+            Some(oldest) if oldest < self.asked_at => {
+                refunded_or_disputed(self.account, oldest, self.asked_at).await
+            }
             Some(_) | None => None,
         };
         let answer = |(subject, saved): (&PaymentBeingLookedUp<'_>, Option<CandidateCharge>)| {
@@ -132,12 +142,12 @@ impl BatchLookUp<'_> {
     async fn look_up_in_fresh_charge_list(
         &self,
         subjects: &[PaymentBeingLookedUp<'_>],
+        mut readings: ChargeReadings,
     ) -> Vec<Option<Evidence>> {
         let saved: Vec<Option<ObservedCharge>> = subjects
             .iter()
             .map(|subject| Some(self.paid_charge_if_order_has_no_other(subject)?.charge))
             .collect();
-        let mut readings = self.current_readings(&saved).await;
         let mut unread = Vec::new();
         for (subject, charge) in subjects.iter().zip(&saved) {
             let Some(charge) = charge
@@ -177,24 +187,6 @@ impl BatchLookUp<'_> {
             Some(evidence)
         };
         subjects.iter().zip(saved).map(answer).collect()
-    }
-
-    /// Returns the charges that were read ahead and have had no refund or dispute since.
-    async fn current_readings(&self, charges: &[Option<ObservedCharge>]) -> ChargeReadings {
-        let mut readings = self
-            .account
-            .take_readings(charges.iter().flatten().map(|one| &one.provider_ref));
-        readings.retain(|_, one| MAX_SAVED_CHARGE_AGE.after(one.read_at) >= self.asked_at);
-        let Some(oldest) = readings.values().map(|one| one.read_at).min() else {
-            return readings;
-        };
-        match self.refunded_or_disputed_since(oldest).await {
-            Some(changed) => {
-                readings.retain(|_, one| !changed.iter().any(|id| one.charge.is_known_by_id(id)));
-            }
-            None => readings.clear(),
-        }
-        readings
     }
 
     fn look_up_result_for_single_charge(
@@ -239,25 +231,51 @@ impl BatchLookUp<'_> {
             && is_own_paid_charge(&only.charge, subject);
         is_paid.then_some(only)
     }
+}
 
-    /// Returns the charges that got a refund or a dispute since this time, or `None` if those cannot be listed.
-    async fn refunded_or_disputed_since(&self, from: Instant) -> Option<BTreeSet<ProviderRef>> {
-        if !self.account.scope.capabilities.lists_changes {
-            return None;
-        }
-        let window = TimeWindow {
-            from: MAX_SAVED_CHARGE_AGE.before(from),
-            // The provider's clock may be ahead of ours.
-            to: MAX_SAVED_CHARGE_AGE.after(self.asked_at),
-        };
-        let changes = self
-            .account
-            .provider()
-            .list_refunded_or_disputed(window, None)
-            .await
-            .ok()?;
-        changes.refused.is_empty().then_some(changes.charges)
+/// Returns the charges that were read ahead for this batch of a plan, and have had no refund or dispute since.
+async fn current_readings(
+    account: &ProviderAccountContext,
+    basis: EvidenceFreshness,
+    now: Instant,
+) -> ChargeReadings {
+    if basis != EvidenceFreshness::FreshInBulk {
+        return ChargeReadings::new();
     }
+    let mut readings = account.take_readings();
+    readings.retain(|_, one| MAX_SAVED_CHARGE_AGE.after(one.read_at) >= now);
+    let Some(oldest) = readings.values().map(|one| one.read_at).min() else {
+        return readings;
+    };
+    match refunded_or_disputed(account, oldest, now).await {
+        Some(changed) => {
+            readings.retain(|_, one| !changed.iter().any(|id| one.charge.is_known_by_id(id)));
+        }
+        None => readings.clear(),
+    }
+    readings
+}
+
+/// Returns the charges that got a refund or a dispute since `from`, or `None` if those cannot be listed.
+async fn refunded_or_disputed(
+    account: &ProviderAccountContext,
+    from: Instant,
+    now: Instant,
+) -> Option<BTreeSet<ProviderRef>> {
+    if !account.scope.capabilities.lists_changes {
+        return None;
+    }
+    let window = TimeWindow {
+        from: MAX_SAVED_CHARGE_AGE.before(from),
+        // The provider's clock may be ahead of ours.
+        to: MAX_SAVED_CHARGE_AGE.after(now),
+    };
+    let changes = account
+        .provider()
+        .list_refunded_or_disputed(window, None)
+        .await
+        .ok()?;
+    changes.refused.is_empty().then_some(changes.charges)
 }
 
 fn is_own_paid_charge(charge: &ObservedCharge, subject: &PaymentBeingLookedUp<'_>) -> bool {

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::{BoxFuture, FutureExt as _, OptionFuture, Shared, join, join_all};
 use guard::log::Outcome;
 use guard::plan::{Armed, planned_external_command};
 use guard::plan_line::PlanLine;
@@ -20,6 +20,7 @@ use guard::saved_plan::{
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
 use payments::recovery::Correction;
+use store::WriteSessionKeeper;
 use store::contradictions::ContradictedChange;
 
 use super::canary::{
@@ -72,6 +73,9 @@ pub struct ApplyPlanJob<'a> {
     /// The reason why this resume plan may change nothing, if an earlier run had a result that contradicted its plan.
     objection: Option<String>,
     watcher: BatchProgressReporter<'a>,
+    /// The reading of the next batch's charges. It goes on while that batch's rows are read.
+    reading_ahead: Option<Shared<BoxFuture<'a, ()>>>,
+    write_session: Option<WriteSessionKeeper>,
 }
 
 /// A resume step of the current batch, and its result once it has one.
@@ -103,6 +107,8 @@ impl<'a> ApplyPlanJob<'a> {
             verified: BTreeSet::new(),
             halted: None,
             watcher: BatchProgressReporter::default(),
+            reading_ahead: None,
+            write_session: None,
         })
     }
 
@@ -147,6 +153,9 @@ impl<'a> ApplyPlanJob<'a> {
             .collect();
         if self.halted.is_none() {
             Box::pin(self.run_batch(&mut slots)).await;
+        }
+        if let Some(keeper) = self.write_session.take_if(|_| rest.is_empty()) {
+            keeper.close().await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
         let new = slots
@@ -220,7 +229,8 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     async fn run_batch(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
-        let (due, records) = self.precheck_steps(slots).await;
+        let reading = OptionFuture::from(self.reading_ahead.take());
+        let ((due, records), _) = join(self.precheck_steps(slots), reading).await;
         let basis = match self.required_look_up_freshness() {
             EvidenceFreshness::FreshInBulk if self.plan.only_requests_approval(&records) => {
                 EvidenceFreshness::Saved
@@ -229,7 +239,7 @@ impl<'a> ApplyPlanJob<'a> {
             | EvidenceFreshness::Fresh
             | EvidenceFreshness::FreshInBulk) => basis,
         };
-        let (session, next) = (self.session, self.charges_to_read_ahead());
+        let session = self.session;
         if records.len() < FIRST_BATCH_SIZE {
             let answers =
                 session.look_up_at_providers(records, LookUpResultStorage::Database, basis);
@@ -237,20 +247,26 @@ impl<'a> ApplyPlanJob<'a> {
                 .plan_again_and_write(due, Box::pin(answers).await)
                 .await;
         }
+        self.write_session
+            .get_or_insert_with(|| session.store.keep_write_session());
         let asking =
             Box::pin(session.look_up_at_providers(records, LookUpResultStorage::Memory, basis));
-        let (mut answers, ()) = join(asking, session.store.open_write_sessions_ahead()).await;
+        let (mut answers, ()) = join(asking, session.store.open_write_session_ahead()).await;
         // The look-up has loaded the saved charges and the calibration that reading ahead needs.
-        let mut readings = Vec::new();
-        for account in &session.providers {
-            readings.push(read_charges_ahead(account, &next));
-        }
+        let reading = read_ahead(session, self.charges_to_read_ahead())
+            .boxed()
+            .shared();
+        self.reading_ahead = Some(reading.clone());
         let writing = async {
             session.store_look_ups_in_batches(&mut answers).await;
             self.plan_again_and_write(due, answers).await;
         };
-        join(Box::pin(writing), join_all(readings)).await;
-        session.store.close_unused_write_sessions().await;
+        let mut writing = Box::pin(writing);
+        tokio::select! {
+            biased;
+            () = &mut writing => {}
+            () = reading => writing.await,
+        }
     }
 
     async fn plan_again_and_write(
@@ -546,6 +562,14 @@ impl<'a> ApplyPlanJob<'a> {
             Outcome::Refused { why }
         })
     }
+}
+
+async fn read_ahead(session: &OperatorSession, charges: Vec<&ProviderRef>) {
+    let mut readings = Vec::new();
+    for account in &session.providers {
+        readings.push(read_charges_ahead(account, &charges));
+    }
+    join_all(readings).await;
 }
 
 fn verified_step_result(

@@ -38,6 +38,8 @@ pub struct ChargeListCursor {
     window: TimeWindow,
     account: Option<ProviderAccount>,
     cursor: Option<String>,
+    /// The number of pages that are read at once.
+    pages: usize,
     /// The objects that wrap a charge, such as Checkout Sessions, that have been listed and may belong to charges on
     /// later pages.
     wrappers: Vec<ParsedProviderCharge>,
@@ -50,6 +52,7 @@ impl From<TimeWindow> for ChargeListCursor {
             window,
             account: None,
             cursor: None,
+            pages: MAX_PAGES_IN_MEMORY,
             wrappers: Vec::new(),
             wrappers_listed_from: None,
         }
@@ -67,6 +70,11 @@ impl ChargeListCursor {
     #[must_use]
     pub fn starting_at(self, cursor: Option<String>) -> Self {
         Self { cursor, ..self }
+    }
+
+    #[must_use]
+    pub fn page_by_page(self) -> Self {
+        Self { pages: 1, ..self }
     }
 }
 
@@ -106,7 +114,7 @@ impl LookUpRunner<'_> {
             .filter(|_| is_one_list && look_up.sorting == ChargeListTimeFilter::NewestFirst);
         let (period, older) = split_off_newest_request_period(look_up, list.window);
         let mut listed = self
-            .list_of_time(look_up, period, cursor, MAX_PAGES_IN_MEMORY)
+            .list_of_time(look_up, period, cursor, list.pages)
             .await;
         let has_more = match listed.rest {
             LookUpCompleteness::Complete => {

@@ -77,7 +77,11 @@ impl PgStore {
             ("do_evidence".to_owned(), json!(look_up))
         });
         let answers = call_guarded_functions(self, &mut line, calls.collect()).await;
-        line.close().await;
+        if answers.iter().all(Result::is_ok) {
+            self.release_write_session(line).await;
+        } else {
+            line.close().await;
+        }
         let result = |answer| match answer {
             Ok(GuardedCallResponse {
                 word: GuardedCallOutcome::Done,
@@ -166,6 +170,7 @@ impl PgStore {
         } else {
             call_guarded_functions(self, &mut line, changes).await
         };
+        let is_healthy = begun.iter().all(Result::is_ok) && answers.iter().all(Result::is_ok);
         let mut answers = answers.into_iter();
         let mut outcomes = Vec::with_capacity(begun.len());
         let mut open = Vec::new();
@@ -190,6 +195,8 @@ impl PgStore {
             for follows in &open {
                 self.record_interrupted_call(follows.order);
             }
+        } else if is_healthy && open.is_empty() {
+            self.release_write_session(line).await;
         } else {
             for follows in &open {
                 close_intent_as_not_done(self, &mut line, follows).await;
