@@ -8,16 +8,34 @@
 -- before it. The recent payments are the 1,000 newest of three days, and the earlier ones give the shop's own rate.
 -- roles: payments.succeeded, payments.amount, payments.customer_id or payments.email or orders.email or not payments.once
 WITH recent AS MATERIALIZED (
-  SELECT now() - interval '3 days' AS since, now() AS until
+  SELECT now() AS until
   WHERE $2::timestamptz > now() - interval '1 second' * (180 + coalesce(($3::jsonb ->> 'grace_s')::bigint, 0)) AND $1::timestamptz IS NOT NULL
 ),
--- Only a small shop needs more than three days to show its rate, so no shop reads many rows for it.
+-- The shortest period that has enough payments. A BRIN index cannot return the newest rows first, so the whole period is read.
 history AS MATERIALIZED (
-  SELECT CASE WHEN count(*) < 2000 THEN (SELECT r.until - interval '70 days' FROM recent r) ELSE (SELECT r.since FROM recent r) END AS since
-  FROM payments p
-  WHERE p.created_at_raw > {(SELECT r.since FROM recent r) as payments.created_at}
-    AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
-    AND EXISTS (SELECT 1 FROM recent)
+  SELECT w.until - CASE
+    WHEN EXISTS (
+      SELECT 1 FROM payments p
+      WHERE p.created_at_raw > {(SELECT r.until - interval '45 minutes' FROM recent r) as payments.created_at}
+        AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
+      OFFSET 19999) THEN interval '45 minutes'
+    WHEN EXISTS (
+      SELECT 1 FROM payments p
+      WHERE p.created_at_raw > {(SELECT r.until - interval '3 hours' FROM recent r) as payments.created_at}
+        AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
+      OFFSET 19999) THEN interval '3 hours'
+    WHEN EXISTS (
+      SELECT 1 FROM payments p
+      WHERE p.created_at_raw > {(SELECT r.until - interval '12 hours' FROM recent r) as payments.created_at}
+        AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
+      OFFSET 19999) THEN interval '12 hours'
+    WHEN EXISTS (
+      SELECT 1 FROM payments p
+      WHERE p.created_at_raw > {(SELECT r.until - interval '3 days' FROM recent r) as payments.created_at}
+        AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
+      OFFSET 1999) THEN interval '3 days'
+    ELSE interval '70 days' END AS since
+  FROM recent w
 ),
 newest AS MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use demo::sql;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, SchemaInstallLevel};
+use regex::Regex;
 use sqlx::{AssertSqlSafe, PgConnection};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -131,4 +132,32 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
             checked.source_file_name()
         );
     }
+}
+
+#[tokio::test]
+async fn the_look_alike_rule_reads_only_the_newest_payments_of_a_busy_shop() {
+    const A_BUSY_DAY: &str = "INSERT INTO payments (id, order_id, scope, key, customer_id, provider, status, amount, currency, created_at, updated_at)
+        SELECT n, n, 'shop', n, n, 'stripe', 'succeeded', 500, 'EUR', at, at
+        FROM generate_series(100000, 1, -1) n, LATERAL (SELECT now() - n * interval '400 ms' AS at) t";
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(A_BUSY_DAY).await;
+    ground
+        .run(
+            "CREATE INDEX ON payments USING brin (created_at) WITH (pages_per_range = 16); ANALYZE",
+        )
+        .await;
+    let profile = QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::No,
+    );
+    let rule = profile.rules.iter().find(|one| one.rule.id == "I20");
+    let prepare = format!("PREPARE asked AS {}", rule.unwrap().checked.sql());
+    ground.run(&prepare).await;
+    let explain =
+        sqlx::query_scalar("EXPLAIN (ANALYZE, TIMING OFF) EXECUTE asked(now(), now(), '{}')");
+    let lines: Vec<String> = explain.fetch_all(&mut ground.admin).await.unwrap();
+    let plan = lines.join("\n");
+    let counts = Regex::new(r"actual rows=(\d+)").unwrap();
+    let most = (counts.captures_iter(&plan)).map(|found| found[1].parse::<u32>().unwrap());
+    assert!((20_000..30_000).contains(&most.max().unwrap()), "{plan}");
 }

@@ -36,6 +36,9 @@ const FIRST_RULE_CHECK_LOOKBACK: Seconds = Seconds(60);
 const STARTUP_RULE_CHECK_INTERVAL: Seconds = Seconds(10);
 const STARTUP_PHASE_DURATION: Seconds = Seconds(90);
 
+/// A rule whose check takes this long keeps its own cadence from the start.
+const SLOW_RULE_CHECK: Duration = Duration::from_millis(100);
+
 /// After a rule is checked on the newest rows, it pauses 10 s for each millisecond that the check took, up to this
 /// limit, so that a violation is on screen within a minute.
 const MAX_RULE_CHECK_PAUSE: Seconds = Seconds(40);
@@ -191,7 +194,7 @@ impl RuleCheckTracker {
         attention: OperatorAttentionLevel,
         now: Instant,
     ) -> bool {
-        let Some((tried, rest)) = self
+        let Some((tried, took)) = self
             .entries
             .get(&file.rule.id)
             .and_then(|entry| entry.tried)
@@ -204,10 +207,11 @@ impl RuleCheckTracker {
                 let eager = self
                     .began
                     .is_none_or(|began| now < STARTUP_PHASE_DURATION.after(began));
-                if eager {
+                if eager && took < SLOW_RULE_CHECK {
                     file.rule.cadence.min(STARTUP_RULE_CHECK_INTERVAL)
                 } else {
-                    file.rule.cadence.max(rest)
+                    let rest = Seconds(took.saturating_mul(10_000).as_secs());
+                    file.rule.cadence.max(rest.min(MAX_RULE_CHECK_PAUSE))
                 }
             }
         };
@@ -363,10 +367,7 @@ pub(crate) async fn check_rules_on_newest_rows(
         let took = proof_took + asking.reading.spent.saturating_sub(before);
         let mut shared_state = lock_ignoring_poison(shared_state);
         let entry = shared_state.rules.rule_state_mut(file);
-        let rest = found
-            .as_ref()
-            .map_or(0, |_| took.saturating_mul(10_000).as_secs());
-        entry.tried = Some((now, Seconds(rest).min(MAX_RULE_CHECK_PAUSE)));
+        entry.tried = Some((now, found.as_ref().map_or(Duration::ZERO, |_| took)));
         let found = found.map_err(|why| why.to_string());
         match file.coverage {
             RowsCheckedPerRuleRun::Window => entry.record_newest_rows_result(stretch, found, now),
@@ -428,7 +429,7 @@ mod tests {
             began: Some(instant_at_second(0)),
             ..RuleCheckTracker::default()
         };
-        cache.rule_state_mut(slow).tried = Some((instant_at_second(5), Seconds(0)));
+        cache.rule_state_mut(slow).tried = Some((instant_at_second(5), Duration::ZERO));
         assert!(
             !cache.is_check_due(slow, Close, instant_at_second(14))
                 && cache.is_check_due(slow, Close, instant_at_second(15))
@@ -437,7 +438,12 @@ mod tests {
             !cache.is_check_due(slow, Distant, instant_at_second(44)),
             "but not of a database that nobody looks at"
         );
-        cache.rule_state_mut(slow).tried = Some((instant_at_second(95), Seconds(0)));
+        cache.rule_state_mut(slow).tried = Some((instant_at_second(5), SLOW_RULE_CHECK));
+        assert!(
+            !cache.is_check_due(slow, Close, instant_at_second(15)),
+            "and not if the check is expensive"
+        );
+        cache.rule_state_mut(slow).tried = Some((instant_at_second(95), Duration::ZERO));
         assert!(
             !cache.is_check_due(slow, Close, instant_at_second(110))
                 && cache.is_check_due(slow, Close, slow.rule.cadence.after(instant_at_second(95)))

@@ -83,9 +83,9 @@ fn violation_identity(breach: &RuleViolation) -> impl Eq + Hash {
 
 #[derive(Default)]
 pub(crate) struct RuleCheckState {
-    /// The time of the last attempt to check the rule on the newest rows, whether or not it succeeded, and the pause
-    /// before the next check, which depends on what that attempt cost.
-    pub(super) tried: Option<(Instant, Seconds)>,
+    /// The time of the last attempt to check the rule on the newest rows, whether or not it succeeded, and how long it
+    /// took. A failed attempt counts as quick, so that it is repeated soon.
+    pub(super) tried: Option<(Instant, Duration)>,
     /// The unique index that makes a violation of the rule impossible.
     pub(super) index: Option<String>,
     /// The time up to which the polls have checked changed rows against this consistency rule.
