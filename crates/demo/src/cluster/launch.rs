@@ -143,11 +143,13 @@ fn postgres_settings(options: &ClusterOptions) -> Vec<(String, String)> {
     ours.chain(options.settings.iter().cloned()).collect()
 }
 
-/// Finds a free loopback port. Another process may take it before the server binds it.
+/// Finds a free loopback port. The system does not hand out these ports by itself, so no outgoing connection takes the
+/// port while the server is initialised or restarted.
 fn free_port() -> Result<u16, ClusterError> {
-    TcpListener::bind(("127.0.0.1", 0))
-        .and_then(|listener| listener.local_addr())
-        .map(|address| address.port())
+    let mut candidates = std::iter::repeat_with(|| fastrand::u16(10_000..30_000)).take(100);
+    candidates
+        .find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok())
+        .ok_or_else(|| std::io::ErrorKind::AddrNotAvailable.into())
         .map_err(ClusterError::wrap_io_error("find a free port"))
 }
 
