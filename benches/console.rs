@@ -12,7 +12,7 @@
     reason = "a tool for developers: it prints, and stops at what is wrong"
 )]
 
-use console::world::ApproverConsoleAvailability;
+use console::data::ApproverConsoleAvailability;
 use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::path::Path;
@@ -21,9 +21,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use console::data::lesson::PracticeDrillCatalogue;
 use console::msg::SnapshotPollResult;
 use console::ui::{Appearance, Theme};
-use console::world::lesson::PracticeDrillCatalogue;
 use console::{ConsoleSettings, Model, Msg, WriteMode, draw_frame, update};
 use demo::cluster::ClusterOptions;
 use demo::sql;
@@ -164,7 +164,7 @@ fn model() -> Model {
         normals: BTreeMap::new(),
         second: ApproverConsoleAvailability::None,
         practice: PracticeDrillCatalogue::default(),
-        team: console::world::team::TeamSettings::default(),
+        team: console::data::team::TeamSettings::default(),
     };
     let mut model = Model::new(setup);
     let seen = SEEN.get().expect("polled before").clone();

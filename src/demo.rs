@@ -17,10 +17,10 @@ use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
 use config::settings;
+use console::data::lesson::PracticeDrillCatalogue;
+use console::data::team::TeamSettings;
+use console::data::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
 use console::ui::Appearance;
-use console::world::lesson::PracticeDrillCatalogue;
-use console::world::team::TeamSettings;
-use console::world::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
 use demo::incident::Incident;
 use demo::provider::{IdempotencySupport, ProviderFeatures};
 use demo::world::{

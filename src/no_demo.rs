@@ -2,7 +2,7 @@
 
 use std::future::{Ready, ready};
 
-use console::world::lesson::PracticeDrillCatalogue;
+use console::data::lesson::PracticeDrillCatalogue;
 
 use crate::cli::args::{CommonArgs, DemoArgs};
 use crate::cli::out::{CommandResult, Failure, Out};

@@ -9,8 +9,8 @@ use crate::cli::connect;
 use crate::shell::recording::{RecordingFile, RecordingStartError};
 use crate::shell::{open, terminal};
 use config::settings::Settings;
-use console::world::WriteMode;
-use console::world::team::ConsoleUserRole;
+use console::data::WriteMode;
+use console::data::team::ConsoleUserRole;
 use engine::live::ReconciliationRunMode;
 use pgconnect::EnvVarReader;
 

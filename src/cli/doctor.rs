@@ -11,7 +11,7 @@ use super::out::{ExitCode, Out};
 use super::rehearse::last_result::LastRehearsalResult;
 use crate::cli::connect;
 use config::settings::{OPERATOR_VARIABLE, Settings};
-use console::world::WriteMode;
+use console::data::WriteMode;
 use engine::clock;
 use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
 use mapping::own_rules::QueryFileOutcome;

@@ -14,7 +14,7 @@ use crate::cli::{connect, refund_file};
 use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::refund_sheet;
 use config::settings::Settings;
-use console::world::WriteMode;
+use console::data::WriteMode;
 use engine::live::ReconciliationRunMode;
 use engine::observer::SnapshotDetailLevel;
 use engine::refunds;

@@ -13,7 +13,7 @@ use engine::observer::{Observer, SnapshotDetailLevel};
 use guard::action::recovery_step_short_name;
 use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::plan::current_recovery_decision;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
@@ -126,9 +126,9 @@ async fn next(
     context: &OperatorContext,
 ) -> Result<&'static str, StoreError> {
     if backlog.recently_logged.contains(&record.id)
-        && let Some(facts) = store.load_record_with_history(&record.id).await?
+        && let Some(history) = store.load_record_with_history(&record.id).await?
     {
-        return Ok(next_recovery_step_text(&facts, context));
+        return Ok(next_recovery_step_text(&history, context));
     }
     if record.lease.is_live(backlog.at) {
         Ok("wait")
@@ -137,15 +137,17 @@ async fn next(
     }
 }
 
-fn next_recovery_step_text(facts: &RecordWithHistory, context: &OperatorContext) -> &'static str {
-    if facts.resume_request_awaiting_service().is_some() {
+fn next_recovery_step_text(record: &RecordWithHistory, context: &OperatorContext) -> &'static str {
+    if record.resume_request_awaiting_service().is_some() {
         return WAITING_FOR_SERVICE;
     }
-    match facts.open_resume_request().map(|request| request.state) {
+    match record.open_resume_request().map(|request| request.state) {
         Some(ResumeRequestState::Waiting) => "released",
         Some(ResumeRequestState::Unanswered) => "UNCLAIMED",
         Some(ResumeRequestState::Taken) => "claimed",
-        Some(_) | None => recovery_step_short_name(&current_recovery_decision(facts, context).step),
+        Some(_) | None => {
+            recovery_step_short_name(&current_recovery_decision(record, context).step)
+        }
     }
 }
 

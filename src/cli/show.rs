@@ -9,7 +9,7 @@ use super::args::ShowArgs;
 use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
 use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
-use ::guard::record_facts::RecordWithHistory;
+use ::guard::record_history::RecordWithHistory;
 use ::guard::{action, plan};
 use config::settings::Settings;
 use engine::inquiry::SupportCaseData;

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use super::current_program_command;
 use crate::cli::out::{ExitCode, Failure, Out};
+use console::data::lesson::{DrillListEntry, PracticeDrillCatalogue, PracticeDrillGuide};
 use console::drill::debrief;
 use console::model::Model;
-use console::world::lesson::{DrillListEntry, PracticeDrillCatalogue, PracticeDrillGuide};
 use demo::incident::{self, Incident, IncidentAffectedPayment};
 use demo::provider::Charge;
 use demo::world::DemoEnvironment;
@@ -67,7 +67,7 @@ pub fn check_debrief_file_is_new(file: Option<&Path>) -> Result<(), Failure> {
 pub fn build_debrief(model: &Model, world: &DemoEnvironment) -> Option<String> {
     let mut page = debrief::debrief_page(
         model.drill.as_ref()?,
-        &model.world,
+        &model.data,
         model.delete_presses,
         clock::now(),
     )?;

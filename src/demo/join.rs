@@ -9,7 +9,7 @@ use crate::cli::args::CommonArgs;
 use crate::cli::console::{check_recording_possible, create_recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure};
 use config::settings;
-use console::world::ApproverConsoleAvailability;
+use console::data::ApproverConsoleAvailability;
 use demo::world::ApproverConnectionDetails;
 use payments::ids::Operator;
 use pgconnect::{EnvVarReader, PgConnectionSettings};

@@ -19,7 +19,7 @@ use console::msg::{
 };
 use engine::account::ProviderAccountContext;
 use engine::clock;
-pub use engine::executor::LookUpResultStorage;
+pub use engine::executor::LookupStorage;
 use engine::poller::ConnectedStoreReceiver;
 use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::worker::{ActionReport, Worker};
@@ -63,14 +63,14 @@ impl EffectRunner {
 
     /// Starts a side effect that the console has requested. Quitting, redrawing, copying and the demo's refunds are
     /// left to the terminal loop.
-    pub fn start_effect(&mut self, effect: Effect, keeping: LookUpResultStorage) {
+    pub fn start_effect(&mut self, effect: Effect, keeping: LookupStorage) {
         while self.writes.try_join_next().is_some() {}
         let worker = self.worker.clone();
         match effect {
             Effect::PollNow => self.nudge.notify_one(),
             Effect::Open(id) => self.spawn_read(async move {
-                let facts = worker.read_record_with_history(&id).await;
-                Msg::RecordFacts(id, facts)
+                let record = worker.read_record_with_history(&id).await;
+                Msg::RecordFacts(id, record)
             }),
             Effect::Find(text) => self.spawn_read(async move {
                 let found = worker.search_records(&SearchTerm::Id(text.clone())).await;
@@ -151,7 +151,7 @@ impl EffectRunner {
         &mut self,
         run: DialogRunNumber,
         task: BulkPaymentTask,
-        storage: LookUpResultStorage,
+        storage: LookupStorage,
     ) {
         std::mem::take(&mut self.stop).request_stop();
         let changes = matches!(task, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_));

@@ -8,9 +8,9 @@ use tokio::sync::mpsc;
 use console::effect::{BulkPaymentTask, DialogRunNumber, ReviewSubject};
 use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
 use engine::clock;
-use engine::executor::LookUpResultStorage;
+use engine::executor::LookupStorage;
 use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob};
-use engine::session::{OperatorSession, RecordLookUpResult, is_provider_unreachable};
+use engine::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
 use guard::saved_plan::{
     ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, DraftPlan,
@@ -43,7 +43,7 @@ impl StopSignal {
 pub struct BulkPaymentTaskRunner {
     pub run: DialogRunNumber,
     pub stop: StopSignal,
-    pub storage: LookUpResultStorage,
+    pub storage: LookupStorage,
     pub msgs: mpsc::Sender<Msg>,
 }
 
@@ -112,7 +112,7 @@ impl BulkPaymentTaskRunner {
 
     async fn plan_resumes(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
         // The run reads each charge again, so the plan may rest on saved evidence.
-        let mut planning = PlanningJob::new(session, ids, LookUpResultStorage::Memory)
+        let mut planning = PlanningJob::new(session, ids, LookupStorage::Memory)
             .with_batch_size(PLANNING_BATCH_SIZE);
         let mut progress = BulkTaskProgress::with_total(ids.len());
         while !self.stop.is_stop_requested() {
@@ -143,7 +143,7 @@ impl BulkPaymentTaskRunner {
     async fn report_look_ups(
         &self,
         progress: BulkTaskProgress,
-        batch: Vec<(RecordId, RecordLookUpResult)>,
+        batch: Vec<(RecordId, RecordLookupResult)>,
     ) {
         let reports = batch
             .into_iter()

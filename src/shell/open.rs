@@ -12,8 +12,8 @@ use super::poll;
 use super::recording::RecordingFile;
 use super::run::ConsoleEventLoop;
 use super::terminal::Screen;
-use console::fleet::MultiDatabaseConsole;
-use console::world::team::ConsoleUserRole;
+use console::data::team::ConsoleUserRole;
+use console::multi_database::MultiDatabaseConsole;
 use console::{ConsoleSettings, Model, Msg};
 use engine::account::ProviderAccountContext;
 use engine::observer::Observer;
@@ -70,13 +70,13 @@ pub async fn run_consoles(
             fleet
                 .consoles
                 .get(place)
-                .map(|model| model.world.attention)
+                .map(|model| model.data.attention)
                 .unwrap_or_default(),
         );
         let observer = observer.with_console_display_details();
         // Support asks about one customer.
         let observer = if setup.team.seat == ConsoleUserRole::OnCall {
-            observer.with_background_look_ups(providers.clone(), setup.context.clone())
+            observer.with_background_lookups(providers.clone(), setup.context.clone())
         } else {
             observer
         };

@@ -17,7 +17,7 @@ pub fn start_polling(observer: Observer, every: Seconds, msgs: mpsc::Sender<Msg>
     tokio::spawn(async move {
         while let Some(event) = received.recv().await {
             let msg = match event {
-                PollerEvent::Connected(facts) => Msg::Connected(facts),
+                PollerEvent::Connected(server) => Msg::Connected(server),
                 PollerEvent::Restarted => Msg::Notice(POLLING_RESTARTED_MESSAGE.to_owned()),
             };
             // This fails only when the console has ended.

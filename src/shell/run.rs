@@ -8,14 +8,14 @@ use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::act::{EffectRunner, LookUpResultStorage};
+use super::act::{EffectRunner, LookupStorage};
 use super::input::{self, TerminalInput};
 use super::recording::RecordingWriter;
 use super::signals::{self, TerminationSignals};
 use super::terminal::{ClipboardCopyResult, Screen};
-use console::fleet::MultiDatabaseConsole;
+use console::data::team::ConsoleUserRole;
 use console::model::QuitState;
-use console::world::team::ConsoleUserRole;
+use console::multi_database::MultiDatabaseConsole;
 use console::{Effect, Model, Msg, WriteMode};
 use engine::clock;
 use payments::ids::ProviderRef;
@@ -94,7 +94,7 @@ impl ConsoleEventLoop {
         let has_shell = self
             .fleet
             .visible_console()
-            .is_none_or(|console| console.world.setup.team.seat == ConsoleUserRole::OnCall);
+            .is_none_or(|console| console.data.setup.team.seat == ConsoleUserRole::OnCall);
         match event {
             Some(TerminalInput::Msg(msg)) => Ok(*msg),
             Some(TerminalInput::Suspend) if has_shell => self
@@ -164,7 +164,7 @@ impl ConsoleEventLoop {
             }
         }
         if let Some((runner, model)) = self.runners.get(place).zip(self.fleet.consoles.get(place)) {
-            runner.set_operator_attention(model.world.attention);
+            runner.set_operator_attention(model.data.attention);
         }
         leave
     }
@@ -177,14 +177,14 @@ fn terminate_on_error(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> 
 
 /// Returns where a console keeps the results of provider look-ups. They are stored in the database only with `--act`,
 /// and only if that database allows changes.
-fn choose_lookup_result_storage(Model { world, .. }: &Model) -> LookUpResultStorage {
-    let is_writable = world
-        .facts
+fn choose_lookup_result_storage(Model { data, .. }: &Model) -> LookupStorage {
+    let is_writable = data
+        .server
         .as_ref()
-        .is_some_and(|facts| facts.read_only.is_none());
-    if is_writable && world.setup.acting == WriteMode::On {
-        LookUpResultStorage::Database
+        .is_some_and(|server| server.read_only.is_none());
+    if is_writable && data.setup.acting == WriteMode::On {
+        LookupStorage::Database
     } else {
-        LookUpResultStorage::Memory
+        LookupStorage::Memory
     }
 }

@@ -75,7 +75,7 @@ async fn three_are_adopted_with_the_canary_first_in_two_currencies() {
     let reasons = "SELECT count(*) FROM unstuck.action_log WHERE action = 'adopt' AND entry = 'intent' \
         AND ticket = 'INC-2291' AND reason ~ '^the workers died after the charge \\[plan [0-9a-f]{16}\\]$'";
     assert_eq!(shop.number(reasons).await, 3);
-    assert!(kim.model.world.marks.is_empty());
+    assert!(kim.model.data.marks.is_empty());
     kim.leave().await;
     every_intent_ended(&shop).await;
     let seen = shop.close().await;
@@ -98,7 +98,7 @@ async fn a_record_that_somebody_else_takes_in_between_is_skipped() {
         [(PlanStepStatus::Done, 2), (PlanStepStatus::Skipped, 1)]
     );
     assert_eq!(shop.story(&second).await, "", "not even an intent");
-    assert_eq!(kim.model.world.marks.ids(), [second]);
+    assert_eq!(kim.model.data.marks.ids(), [second]);
     kim.leave().await;
     every_intent_ended(&shop).await;
     shop.close().await;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use console::data::latest_poll::DataFreshness;
 use console::texts::NOTHING_SENT_NOTICE;
-use console::world::latest_poll::DataFreshness;
 use console::{Model, Msg, WriteMode, update};
 use engine::clock;
 use guard::action::RequestedAction;
@@ -57,7 +57,7 @@ impl Screen {
     }
 
     fn freshness(&self) -> DataFreshness {
-        self.model.world.data_freshness(clock::now())
+        self.model.data.data_freshness(clock::now())
     }
 
     /// Takes what comes until the model is as wanted, drawing a frame after everything.
@@ -88,7 +88,7 @@ impl Screen {
         assert!(
             came,
             "never {what}; errors {:?}; the screen:\n{}",
-            self.model.world.latest_poll.errors,
+            self.model.data.latest_poll.errors,
             self.rendered()
         );
     }
@@ -96,9 +96,9 @@ impl Screen {
     async fn until_fresh(&mut self) {
         self.until("fresh", |model| {
             matches!(
-                model.world.data_freshness(clock::now()),
+                model.data.data_freshness(clock::now()),
                 DataFreshness::Fresh(_)
-            ) && model.world.latest_poll.consecutive_failures() == 0
+            ) && model.data.latest_poll.consecutive_failures() == 0
         })
         .await;
     }
@@ -107,7 +107,7 @@ impl Screen {
     async fn until_ready_to_act(&mut self) {
         self.until("ready to act", |model| {
             model
-                .world
+                .data
                 .action_blocked_reason(RequestedAction::Resume, clock::now())
                 .is_none()
         })
@@ -116,7 +116,7 @@ impl Screen {
 
     /// The banner stands two failed polls after the first, over the picture of before.
     async fn until_lost(&mut self) {
-        let before = self.model.world.latest_poll.as_of_time_label();
+        let before = self.model.data.latest_poll.as_of_time_label();
         let mut failures = 0;
         while !matches!(self.freshness(), DataFreshness::Lost(_)) {
             assert!(
@@ -124,20 +124,20 @@ impl Screen {
                 "two polls failed and no banner:\n{}",
                 self.rendered()
             );
-            let seen = self.model.world.latest_poll.consecutive_failures();
+            let seen = self.model.data.latest_poll.consecutive_failures();
             self.until("another poll", |model| {
-                model.world.latest_poll.consecutive_failures() != seen
-                    || model.world.latest_poll.as_of_time_label() != before
+                model.data.latest_poll.consecutive_failures() != seen
+                    || model.data.latest_poll.as_of_time_label() != before
             })
             .await;
-            failures = self.model.world.latest_poll.consecutive_failures();
+            failures = self.model.data.latest_poll.consecutive_failures();
             if failures == 0 {
                 // A poll that was under way still came through.
                 return Box::pin(self.until_lost()).await;
             }
         }
         assert_eq!(
-            self.model.world.latest_poll.as_of_time_label(),
+            self.model.data.latest_poll.as_of_time_label(),
             before,
             "the last picture is kept"
         );
@@ -152,7 +152,7 @@ impl Screen {
         );
         let why = self
             .model
-            .world
+            .data
             .action_blocked_reason(RequestedAction::Resume, clock::now())
             .expect("actions are off");
         assert!(
@@ -161,7 +161,7 @@ impl Screen {
         );
         assert_eq!(
             self.model
-                .world
+                .data
                 .action_blocked_reason(RequestedAction::LookUp, clock::now()),
             Some(why)
         );
@@ -170,7 +170,7 @@ impl Screen {
 
 fn stuck(model: &Model) -> Option<u64> {
     model
-        .world
+        .data
         .latest_poll
         .snapshot()?
         .signal_count(Signal::Stuck)
@@ -201,13 +201,13 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
         "what was known is still shown"
     );
     // Still gone two polls later: still there, nothing queued, nothing given up.
-    let failures = screen.model.world.latest_poll.consecutive_failures();
+    let failures = screen.model.data.latest_poll.consecutive_failures();
     screen
         .until("two more failures", |model| {
-            model.world.latest_poll.consecutive_failures() >= failures + 2
+            model.data.latest_poll.consecutive_failures() >= failures + 2
         })
         .await;
-    assert!(screen.model.world.latest_poll.next_try.is_some());
+    assert!(screen.model.data.latest_poll.next_try.is_some());
     cluster.restart().await.unwrap();
     screen.until_fresh().await;
     assert!(
@@ -222,7 +222,7 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
             stuck(&screen.model),
             screen
                 .model
-                .world
+                .data
                 .action_blocked_reason(RequestedAction::Resume, clock::now())
         ),
         (Some(2), None)
@@ -237,12 +237,12 @@ async fn connections_that_are_cut_are_made_again() {
     screen.until_fresh().await;
     let cut = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     for _ in 0..3 {
-        let before = screen.model.world.latest_poll.as_of_time_label();
+        let before = screen.model.data.latest_poll.as_of_time_label();
         shop.until_cut(cut).await;
         screen
             .until("a failed poll or a new one", |model| {
-                model.world.latest_poll.consecutive_failures() > 0
-                    || model.world.latest_poll.as_of_time_label() != before
+                model.data.latest_poll.consecutive_failures() > 0
+                    || model.data.latest_poll.as_of_time_label() != before
             })
             .await;
         screen.until_fresh().await;
@@ -256,7 +256,7 @@ async fn connections_that_are_cut_are_made_again() {
     screen
         .until("lost", |model| {
             matches!(
-                model.world.data_freshness(clock::now()),
+                model.data.data_freshness(clock::now()),
                 DataFreshness::Lost(_)
             )
         })
@@ -290,20 +290,20 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     screen
         .until("not known", |model| {
             model
-                .world
+                .data
                 .latest_poll
                 .snapshot()
                 .is_some_and(|s| s.signals.missing_value_reason().is_some())
         })
         .await;
     // A few polls more, all of which come back.
-    let before = screen.model.world.latest_poll.as_of_time_label();
+    let before = screen.model.data.latest_poll.as_of_time_label();
     screen
         .until("the next picture", |model| {
-            model.world.latest_poll.as_of_time_label() != before
+            model.data.latest_poll.as_of_time_label() != before
         })
         .await;
-    let snapshot = screen.model.world.latest_poll.snapshot().unwrap();
+    let snapshot = screen.model.data.latest_poll.snapshot().unwrap();
     let why = snapshot
         .stuck
         .missing_value_reason()
@@ -313,7 +313,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     assert_eq!(
         (
             snapshot.rates.missing_value_reason(),
-            screen.model.world.latest_poll.consecutive_failures()
+            screen.model.data.latest_poll.consecutive_failures()
         ),
         (None, 0),
         "the rest is known"

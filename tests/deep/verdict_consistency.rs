@@ -1,8 +1,8 @@
 //! One payment, asked about in five places: record page, screen 7, `triage`, `triage --lookup` and `show` give one
 //! verdict and one next step, over all cases.
 
-use console::place::{ConsolePage, ScreenId};
-use console::world::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
+use console::data::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
+use console::navigation::{ConsolePage, ScreenId};
 use std::path::Path;
 
 use config::settings::Settings;
@@ -240,10 +240,12 @@ async fn on_screen(console: &mut Console, settings: &Settings, place: ConsolePag
         normals: settings.normals.clone(),
         second: ApproverConsoleAvailability::None,
         practice: unstuck::demo::build_drill_catalogue(None),
-        team: console::world::team::TeamSettings::default(),
+        team: console::data::team::TeamSettings::default(),
     });
-    let mut wished =
-        model.apply_ui_requests(console::out::UiRequests::navigate_to(place), clock::now());
+    let mut wished = model.apply_ui_requests(
+        console::requests::UiRequests::navigate_to(place),
+        clock::now(),
+    );
     while let Some(effect) = wished.pop() {
         assert!(
             matches!(effect, Effect::Open(_) | Effect::Ticket(_)),

@@ -16,19 +16,19 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Records that can be marked for one action.",
-                    count(console::world::marks::MAX_MARKED_RECORDS),
+                    count(console::data::marks::MAX_MARKED_RECORDS),
                 ),
                 (
                     "Records whose look-ups are kept in memory when they cannot be stored.",
-                    count(console::world::MAX_RECORDS_IN_LOOK_UP_CACHE),
+                    count(console::data::MAX_RECORDS_IN_LOOK_UP_CACHE),
                 ),
                 (
                     "Look-ups kept in memory for each of those records.",
-                    count(console::world::MAX_LOOK_UPS_PER_RECORD),
+                    count(console::data::MAX_LOOK_UPS_PER_RECORD),
                 ),
                 (
                     "Opened records kept in memory.",
-                    count(console::world::MAX_CACHED_RECORDS),
+                    count(console::data::MAX_CACHED_RECORDS),
                 ),
                 (
                     "Characters of a reason that is typed in the console.",
@@ -100,7 +100,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Payments in one look-up with `L`.",
-                    count(console::world::look_up::MAX_PAYMENTS_PER_LOOK_UP),
+                    count(console::data::lookup::MAX_PAYMENTS_PER_LOOK_UP),
                 ),
                 (
                     "Payments in a plan that gives each a separate final check.",

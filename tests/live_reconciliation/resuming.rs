@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::executor::LookupStorage;
+use engine::group::PlanningJob;
 use engine::session::OperatorSession;
 use payments::ids::RecordId;
 use serde_json::Value;
@@ -105,4 +107,49 @@ async fn a_plan_does_not_ask_about_payments_that_are_known_to_be_abandoned() {
     assert_eq!(plan["left_out"], 99, "{plan}");
     assert_eq!(plan["steps"][0]["step"], "adopt");
     assert!(shop.stripe.take_requests() < 40);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_batches_of_a_run_share_one_connection() {
+    const RECORDING_TRIGGER: &str = "CREATE TABLE writers (pid int); GRANT INSERT ON writers TO PUBLIC;
+        CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.writers VALUES (pg_backend_pid()); RETURN NEW; END';
+        CREATE TRIGGER note BEFORE UPDATE ON pays FOR EACH ROW EXECUTE FUNCTION public.note()";
+    let mut shop = Shop::open().await;
+    for order in 100..130 {
+        let ago = HOUR - i64::from(order);
+        shop.row(order, &format!("pi_{order}"), "open", ago).await;
+        shop.pay(&order.to_string(), Some(order), ago);
+    }
+    shop.ground.run(RECORDING_TRIGGER).await;
+    let place = shop.operators_machine_with(FINISH).await;
+    let id = plan(&place, 0)["plan"].as_str().unwrap().to_owned();
+    let words = [&["resume", "--apply", &id, "--act"], &ACKNOWLEDGE[..]].concat();
+    run(&place, &words, 0);
+    // The canary and the two batches would otherwise open one each. A long wait for the provider may renew it once.
+    let writers = "SELECT count(DISTINCT pid) FROM writers HAVING count(*) = 30";
+    assert!(shop.ground.number(writers).await < 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_large_plan_is_looked_up_newest_first_and_listed_oldest_first() {
+    let mut shop = Shop::open().await;
+    let rows = "INSERT INTO pays (cart, state, made)
+        SELECT 'ord-' || n, 'open', now() - interval '1 day' + n * interval '1 s' FROM generate_series(100, 609) n";
+    shop.ground.run(rows).await;
+    let context = crate::support::acting::context();
+    let session = OperatorSession::connect(shop.store(), Vec::new(), context)
+        .await
+        .unwrap();
+    let ids: Vec<RecordId> = (6..516)
+        .map(|id| RecordId::new("payment", id.to_string()))
+        .collect();
+    let mut planning = PlanningJob::new(&session, &ids, LookupStorage::Memory).with_batch_size(200);
+    let mut firsts = Vec::new();
+    while let Some(batch) = Box::pin(planning.next_batch()).await {
+        firsts.push(batch[0].0.key.to_string());
+    }
+    assert_eq!(firsts, ["316", "116", "6"]);
+    let (proposals, _) = planning.into_proposals();
+    let listed: Vec<RecordId> = proposals.into_iter().map(|one| one.record.id).collect();
+    assert_eq!(listed, ids);
 }

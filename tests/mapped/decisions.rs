@@ -8,7 +8,7 @@ use guard::approval::ApprovalRequirement;
 use guard::log::Outcome;
 use guard::plan::plan_requested_action;
 use guard::plan_line::PlanEffectVerification;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use mapping::Mapping;
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;

@@ -7,7 +7,7 @@ use chrono::DateTime;
 use guard::action::RequestedAction;
 use guard::log::{Outcome, RefusedActionEvent};
 use guard::plan::{Armed, OperatorInput, plan_requested_action};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
     LookupTraceEntry, ObservedCharge,

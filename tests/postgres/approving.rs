@@ -6,7 +6,7 @@ use guard::approval::{self, ApprovalState, ResumeRequestState};
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, Plan, plan_requested_action};
 use guard::plan_line::{PlanEffectVerification, PlanLine};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::policy::{OperatorContext, Policy, ProviderGuarantees};

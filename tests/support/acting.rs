@@ -7,7 +7,7 @@ use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, plan_requested_action};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use mapping::Mapping;
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,

@@ -24,7 +24,7 @@ use guard::action::RequestedAction;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, Plan, StepRefusal, plan_requested_action};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::policy::OperatorContext;
 use serde_json::{Value, json};
@@ -34,7 +34,7 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 use tokio::sync::{Notify, OnceCell, mpsc, watch};
 use unstuck::demo::demo_policy;
-use unstuck::shell::act::{EffectRunner, LookUpResultStorage};
+use unstuck::shell::act::{EffectRunner, LookupStorage};
 
 use super::PATIENCE;
 use super::cluster::{prepared, shared};
@@ -637,8 +637,7 @@ impl Console {
 
     /// Reads what a screen wants to read.
     pub async fn answer(&mut self, effect: Effect) -> Msg {
-        self.hands
-            .start_effect(effect, LookUpResultStorage::Database);
+        self.hands.start_effect(effect, LookupStorage::Database);
         self.answers.recv().await.expect("the hands live")
     }
 
@@ -646,7 +645,7 @@ impl Console {
     pub async fn run_group(&mut self, task: BulkPaymentTask) -> Vec<BulkTaskResponse> {
         self.hands.start_effect(
             Effect::Group(DialogRunNumber(1), task),
-            LookUpResultStorage::Database,
+            LookupStorage::Database,
         );
         let mut all = Vec::new();
         while matches!(
@@ -667,8 +666,7 @@ impl Console {
     }
 
     async fn send(&mut self, effect: Effect) -> Box<OperatorActionResult> {
-        self.hands
-            .start_effect(effect, LookUpResultStorage::Database);
+        self.hands.start_effect(effect, LookupStorage::Database);
         loop {
             if let Msg::Guard(_, PlanDialogResponse::Acted(acted)) =
                 self.answers.recv().await.expect("the hands live")

@@ -17,8 +17,8 @@ mod team;
 
 use std::path::{Path, PathBuf};
 
+use console::data::team::TeamSettings;
 use console::ui::theme::Theme;
-use console::world::team::TeamSettings;
 use declared::{KeyAlias, TomlFileError, TomlReader, TomlSection};
 use mapping::Mapping;
 use mapping::own_rules::RuleSettings;

@@ -10,10 +10,10 @@ use secrecy::SecretString;
 
 use crate::account;
 use crate::{Config, EnvironmentConfig, Pooling};
+use console::data::WriteMode;
+use console::data::team::TeamSettings;
 use console::ui::theme::ThemeError;
 use console::ui::{Appearance, Theme};
-use console::world::WriteMode;
-use console::world::team::TeamSettings;
 use engine::responses::ResponseCountsConfig;
 use mapping::own_rules::RuleSettings;
 use mapping::{Mapping, built_in};

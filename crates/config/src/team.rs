@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use console::data::team::{LinkTemplate, TeamSettings};
 use console::keys::own::CustomKeyBinding;
-use console::world::team::{LinkTemplate, TeamSettings};
 use declared::{KeyAlias, TomlSection};
 use monitor::snapshot::Signal;
 

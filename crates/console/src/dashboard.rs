@@ -1,7 +1,7 @@
 //! The links to charges in the provider's dashboard, as the screens show and copy them.
 
+use crate::data::ConsoleData;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use payments::ids::RecordId;
 use payments::text::safe_truncated_text;
 
@@ -10,9 +10,9 @@ const MAX_LINKS_SHOWN: usize = 3;
 
 /// Returns the provider dashboard links to the charges of the record's newest look-up that found any, or else the links
 /// of the record's reconciliation findings.
-pub fn record_dashboard_links<'w>(world: &'w ConsoleData, id: &RecordId) -> Vec<&'w str> {
-    let stored = world.records.get(id).map(|facts| &facts.evidence);
-    let evidence = stored.or_else(|| world.session_evidence.get(id));
+pub fn record_dashboard_links<'w>(data: &'w ConsoleData, id: &RecordId) -> Vec<&'w str> {
+    let stored = data.records.get(id).map(|record| &record.evidence);
+    let evidence = stored.or_else(|| data.session_evidence.get(id));
     let with_charges = evidence
         .into_iter()
         .flatten()
@@ -26,7 +26,7 @@ pub fn record_dashboard_links<'w>(world: &'w ConsoleData, id: &RecordId) -> Vec<
             .filter_map(|one| one.details.dashboard.as_deref())
             .collect();
     }
-    let summaries = world.snapshot().into_iter().flat_map(|seen| &seen.live);
+    let summaries = data.snapshot().into_iter().flat_map(|seen| &seen.live);
     summaries
         .flat_map(|summary| &summary.findings)
         .filter(|finding| finding.record_id() == *id)

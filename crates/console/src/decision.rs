@@ -2,9 +2,9 @@
 //!
 //! None of these can charge. Retries, which can, are worded in [`crate::retry_text`].
 
+use crate::data::ConsoleData;
 use crate::notice::Notice;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::RequestedAction;
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::plan_line::PlanLine;
@@ -13,19 +13,19 @@ use payments::time::{Instant, Now, format_duration, format_time_dated_unless_tod
 
 /// Returns the record's newest stored resume decision, unless a retry request is newer.
 pub fn newest_resume_decision<'w>(
-    world: &'w ConsoleData,
+    data: &'w ConsoleData,
     id: &RecordId,
 ) -> Option<&'w ResumeRequest> {
-    let request = &world.retry_requests.newest_for_record(id)?.request;
+    let request = &data.retry_requests.newest_for_record(id)?.request;
     (!request.is_retry()).then_some(request)
 }
 
 /// Returns the record's stored resume decision, if the payment service has yet to carry it out.
 pub fn pending_resume_decision<'w>(
-    world: &'w ConsoleData,
+    data: &'w ConsoleData,
     id: &RecordId,
 ) -> Option<&'w ResumeRequest> {
-    newest_resume_decision(world, id).filter(|decision| decision.waits_for_service())
+    newest_resume_decision(data, id).filter(|decision| decision.waits_for_service())
 }
 
 /// Whether a plan only stores a resume decision, which the payment service then carries out.
@@ -37,11 +37,11 @@ pub fn plan_leaves_resume_to_service(promises: &[PlanLine]) -> bool {
 
 /// Returns the title of an operator action, for the menu and for the action's dialog.
 pub fn operator_action_title(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     request: RequestedAction,
 ) -> &'static str {
-    if request == RequestedAction::Withdraw && newest_resume_decision(world, id).is_some() {
+    if request == RequestedAction::Withdraw && newest_resume_decision(data, id).is_some() {
         "Withdraw the decision"
     } else {
         request.title()
@@ -50,8 +50,8 @@ pub fn operator_action_title(
 
 /// Returns a line that names the setting that lets the console write to the service's tables directly, if the record's
 /// tables allow that.
-pub fn enable_direct_writes_hint_line(world: &ConsoleData, id: &RecordId) -> Option<Line> {
-    let advice = world
+pub fn enable_direct_writes_hint_line(data: &ConsoleData, id: &RecordId) -> Option<Line> {
+    let advice = data
         .records
         .get(id)?
         .detail
@@ -63,11 +63,11 @@ pub fn enable_direct_writes_hint_line(world: &ConsoleData, id: &RecordId) -> Opt
 
 /// Returns the instructions that the team's application has to follow to resume this payment, with its ids filled in.
 /// The command itself is shown in the plan.
-pub fn application_instruction_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some((facts, step)) = world.records.get(id).zip(world.next_recovery_step(id, now)) else {
+pub fn application_instruction_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some((record, step)) = data.records.get(id).zip(data.next_recovery_step(id, now)) else {
         return Vec::new();
     };
-    let Some(own) = facts
+    let Some(own) = record
         .instruction_for_application(&step)
         .filter(|own| !own.sentences.is_empty())
     else {

@@ -8,26 +8,26 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, KeyBindingScope};
-use crate::out::UiRequests;
+use crate::requests::UiRequests;
 use crate::ui::Canvas;
-use crate::world::ConsoleData;
 use payments::time::Now;
 
 pub mod acknowledge;
 pub mod batches;
 pub mod form;
-pub mod group;
 pub mod menu;
 pub mod no_delete;
-pub mod one;
 pub mod plan;
 mod plan_text;
 pub mod reader;
 pub mod refunds;
+pub mod resume;
 pub mod review;
 mod setup_notes;
+pub mod simple_action;
 pub mod steps;
 
 #[derive(Debug)]
@@ -69,25 +69,25 @@ impl Dialog {
         }
     }
 
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
         match self {
-            Self::Menu(menu) => menu.on_command(world, command),
-            Self::Plan(plan) => plan.on_command(world, command, now),
-            Self::Acknowledge(dialog) => dialog.on_command(world, command, now),
-            Self::NoDelete(card) => card.on_command(world, command, now),
-            Self::Reader(reader) => reader.handle_key_command(world, command),
-            Self::Refunds(list) => list.on_command(world, command),
+            Self::Menu(menu) => menu.on_command(data, command),
+            Self::Plan(plan) => plan.on_command(data, command, now),
+            Self::Acknowledge(dialog) => dialog.on_command(data, command, now),
+            Self::NoDelete(card) => card.on_command(data, command, now),
+            Self::Reader(reader) => reader.handle_key_command(data, command),
+            Self::Refunds(list) => list.on_command(data, command),
         }
     }
 
-    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         match self {
-            Self::Menu(menu) => menu.draw_menu(world, canvas, area, now),
-            Self::Plan(plan) => plan.draw(world, canvas, area, now),
-            Self::Acknowledge(dialog) => dialog.draw(world, canvas, area),
-            Self::NoDelete(card) => card.draw(world, canvas, area),
+            Self::Menu(menu) => menu.draw_menu(data, canvas, area, now),
+            Self::Plan(plan) => plan.draw(data, canvas, area, now),
+            Self::Acknowledge(dialog) => dialog.draw(data, canvas, area),
+            Self::NoDelete(card) => card.draw(data, canvas, area),
             Self::Reader(reader) => reader.draw(canvas, area),
-            Self::Refunds(list) => list.draw(world, canvas, area),
+            Self::Refunds(list) => list.draw(data, canvas, area),
         }
     }
 }

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::data::ConsoleData;
 use crate::msg::ReportStatus;
-use crate::world::ConsoleData;
 use monitor::alarm::Level;
 use payments::ids::RecordId;
 use payments::live::SHORTEST_GRACE;
@@ -37,33 +37,33 @@ enum IncidentProgress {
 }
 
 impl Drill {
-    pub fn on_incident_unfolded(&mut self, world: &ConsoleData, now: Now) {
-        self.progress = IncidentProgress::Played(world.database_time_for_ages(now));
+    pub fn on_incident_unfolded(&mut self, data: &ConsoleData, now: Now) {
+        self.progress = IncidentProgress::Played(data.database_time_for_ages(now));
     }
 
-    pub fn on_poll(&mut self, world: &ConsoleData, now: Now) {
+    pub fn on_poll(&mut self, data: &ConsoleData, now: Now) {
         if let IncidentProgress::Played(at) = self.progress
-            && let Some(since) = shown_since(world, at)
+            && let Some(since) = shown_since(data, at)
         {
             self.progress = IncidentProgress::Shown(since);
         }
         self.visible = self
             .visible
-            .or_else(|| has_visible_alarm(world).then_some(now.0));
-        self.closed = self.is_closed(world).then(|| self.closed.unwrap_or(now.0));
+            .or_else(|| has_visible_alarm(data).then_some(now.0));
+        self.closed = self.is_closed(data).then(|| self.closed.unwrap_or(now.0));
     }
 
     /// Notes that the learner has made the refunds of the sheets that were written so far.
-    pub fn on_refunds_made(&mut self, world: &ConsoleData) {
-        self.refunded.clone_from(&world.on_sheets);
+    pub fn on_refunds_made(&mut self, data: &ConsoleData) {
+        self.refunded.clone_from(&data.on_sheets);
     }
 
     /// Whether a report on the whole incident has said "Closed", and the checklist is still empty.
-    fn is_closed(&self, world: &ConsoleData) -> bool {
+    fn is_closed(&self, data: &ConsoleData) -> bool {
         matches!(
-            (self.progress, world.report),
+            (self.progress, data.report),
             (IncidentProgress::Shown(since), Some((ReportStatus::Closed, at))) if since <= at
-        ) && world.checklist().lines.is_empty()
+        ) && data.checklist().lines.is_empty()
     }
 
     /// Returns the minutes and seconds since the incident became visible, such as `03:07`.
@@ -82,22 +82,22 @@ impl Drill {
 
 /// Returns the time of the snapshot if it shows an incident whose last event was at `played`. A record whose lease has
 /// just expired is listed only later. An empty checklist counts only after live reconciliation's grace for new charges.
-fn shown_since(world: &ConsoleData, played: Instant) -> Option<Instant> {
-    let snapshot = world.snapshot()?;
-    let is_listed = snapshot.db_now >= world.setup.context.policy.stuck_after.after(played);
+fn shown_since(data: &ConsoleData, played: Instant) -> Option<Instant> {
+    let snapshot = data.snapshot()?;
+    let is_listed = snapshot.db_now >= data.setup.context.policy.stuck_after.after(played);
     let is_compared = snapshot.live.iter().all(|one| {
         one.compared
             .is_some_and(|window| window.to >= SHORTEST_GRACE.after(played))
     });
     let has_begun = || {
         let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
-        work.next().is_some() || !world.checklist().lines.is_empty()
+        work.next().is_some() || !data.checklist().lines.is_empty()
     };
     (is_listed && (is_compared || has_begun())).then_some(snapshot.db_now)
 }
 
-fn has_visible_alarm(world: &ConsoleData) -> bool {
-    let mut alarms = world
+fn has_visible_alarm(data: &ConsoleData) -> bool {
+    let mut alarms = data
         .snapshot_with_alarms()
         .into_iter()
         .flat_map(|(_, assessment)| &assessment.alarms);

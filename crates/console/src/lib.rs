@@ -7,19 +7,20 @@
 //! `Model::next_redraw_time`, and run the effects without awaiting them.
 
 mod dashboard;
+pub mod data;
 pub mod decision;
 pub mod dialog;
 pub mod drill;
 pub mod effect;
-pub mod fleet;
 pub mod keys;
 pub mod list;
 pub mod model;
 pub mod msg;
+pub mod multi_database;
+pub mod navigation;
 pub mod notice;
-pub mod out;
-pub mod place;
 pub mod recording;
+pub mod requests;
 pub mod retry_text;
 pub mod screen;
 pub mod sheet;
@@ -29,11 +30,10 @@ pub mod texts;
 pub mod ui;
 pub mod update;
 pub mod view;
-pub mod world;
 
+pub use data::{ConsoleData, ConsoleSettings, WriteMode};
 pub use effect::Effect;
 pub use model::Model;
 pub use msg::Msg;
 pub use update::update;
 pub use view::draw_frame;
-pub use world::{ConsoleData, ConsoleSettings, WriteMode};

@@ -1,5 +1,8 @@
 //! The whole state of the console. `update` changes it and `view` draws it.
 
+use crate::data::latest_poll::DataFreshness;
+use crate::data::team::ConsoleUserRole;
+use crate::data::{ConsoleData, ConsoleSettings};
 use crate::dialog::Dialog;
 use crate::dialog::plan::PlanDialog;
 use crate::drill::Drill;
@@ -8,13 +11,10 @@ use crate::keys::field::TextInputField;
 use crate::keys::input::AccidentalKeyFilter;
 use crate::keys::key::Chord;
 use crate::keys::keymap::KeyBindingScope;
+use crate::navigation::{ConsolePage, NavigationHistory, ScreenId};
 use crate::notice::Notice;
-use crate::place::{ConsolePage, NavigationHistory, ScreenId};
 use crate::screen::Screens;
 use crate::update::pending_tab::PendingTabSwitch;
-use crate::world::latest_poll::DataFreshness;
-use crate::world::team::ConsoleUserRole;
-use crate::world::{ConsoleData, ConsoleSettings};
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use payments::ids::RecordId;
@@ -51,7 +51,7 @@ pub enum QuitState {
 
 #[derive(Debug)]
 pub struct Model {
-    pub world: ConsoleData,
+    pub data: ConsoleData,
     pub place: ConsolePage,
     pub past: NavigationHistory,
     pub screens: Screens,
@@ -91,7 +91,7 @@ impl Model {
                 ScreenId::OVERVIEW
             }),
             drill: setup.practice.lesson.as_ref().map(|_| Drill::default()),
-            world: ConsoleData::new(setup),
+            data: ConsoleData::new(setup),
             past: NavigationHistory::default(),
             screens: Screens::default(),
             dialog: None,
@@ -111,7 +111,7 @@ impl Model {
         };
         // Open the box before the first key, because an id without its first letters may match
         // another customer.
-        if model.world.setup.team.seat == ConsoleUserRole::Support {
+        if model.data.setup.team.seat == ConsoleUserRole::Support {
             model.open_search_box();
         }
         model
@@ -136,14 +136,14 @@ impl Model {
     pub fn selected_record_id(&self) -> Option<RecordId> {
         match &self.place {
             ConsolePage::Purchase(id, _) => self.screens.purchase.selected_record_id(id).cloned(),
-            ConsolePage::Screen(id) => self.screens.get(*id)?.target(&self.world),
+            ConsolePage::Screen(id) => self.screens.get(*id)?.target(&self.data),
         }
     }
 
     /// Translates a custom key to its built-in key. Other keys are returned unchanged.
     pub fn translate_custom_key(&self, chord: Chord) -> Chord {
         let own = self
-            .world
+            .data
             .setup
             .team
             .keys
@@ -172,7 +172,7 @@ impl Model {
             (None, ConsolePage::Screen(_)) => KeyBindingScope::List,
             (None, ConsolePage::Purchase(..)) => KeyBindingScope::Purchase,
         };
-        let lost = matches!(self.world.data_freshness(now), DataFreshness::Lost(_))
+        let lost = matches!(self.data.data_freshness(now), DataFreshness::Lost(_))
             .then_some(KeyBindingScope::Lost);
         lost.into_iter()
             .chain([place, KeyBindingScope::Global, KeyBindingScope::Moving])
@@ -185,7 +185,7 @@ impl Model {
         let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0)
             .unwrap_or(now.0);
         let notice = self.notice.as_ref().map(Notice::expires_at);
-        let look_up = self.world.look_up.as_ref().map(|one| one.starts_at);
+        let look_up = self.data.look_up.as_ref().map(|one| one.starts_at);
         [notice, look_up, self.pending_tab.map(|tab| tab.opens_at)]
             .into_iter()
             .flatten()

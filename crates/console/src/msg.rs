@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ApprovalReview, BulkTaskProgress, DraftPlan, PlanStepReport};
 use guard::server::DatabaseServerInfo;
 pub use monitor::snapshot::SnapshotPollResult;

@@ -4,9 +4,9 @@
 //! so nothing has to be found and hidden on the screen. The second model only draws, and its
 //! effects are dropped.
 
-use crate::out::UiRequests;
-use crate::place::ConsolePage;
-use crate::world::ConsoleSettings;
+use crate::data::ConsoleSettings;
+use crate::navigation::ConsolePage;
+use crate::requests::UiRequests;
 use ratatui::Frame;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -42,7 +42,7 @@ impl MaskedConsole {
     }
 
     pub fn size(&self) -> (u16, u16) {
-        self.model.world.size
+        self.model.data.size
     }
 
     /// Draws the real console's screen with all private data masked.
@@ -87,7 +87,7 @@ impl MaskedConsole {
             Msg::Resized(columns, rows) => Msg::Resized(*columns, *rows),
             Msg::Drawn => Msg::Drawn,
             Msg::Wake => Msg::Wake,
-            Msg::Connected(facts) => Msg::Connected(self.masked_copy(facts)?),
+            Msg::Connected(server) => Msg::Connected(self.masked_copy(server)?),
             Msg::Polled(SnapshotPollResult {
                 generation,
                 result,
@@ -105,8 +105,8 @@ impl MaskedConsole {
             }
             Msg::RecordFacts(id, read) => {
                 let mut read = read.clone();
-                if let Ok(Some(facts)) = &mut read {
-                    free_text::mask_record_free_text(facts);
+                if let Ok(Some(server)) = &mut read {
+                    free_text::mask_record_free_text(server);
                 }
                 Msg::RecordFacts(self.masked_copy(id)?, self.masked_copy(&read)?)
             }

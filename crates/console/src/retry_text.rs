@@ -1,13 +1,13 @@
 //! The wording for retry requests. The record page, the result page, the NEXT column, the Overview
 //! and the audit log all use it.
 
+use crate::data::ConsoleData;
+use crate::data::retry_requests::TrackedRetryRequest;
 use crate::decision;
 use crate::screen::record::next_recovery_step_lines;
 use crate::sides::{PlannedEffectExpectation, planned_and_verified_effect_lines};
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, Span, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::retry_requests::TrackedRetryRequest;
 use guard::approval::{
     CameOf, ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE, verify_resume_decision_applied,
     verify_retry_result,
@@ -23,25 +23,24 @@ use payments::time::{
 const MAX_RETRY_REQUESTS_LISTED: usize = 5;
 
 /// Describes the state of a record's newest retry request in up to three lines.
-pub fn retry_state_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    world
-        .retry_requests
+pub fn retry_state_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    data.retry_requests
         .newest_for_record(id)
         .map_or_else(Vec::new, |seen| {
-            last_seen_retry_state_lines(world, seen, now)
+            last_seen_retry_state_lines(data, seen, now)
         })
 }
 
 /// Returns lines that describe a payment's newest retry request if it is newer than the request `before`. Otherwise the
 /// lines say that no poll has returned the new request yet.
 pub fn new_retry_request_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     before: Option<ResumeId>,
     width: usize,
     now: Now,
 ) -> Vec<Line> {
-    let Some(seen) = world
+    let Some(seen) = data
         .retry_requests
         .newest_for_record(id)
         .filter(|seen| Some(seen.request.number) > before)
@@ -51,14 +50,14 @@ pub fn new_retry_request_lines(
             "no poll has returned it yet",
         )];
     };
-    let mut lines = last_seen_retry_state_lines(world, seen, now);
-    lines.extend(retry_verification_lines(world, id, width, now));
+    let mut lines = last_seen_retry_state_lines(data, seen, now);
+    lines.extend(retry_verification_lines(data, id, width, now));
     if seen.request.state == ResumeRequestState::Unanswered {
-        lines.extend(next_recovery_step_lines(world, id, now));
+        lines.extend(next_recovery_step_lines(data, id, now));
     }
     if seen.request.waits_for_service() {
-        lines.extend(decision::application_instruction_lines(world, id, now));
-        lines.extend(decision::enable_direct_writes_hint_line(world, id));
+        lines.extend(decision::application_instruction_lines(data, id, now));
+        lines.extend(decision::enable_direct_writes_hint_line(data, id));
     } else if seen.request.state.is_open() {
         lines.push(Line::new(
             StyleRole::Dim,
@@ -70,12 +69,12 @@ pub fn new_retry_request_lines(
 }
 
 fn last_seen_retry_state_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     seen: &TrackedRetryRequest,
     now: Now,
 ) -> Vec<Line> {
-    let Some(why) = world.stale_retry_request_warning(seen, now) else {
-        return current_retry_state_lines(world, &seen.request, now);
+    let Some(why) = data.stale_retry_request_warning(seen, now) else {
+        return current_retry_state_lines(data, &seen.request, now);
     };
     let last = format!(
         "{} at {}",
@@ -97,11 +96,11 @@ fn last_seen_retry_state_lines(
     ]
 }
 
-fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: Now) -> Vec<Line> {
+fn current_retry_state_lines(data: &ConsoleData, request: &ResumeRequest, now: Now) -> Vec<Line> {
     if !request.is_retry() {
-        return decision::resume_decision_state_lines(request, world.database_time_for_ages(now));
+        return decision::resume_decision_state_lines(request, data.database_time_for_ages(now));
     }
-    let (at, number) = (world.database_time_for_ages(now), request.number);
+    let (at, number) = (data.database_time_for_ages(now), request.number);
     let (worker, ago) = (
         request.worker.as_deref().unwrap_or("a recoverer"),
         format_duration(age(request.at, at)),
@@ -134,10 +133,10 @@ fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: 
                 request.operator,
                 end()
             )),
-            Line::plain(format!("   {}", recovery_worker_contact_text(world, now))),
+            Line::plain(format!("   {}", recovery_worker_contact_text(data, now))),
         ],
         ResumeRequestState::Taken
-            if world
+            if data
                 .newest_known_record(&request.id)
                 .is_some_and(|record| !record.lease.is_live(at)) =>
         {
@@ -217,8 +216,8 @@ fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: 
 }
 
 /// Says when the service's recovery worker was last active, and whom to call about it.
-fn recovery_worker_contact_text(world: &ConsoleData, now: Now) -> String {
-    let snapshot = world.latest_poll.snapshot();
+fn recovery_worker_contact_text(data: &ConsoleData, now: Now) -> String {
+    let snapshot = data.latest_poll.snapshot();
     let changes = snapshot
         .and_then(|s| s.changes.value())
         .map(Vec::as_slice)
@@ -230,7 +229,7 @@ fn recovery_worker_contact_text(world: &ConsoleData, now: Now) -> String {
     let ran = snapshot
         .and_then(|s| s.recoverer.value())
         .and_then(|r| Some((r.last_at?, r.last_what.clone()?)));
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let (last, whom) = match (switched, ran) {
         (Some(change), ran) if ran.as_ref().is_none_or(|(last, _)| change.at >= *last) => {
             (Some((change.at, change.what.clone())), change.who.clone())
@@ -253,12 +252,12 @@ fn recovery_worker_contact_text(world: &ConsoleData, now: Now) -> String {
 /// Returns the lines that compare the newest retry request or resume decision of an idempotency record with the
 /// record's current state.
 pub fn retry_verification_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     width: usize,
     now: Now,
 ) -> Vec<Line> {
-    let Some(seen) = world.retry_requests.newest_for_record(id) else {
+    let Some(seen) = data.retry_requests.newest_for_record(id) else {
         return Vec::new();
     };
     let request = &seen.request;
@@ -273,15 +272,15 @@ pub fn retry_verification_lines(
         | ResumeRequestState::Taken
         | ResumeRequestState::Withdrawn => false,
     };
-    if !came_to_something || world.stale_retry_request_warning(seen, now).is_some() {
+    if !came_to_something || data.stale_retry_request_warning(seen, now).is_some() {
         return Vec::new();
     }
-    let Some(after) = world
+    let Some(after) = data
         .records
         .get(id)
-        .filter(|facts| facts.at >= request.state_at)
+        .filter(|record| record.at >= request.state_at)
     else {
-        let why = world
+        let why = data
             .record_read_error(id)
             .unwrap_or("it is being read again");
         return vec![data_unavailable_line("the record's current state", why)];
@@ -310,16 +309,16 @@ pub fn retry_verification_lines(
 }
 
 /// Returns the text that replaces the recovery step in the NEXT column while a retry request is open.
-pub fn open_retry_status_label(world: &ConsoleData, id: &RecordId, now: Now) -> Option<Span> {
-    let seen = world.retry_requests.newest_for_record(id)?;
+pub fn open_retry_status_label(data: &ConsoleData, id: &RecordId, now: Now) -> Option<Span> {
+    let seen = data.retry_requests.newest_for_record(id)?;
     let span = |role: StyleRole, text: String| Some(Span { role, text });
-    if world.stale_retry_request_warning(seen, now).is_some() {
+    if data.stale_retry_request_warning(seen, now).is_some() {
         return span(StyleRole::Unknown, "released ?".to_owned());
     }
     if seen.request.waits_for_service() {
         return span(StyleRole::Info, WAITING_FOR_SERVICE.to_owned());
     }
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     match seen.request.state {
         ResumeRequestState::Waiting => span(
             StyleRole::Info,
@@ -373,7 +372,7 @@ fn format_short_duration(length: Seconds) -> String {
 
 /// Summarises the open retry requests in one line, if there are any.
 pub fn open_retries_summary_line(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     now: Now,
 ) -> Option<Line> {
@@ -400,7 +399,7 @@ pub fn open_retries_summary_line(
     } else {
         ("  ", StyleRole::Dim)
     };
-    let oldest = format_duration(age(oldest, world.database_time_for_ages(now)));
+    let oldest = format_duration(age(oldest, data.database_time_for_ages(now)));
     Some(
         Line::new(role, format!("{sign} released for retry "))
             .append_plain(format!("{} · oldest {oldest} (tab 8)", parts.join(" · "))),
@@ -408,16 +407,16 @@ pub fn open_retries_summary_line(
 }
 
 /// Lists the retry requests of the last day for the audit screen, open ones first.
-pub fn retry_request_list_lines(world: &ConsoleData, now: Now) -> Vec<Line> {
-    let mut all: Vec<&TrackedRetryRequest> = world.retry_requests.newest_first().collect();
+pub fn retry_request_list_lines(data: &ConsoleData, now: Now) -> Vec<Line> {
+    let mut all: Vec<&TrackedRetryRequest> = data.retry_requests.newest_first().collect();
     all.sort_by_key(|seen| !seen.request.state.is_open());
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let mut lines: Vec<Line> = all
         .iter()
         .take(MAX_RETRY_REQUESTS_LISTED)
         .map(|seen| {
             let request = &seen.request;
-            let warning = world.stale_retry_request_warning(seen, now).is_some();
+            let warning = data.stale_retry_request_warning(seen, now).is_some();
             let (sign, role) = match request.state {
                 _ if warning => (" ?", StyleRole::Unknown),
                 ResumeRequestState::Expired if request.worker.is_some() => {

@@ -7,7 +7,7 @@
 
 use std::any::Any;
 
-use crate::place::ScreenId;
+use crate::navigation::ScreenId;
 use crate::tab::{Screen, ScreenInfo};
 
 pub mod audit;

@@ -6,13 +6,13 @@ use std::fmt::Debug;
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::keys::keymap::RowCommand;
 use crate::list::{Cursor, KeepRowsInPlace};
-use crate::out::UiRequests;
-use crate::place::{ScreenFocusTarget, ScreenId};
+use crate::navigation::{ScreenFocusTarget, ScreenId};
+use crate::requests::UiRequests;
 use crate::sheet::ExportSheet;
 use crate::ui::{Canvas, StyleRole};
-use crate::world::ConsoleData;
 use guard::acknowledgement::FindingToAcknowledge;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -39,7 +39,7 @@ pub trait Screen: Any + Debug + Send {
         self.name().titles
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now);
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now);
 
     /// Returns the count that is shown on the screen's tab, with its style.
     fn count(&self, _: &ConsoleData) -> (String, StyleRole) {
@@ -72,8 +72,8 @@ pub trait Screen: Any + Debug + Send {
     }
 
     /// Returns the text that the `y` key copies to the clipboard.
-    fn copied(&self, world: &ConsoleData) -> Option<String> {
-        self.target(world).map(|id| id.to_string())
+    fn copied(&self, data: &ConsoleData) -> Option<String> {
+        self.target(data).map(|id| id.to_string())
     }
 
     /// Returns the displayed rows as a sheet, which the `e` key exports.

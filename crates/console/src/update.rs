@@ -1,5 +1,6 @@
 //! Applies one message to the model and returns the effects. It uses no IO, clock or runtime.
 
+use crate::data::WriteMode;
 use crate::dialog::batches::Batches;
 use crate::dialog::form::FieldName;
 use crate::dialog::plan::PlanDialog;
@@ -12,11 +13,10 @@ use crate::model::{Model, QuitState};
 use crate::msg::{
     BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, RefundList, TicketScreenResponse,
 };
+use crate::navigation::{ConsolePage, ScreenId};
 use crate::notice::Notice;
-use crate::out::UiRequests;
-use crate::place::{ConsolePage, ScreenId};
+use crate::requests::UiRequests;
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
-use crate::world::WriteMode;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -26,7 +26,7 @@ mod apply;
 pub mod command;
 mod keys;
 pub mod line;
-mod look_up;
+mod lookup;
 pub mod pending_tab;
 mod polls;
 
@@ -51,7 +51,7 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
     };
     model.files_in_progress += effects.iter().filter(writes_file).count();
     if let (Some(drill), [Effect::SimulateRefunds(_)]) = (&mut model.drill, effects.as_slice()) {
-        drill.on_refunds_made(&model.world);
+        drill.on_refunds_made(&model.data);
     }
     if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
         model.leave = QuitState::Now;
@@ -73,25 +73,25 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             model.input.record_focus_gained(now);
             return Effect::PollNow.into();
         }
-        Msg::Resized(width, height) => model.world.size = (width, height),
+        Msg::Resized(width, height) => model.data.size = (width, height),
         Msg::Drawn => {
             model.update_plan_dialog(|plan, _| plan.steps.on_screen.record_first_draw_time(now));
         }
-        Msg::Wake if let Some(effect) = look_up::send_look_up_if_due(model, now) => {
+        Msg::Wake if let Some(effect) = lookup::send_look_up_if_due(model, now) => {
             return effect.into();
         }
         Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
             return pending_tab::apply_pending_tab_switch(model);
         }
         Msg::Wake => {
-            return model.update_plan_dialog(|plan, world| plan.on_time_passed(world, now));
+            return model.update_plan_dialog(|plan, data| plan.on_time_passed(data, now));
         }
-        Msg::Connected(facts) => {
-            model.world.setup.context.role.clone_from(&facts.role);
-            let message = model.world.facts.take().and_then(|before| before.read_only);
-            if let Some(why) = &model.world.facts.insert(*facts).read_only
+        Msg::Connected(server) => {
+            model.data.setup.context.role.clone_from(&server.role);
+            let message = model.data.server.take().and_then(|before| before.read_only);
+            if let Some(why) = &model.data.server.insert(*server).read_only
                 && message.as_ref() != Some(why)
-                && model.world.setup.acting == WriteMode::On
+                && model.data.setup.acting == WriteMode::On
             {
                 return UiRequests::show_caution_notice(format!("Read-only mode: {why}"), now);
             }
@@ -123,18 +123,18 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             return model
                 .screens
                 .purchase
-                .on_support_case_loaded(&model.world, id, read, now);
+                .on_support_case_loaded(&model.data, id, read, now);
         }
         Msg::Ticket(TicketScreenResponse::LookedUp(id, result))
             if model.place.id_of_open_record() == Some(&id) =>
         {
             for (id, evidence) in result.iter().flat_map(|all| &all.evidence) {
-                model.world.keep_found_charges(id, evidence);
+                model.data.keep_found_charges(id, evidence);
             }
             model
                 .screens
                 .purchase
-                .on_look_up_result(&model.world, result);
+                .on_look_up_result(&model.data, result);
         }
         Msg::Ticket(TicketScreenResponse::Customer(id, payments))
             if model.place.id_of_open_record() == Some(&id) =>
@@ -155,11 +155,11 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         Msg::Notice(text) => return UiRequests::info_notice(text, now),
         Msg::IncidentUnfolded => {
             if let Some(drill) = &mut model.drill {
-                drill.on_incident_unfolded(&model.world, now);
+                drill.on_incident_unfolded(&model.data, now);
             }
         }
         Msg::Reported(status, text) => {
-            model.world.report = Some((status, model.world.database_time_for_ages(now)));
+            model.data.report = Some((status, model.data.database_time_for_ages(now)));
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
             return UiRequests {
                 say: Some(Notice::for_finished_slow_task(text, now)),
@@ -207,7 +207,7 @@ fn on_refund_list(
     if purpose == RefundPurpose::WriteSheet {
         model.files_in_progress = model.files_in_progress.saturating_sub(1);
         let rows = list.iter().flat_map(|list| list.sheet.rows());
-        (model.world.on_sheets).extend(rows.filter_map(|row| row.record.clone()));
+        (model.data.on_sheets).extend(rows.filter_map(|row| row.record.clone()));
         let text = list.as_ref().map_or_else(
             |error| format!("The refund sheet was not written: {error}."),
             |list| list.summary.clone(),
@@ -228,14 +228,14 @@ fn on_payment_record_loaded(
     now: Now,
 ) -> UiRequests {
     let mut has_changed = false;
-    model.world.trouble = match read {
-        Ok(Some(mut facts)) => {
-            let before = model.world.records.get(&id);
+    model.data.trouble = match read {
+        Ok(Some(mut record)) => {
+            let before = model.data.records.get(&id);
             has_changed = model.place.id_of_open_record() == Some(&id)
                 && before
-                    .is_some_and(|old| old.detail.record.version != facts.detail.record.version);
-            model.world.cache_record(&mut facts);
-            model.screens.purchase.recompute_verdict(&model.world);
+                    .is_some_and(|old| old.detail.record.version != record.detail.record.version);
+            model.data.cache_record(&mut record);
+            model.screens.purchase.recompute_verdict(&model.data);
             None
         }
         Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
@@ -279,7 +279,7 @@ fn on_action_or_look_up_response(
     mut msg: PlanDialogResponse,
     now: Now,
 ) -> UiRequests {
-    let is_look_up = look_up::is_current_look_up(model, run);
+    let is_look_up = lookup::is_current_look_up(model, run);
     // The responses of a look-up that a newer one has replaced are still true.
     if is_look_up
         || matches!(
@@ -287,9 +287,9 @@ fn on_action_or_look_up_response(
             PlanDialogResponse::Group(BulkTaskResponse::LookedUp(..))
         )
     {
-        model.world.cache_records_from_dialog_response(&mut msg);
+        model.data.cache_records_from_dialog_response(&mut msg);
         let out = if let (PlanDialogResponse::Group(msg), true) = (msg, is_look_up) {
-            look_up::on_look_up_progress(model, msg, now)
+            lookup::on_look_up_progress(model, msg, now)
         } else {
             UiRequests::none()
         };
@@ -316,8 +316,8 @@ fn on_action_or_look_up_response(
             (model.last_reason, model.last_ticket) =
                 (typed(FieldName::Reason), typed(FieldName::Ticket));
         }
-        let out = plan.on_response(&model.world, msg, now);
-        let requests = &mut model.world.retry_requests;
+        let out = plan.on_response(&model.data, msg, now);
+        let requests = &mut model.data.retry_requests;
         // A poll may have brought the new request first.
         if let Some(left) = plan.left_to_service()
             && requests
@@ -337,8 +337,8 @@ fn on_action_or_look_up_response(
     let (PlanDialogResponse::Acted(acted), Some(id)) =
         (&msg, plan.record_awaiting_action_result().cloned())
     else {
-        model.world.cache_records_from_dialog_response(&mut msg);
-        return plan.on_response(&model.world, msg, now);
+        model.data.cache_records_from_dialog_response(&mut msg);
+        return plan.on_response(&model.data, msg, now);
     };
     if let Some(ticket) =
         Some(plan.steps.form.operator_input().ticket.trim()).filter(|ticket| !ticket.is_empty())
@@ -347,9 +347,9 @@ fn on_action_or_look_up_response(
     }
     let leaves = matches!(model.leave, QuitState::WhenSettled | QuitState::Now);
     model.last_outcome = leaves.then(|| (id, plan.steps.request, acted.outcome.clone()));
-    model.world.cache_records_from_dialog_response(&mut msg);
+    model.data.cache_records_from_dialog_response(&mut msg);
     let out = plan
-        .on_response(&model.world, msg, now)
+        .on_response(&model.data, msg, now)
         .with_effects(leaves.then_some(Effect::Quit));
     out.with_effects(refresh_support_verdict(model))
 }
@@ -358,6 +358,6 @@ fn on_action_or_look_up_response(
 fn refresh_support_verdict(model: &mut Model) -> Option<Effect> {
     // Scroll to the top of the new answer.
     model.screens.purchase.from = 0;
-    model.screens.purchase.recompute_verdict(&model.world);
+    model.screens.purchase.recompute_verdict(&model.data);
     model.load_support_case_effect()
 }

@@ -5,11 +5,13 @@
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
+use crate::data::WriteMode;
+use crate::data::latest_poll::DataFreshness;
 use crate::dialog::plan::PlanDialog;
 use crate::drill::coach::coach_hint;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::model::{LineInputPurpose, Model};
-use crate::place::{ConsolePage, ScreenId};
+use crate::navigation::{ConsolePage, ScreenId};
 use crate::texts::DATABASE_LOST_BANNER;
 use crate::ui::layout::{LayoutSize, ScreenAreas, inset_horizontally, split_bottom, split_top};
 use crate::ui::widgets::band::{self, StatusBar};
@@ -18,20 +20,18 @@ use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::tabs::{self, IsCurrentTab, Tab};
 use crate::ui::{Canvas, Line, StyleRole};
 use crate::update::line::input_line_completions;
-use crate::world::WriteMode;
-use crate::world::latest_poll::DataFreshness;
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Now, format_duration, format_duration_for_prose, format_time_of_day};
 
 pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
-    let (area, world) = (frame.area(), &model.world);
-    let mut canvas = Canvas::new(frame.buffer_mut(), &model.world.setup.look);
+    let (area, data) = (frame.area(), &model.data);
+    let mut canvas = Canvas::new(frame.buffer_mut(), &model.data.setup.look);
     canvas.restyle_area(area, StyleRole::Normal);
     let mut page = ScreenAreas::for_area(area);
     let coach = lay_out_coaching_hint(model, &mut page, &canvas, now);
-    let freshness = model.world.data_freshness(now);
+    let freshness = model.data.data_freshness(now);
     band::draw_status_bar(
         &mut canvas,
         page.band,
@@ -41,11 +41,11 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
     draw_stale_data_banner(model, &mut canvas, page.rule, freshness, now);
     if model.plan_dialog_if_open().is_none() {
         let mut body = page.body;
-        if freshness.is_outdated() && model.world.latest_poll.snapshot().is_some() {
+        if freshness.is_outdated() && model.data.latest_poll.snapshot().is_some() {
             let (head, rest) = split_top(body, 1);
             let as_of = Line::new(
                 StyleRole::Stale,
-                format!(" as of {} ", model.world.latest_poll.as_of_time_label()),
+                format!(" as of {} ", model.data.latest_poll.as_of_time_label()),
             );
             canvas.draw_line(
                 head,
@@ -61,13 +61,13 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
                     .screens
                     .get(*id)
                     .into_iter()
-                    .for_each(|screen| screen.view(world, &mut canvas, body, now));
+                    .for_each(|screen| screen.view(data, &mut canvas, body, now));
             }
             ConsolePage::Purchase(id, _) => {
                 model
                     .screens
                     .purchase
-                    .draw(world, id, &mut canvas, body, now);
+                    .draw(data, id, &mut canvas, body, now);
             }
         }
         canvas.set_overlay_style(None);
@@ -77,7 +77,7 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
         canvas.clear(page.body, StyleRole::Normal);
     }
     if let Some(dialog) = &model.dialog {
-        dialog.draw(world, &mut canvas, inset_horizontally(page.body), now);
+        dialog.draw(data, &mut canvas, inset_horizontally(page.body), now);
     }
     if let Some((place, rows)) = coach {
         canvas.draw_lines(place, &rows);
@@ -146,8 +146,8 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         ConsolePage::Screen(ScreenId::OVERVIEW)
             if command == Command::Row(RowCommand::FinishAll) =>
         {
-            model.world.unresolved_records().is_empty()
-                && model.world.correction_candidates().is_empty()
+            model.data.unresolved_records().is_empty()
+                && model.data.correction_candidates().is_empty()
         }
         // Letters start the search there.
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
@@ -161,9 +161,9 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         ConsolePage::Purchase(..) => !model
             .screens
             .purchase
-            .shows_command_in_footer(&model.world, command),
+            .shows_command_in_footer(&model.data, command),
     };
-    model.world.setup.team.seat.allows_command(command)
+    model.data.setup.team.seat.allows_command(command)
         && !(is_idle && model.has_no_dialog_or_prompt())
 }
 
@@ -232,7 +232,7 @@ pub fn data_age_label(freshness: DataFreshness) -> (String, StyleRole) {
 
 fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> StatusBar {
     let (environment, age) = (
-        &model.world.setup.context.environment,
+        &model.data.setup.context.environment,
         data_age_label(freshness),
     );
     let writes = model
@@ -242,13 +242,13 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
         if writes { "WRITE (this plan only)" } else { "" }.to_owned(),
         StyleRole::Write,
     );
-    let mut extra = vec![model.world.setup.context.operator.to_string()];
+    let mut extra = vec![model.data.setup.context.operator.to_string()];
     let read_only = model
-        .world
-        .facts
+        .data
+        .server
         .as_ref()
-        .is_some_and(|facts| facts.read_only.is_some());
-    if read_only || model.world.setup.acting == WriteMode::Off {
+        .is_some_and(|server| server.read_only.is_some());
+    if read_only || model.data.setup.acting == WriteMode::Off {
         extra.push("read-only".into());
     }
     StatusBar {
@@ -257,8 +257,8 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
             environment_label_style(environment.kind),
         ),
         database: model
-            .world
-            .facts
+            .data
+            .server
             .as_ref()
             .map_or_else(|| "not connected".to_owned(), |f| f.database.clone()),
         mode,
@@ -274,7 +274,7 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let from_title = model
                 .screens
                 .get(*from)
-                .map_or("", |screen| screen.titles(&model.world)[0]);
+                .map_or("", |screen| screen.titles(&model.data)[0]);
             let order = model
                 .screens
                 .record_list(*from)
@@ -289,7 +289,7 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let lead = format!(" {from_title} > ");
             let taken = lead.len() + right.width(canvas.charset()) + 4;
             let room = usize::from(area.width).saturating_sub(taken);
-            let name = model.screens.purchase.title(&model.world, id);
+            let name = model.screens.purchase.title(&model.data, id);
             let name = truncate_to_width(&name, room, EndKeptOnTruncation::End, canvas.charset());
             canvas.draw_line(
                 area,
@@ -299,14 +299,14 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             canvas.draw_right_aligned(area, &right);
         }
         ConsolePage::Screen(here) => {
-            let goes = model.world.setup.team.seat.allows_command(Command::Go);
+            let goes = model.data.setup.team.seat.allows_command(Command::Go);
             let shown = model
                 .screens
                 .tabs
                 .iter()
                 .filter(|screen| goes || screen.name().id == *here);
             let row = shown.map(|screen| {
-                let ((count, role), name) = (screen.count(&model.world), screen.name());
+                let ((count, role), name) = (screen.count(&model.data), screen.name());
                 let here = if name.id == *here {
                     IsCurrentTab::Yes
                 } else {
@@ -314,7 +314,7 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 };
                 Tab {
                     digit: name.id.0,
-                    titles: screen.titles(&model.world),
+                    titles: screen.titles(&model.data),
                     count,
                     role,
                     here,
@@ -344,9 +344,9 @@ fn draw_stale_data_banner(
         DataFreshness::Stale(_) | DataFreshness::Paused(_) => {
             canvas.clear(area, StyleRole::Stale);
             let why = model
-                .world
+                .data
                 .latest_poll
-                .actions_disabled_reason(model.world.setup.poll_every, now)
+                .actions_disabled_reason(model.data.setup.poll_every, now)
                 .unwrap_or_default();
             canvas.draw_line(area, &Line::new(StyleRole::Stale, format!(" {why}")));
         }
@@ -357,13 +357,13 @@ fn draw_stale_data_banner(
 fn database_lost_banner_text(model: &Model, now: Now) -> String {
     // The database responds, but its tables are not mapped.
     if let Some(StoreError::CannotAnswer { .. }) =
-        model.world.latest_poll.errors.back().map(|last| &last.why)
+        model.data.latest_poll.errors.back().map(|last| &last.why)
     {
         return "XX CONNECTED, BUT THE TABLES DO NOT MATCH THE MAPPING. Nothing is known. XX"
             .to_owned();
     }
     let since = model
-        .world
+        .data
         .latest_poll
         .failing_since()
         .map_or_else(String::new, |since| {
@@ -372,10 +372,10 @@ fn database_lost_banner_text(model: &Model, now: Now) -> String {
                 format_duration(payments::time::age(since.0, now.0))
             )
         });
-    let seen = if model.world.latest_poll.snapshot().is_some() {
+    let seen = if model.data.latest_poll.snapshot().is_some() {
         format!(
             "Numbers are as of {}.",
-            model.world.latest_poll.as_of_time_label()
+            model.data.latest_poll.as_of_time_label()
         )
     } else {
         "No data has been read yet.".to_owned()
@@ -449,7 +449,7 @@ fn draw_notice_or_input_line(
         canvas.draw_line(area, &Line::new(StyleRole::Info, text));
         return;
     }
-    if let Some(look_up) = &model.world.look_up {
+    if let Some(look_up) = &model.data.look_up {
         canvas.draw_line(
             area,
             &Line::new(StyleRole::Info, format!(" i {}", look_up.status_line())),

@@ -17,7 +17,7 @@ use store::postgres::PgStore;
 
 use crate::ask_provider::ChargeReadings;
 use crate::clock;
-use crate::live::{DatabasesSharingProvider, ReconciliationPersistence, ReconciliationStorage};
+use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
 
 /// The settings and connections that an [`ProviderAccountContext`] needs.
 pub struct ProviderAccountSetup {
@@ -46,7 +46,7 @@ impl ProviderAccountSetup {
     }
 }
 
-struct SharedAccountState {
+struct SharedState {
     state: ReconciliationState,
     /// The charges that provider look-ups have fetched since live reconciliation took its own copy of the account's
     /// state.
@@ -63,7 +63,7 @@ pub struct ProviderAccountContext {
     pub(crate) unselected_databases: Vec<String>,
     /// `None` if the state is kept only in memory.
     storage: Option<ReconciliationStorage>,
-    shared: Mutex<SharedAccountState>,
+    shared: Mutex<SharedState>,
 }
 
 impl ProviderAccountContext {
@@ -98,7 +98,7 @@ impl ProviderAccountContext {
             provider: setup.provider,
             databases: setup.databases,
             unselected_databases: setup.unselected_databases,
-            shared: Mutex::new(SharedAccountState {
+            shared: Mutex::new(SharedState {
                 state: ReconciliationState::new(&scope),
                 added: None,
                 is_loaded: false,
@@ -116,8 +116,8 @@ impl ProviderAccountContext {
         self.provider.name()
     }
 
-    pub(crate) fn databases_using_account(&self) -> DatabasesSharingProvider {
-        DatabasesSharingProvider::new(self.databases.clone())
+    pub(crate) fn databases(&self) -> SharedDatabases {
+        SharedDatabases::new(self.databases.clone())
     }
 
     /// Returns the index of a database in the list of databases that share this provider account.
@@ -130,7 +130,7 @@ impl ProviderAccountContext {
     /// Returns the findings of live reconciliation whose row is in this database, acknowledged or not.
     pub(crate) fn findings_in(&self, store: &PgStore) -> Vec<ReconciliationFinding> {
         let database = Some(self.index_of_database(store));
-        let shared = self.lock_shared_state();
+        let shared = self.lock();
         let own = shared
             .state
             .findings()
@@ -140,7 +140,7 @@ impl ProviderAccountContext {
 
     /// Returns the saved charges with these ids that no paid row records.
     pub(crate) fn saved_charges(&self, ids: &[&ProviderRef]) -> Vec<ObservedCharge> {
-        let shared = self.lock_shared_state();
+        let shared = self.lock();
         let saved = shared.state.cached_provider_charges();
         ids.iter()
             .filter_map(|id| saved.unrecorded_charge(id))
@@ -150,29 +150,25 @@ impl ProviderAccountContext {
 
     /// Whether an earlier comparison may know that many of these open payments have no money.
     pub(crate) fn may_know_abandoned(&self, open_payments: usize, least: usize) -> bool {
-        let state = &self.lock_shared_state().state;
+        let state = &self.lock().state;
         state.has_position() && open_payments > state.findings().count() + least
     }
 
     pub(crate) fn keep_readings(&self, readings: ChargeReadings) {
-        self.lock_shared_state().readings.extend(readings);
+        self.lock().readings = readings;
     }
 
     /// Removes and returns what was read ahead, so that a reading is used only once.
     pub(crate) fn take_readings(&self) -> ChargeReadings {
-        std::mem::take(&mut self.lock_shared_state().readings)
+        std::mem::take(&mut self.lock().readings)
     }
 
-    fn lock_shared_state(&self) -> MutexGuard<'_, SharedAccountState> {
+    fn lock(&self) -> MutexGuard<'_, SharedState> {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Loads the saved reconciliation state, if another process has saved a newer one.
-    pub(crate) async fn load_saved_state(
-        &self,
-        databases: &mut DatabasesSharingProvider,
-        now: Instant,
-    ) {
+    pub(crate) async fn load_saved_state(&self, databases: &mut SharedDatabases, now: Instant) {
         let Some(storage) = &self.storage else {
             return;
         };
@@ -181,7 +177,7 @@ impl ProviderAccountContext {
             // An item names its database by its place among all that share the provider.
             loaded.items = ChargeItems::default();
         }
-        let mut shared = self.lock_shared_state();
+        let mut shared = self.lock();
         shared
             .state
             .restore(loaded.progress, &loaded.items, &self.scope, now);
@@ -189,18 +185,16 @@ impl ProviderAccountContext {
     }
 
     /// Has the next round read the findings of earlier releases and of other configurations.
-    pub(crate) async fn inherit_items(&self, databases: &mut DatabasesSharingProvider) {
+    pub(crate) async fn inherit_items(&self, databases: &mut SharedDatabases) {
         if let Some(storage) = &self.storage {
             let items = storage.load_items_of_others(databases).await;
-            self.lock_shared_state()
-                .state
-                .inherit_items(&items, &self.scope);
+            self.lock().state.inherit_items(&items, &self.scope);
         }
     }
 
     pub(crate) async fn ensure_state_loaded(&self) {
-        if !self.lock_shared_state().is_loaded {
-            self.load_saved_state(&mut self.databases_using_account(), clock::now().0)
+        if !self.lock().is_loaded {
+            self.load_saved_state(&mut self.databases(), clock::now().0)
                 .await;
         }
     }
@@ -208,11 +202,7 @@ impl ProviderAccountContext {
     /// Passes the saved calibration result to the provider client, unless the client already has its own. Calibration
     /// is the test that the API key finds payments that are known to be paid.
     pub(crate) fn reuse_saved_calibration(&self) {
-        let saved = self
-            .lock_shared_state()
-            .state
-            .last_successful_calibration()
-            .cloned();
+        let saved = self.lock().state.last_successful_calibration().cloned();
         if let Some(report) = saved.filter(|one| {
             self.provider
                 .unexpired_calibration_report(&one.database)
@@ -228,7 +218,7 @@ impl ProviderAccountContext {
         &self,
         report: &ProviderCalibrationReport,
     ) -> ReconciliationState {
-        let state = &mut self.lock_shared_state().state;
+        let state = &mut self.lock().state;
         // Databases that share a provider would otherwise replace each other's calibration.
         if state
             .last_successful_calibration()
@@ -240,18 +230,18 @@ impl ProviderAccountContext {
     }
 
     /// Returns a copy of the provider account's state for live reconciliation to work on. The updated copy is passed
-    /// back to [`Self::share_reconciliation_state`].
-    pub(crate) fn copy_state_for_reconciliation(&self) -> ReconciliationState {
-        let mut shared = self.lock_shared_state();
+    /// back to [`Self::share_state`].
+    pub(crate) fn copy_state(&self) -> ReconciliationState {
+        let mut shared = self.lock();
         shared.added = None;
         shared.state.clone()
     }
 
     /// Replaces the provider account's shared reconciliation state with `state`, but keeps the charges that provider
     /// look-ups have added in the meantime.
-    pub(crate) fn share_reconciliation_state(&self, state: &ReconciliationState) {
+    pub(crate) fn share_state(&self, state: &ReconciliationState) {
         let mut state = state.clone();
-        let mut shared = self.lock_shared_state();
+        let mut shared = self.lock();
         if let Some(added) = &shared.added {
             state.merge_charges_from_lookup(added, &self.scope, clock::now().0);
         }
@@ -260,10 +250,10 @@ impl ProviderAccountContext {
 
     /// Merges the charges that a provider look-up has fetched into the account's shared cache. The cache is saved to
     /// the database if that would spare later look-ups some requests.
-    pub(crate) async fn add_look_up_evidence(&self, learned: &ProviderChargeCache) {
+    pub(crate) async fn add_evidence(&self, learned: &ProviderChargeCache) {
         let now = clock::now().0;
         let is_worth_saving = {
-            let SharedAccountState { state, added, .. } = &mut *self.lock_shared_state();
+            let SharedState { state, added, .. } = &mut *self.lock();
             let is_worth_saving = state
                 .cached_provider_charges()
                 .is_update_worth_saving(learned);
@@ -273,22 +263,18 @@ impl ProviderAccountContext {
             is_worth_saving
         };
         if is_worth_saving {
-            self.save_state(&self.databases_using_account()).await;
+            self.save_state(&self.databases()).await;
         }
     }
 
-    pub(crate) async fn save_state(&self, databases: &DatabasesSharingProvider) {
+    pub(crate) async fn save_state(&self, databases: &SharedDatabases) {
         if let Some(storage) = &self.storage {
-            let state = self.lock_shared_state().state.clone();
+            let state = self.lock().state.clone();
             storage.save(databases, state).await;
         }
     }
 
-    pub(crate) async fn save_items(
-        &self,
-        databases: &DatabasesSharingProvider,
-        items: &ChargeItems,
-    ) {
+    pub(crate) async fn save_items(&self, databases: &SharedDatabases, items: &ChargeItems) {
         if let Some(storage) = &self.storage {
             storage.save_items(databases, items).await;
         }

@@ -54,7 +54,7 @@ struct PaymentBeingLookedUp<'q> {
 }
 
 /// The result so far of looking up one payment at the provider.
-struct PartialLookUpResult<'q> {
+struct PartialLookup<'q> {
     subject: PaymentBeingLookedUp<'q>,
     evidence: Evidence,
     search: Option<OrderSearchResult>,
@@ -63,10 +63,10 @@ struct PartialLookUpResult<'q> {
 }
 
 /// One provider look-up of several payments.
-struct BatchLookUp<'a> {
+struct BatchLookup<'a> {
     store: &'a PgStore,
     account: &'a ProviderAccountContext,
-    basis: EvidenceFreshness,
+    freshness: EvidenceFreshness,
     calibration: LookUpCalibrationResult,
     links: ChargeFieldLinks,
     asked_at: Instant,
@@ -84,25 +84,25 @@ pub async fn ask_provider_about_payments(
     store: &PgStore,
     account: &ProviderAccountContext,
     queries: &[ProviderLookUpQuery],
-    basis: EvidenceFreshness,
+    freshness: EvidenceFreshness,
 ) -> Vec<Evidence> {
     if queries.is_empty() {
         return Vec::new();
     }
     let provider = account.provider();
     account.ensure_state_loaded().await;
-    if basis == EvidenceFreshness::Saved {
+    if freshness == EvidenceFreshness::Saved {
         account.reuse_saved_calibration();
     }
     let report = calibrate_provider(store, provider).await;
-    let mut look_up = BatchLookUp::new(store, account, basis, &report);
+    let mut lookup = BatchLookup::new(store, account, freshness, &report);
     let sent = match store
-        .read_provider_ids_and_order_times(queries, &look_up.links)
+        .read_provider_ids_and_order_times(queries, &lookup.links)
         .await
     {
         Ok(sent) => sent,
         Err(error) => {
-            let failed = |query| result_for_unsent_look_up(provider, query, &error);
+            let failed = |query| unsent_lookup(provider, query, &error);
             return queries.iter().map(failed).collect();
         }
     };
@@ -111,16 +111,16 @@ pub async fn ask_provider_about_payments(
         .zip(sent)
         .map(PaymentBeingLookedUp::new)
         .collect();
-    let mut all = Box::pin(look_up.find_each_payments_charges(subjects)).await;
-    if !matches!(look_up.calibration, LookUpCalibrationResult::Failed { .. }) {
-        Box::pin(look_up.search_order_charges(&mut all)).await;
+    let mut all = Box::pin(lookup.find_each_payments_charges(subjects)).await;
+    if !matches!(lookup.calibration, LookUpCalibrationResult::Failed { .. }) {
+        Box::pin(lookup.search_order_charges(&mut all)).await;
     }
-    Box::pin(look_up.add_unmatched_charges(&mut all)).await;
-    look_up.attribute_charges_to_payments(&mut all).await;
-    if look_up.learned != ProviderChargeCache::default() {
-        account.add_look_up_evidence(&look_up.learned).await;
+    Box::pin(lookup.add_unmatched_charges(&mut all)).await;
+    lookup.attribute_charges_to_payments(&mut all).await;
+    if lookup.learned != ProviderChargeCache::default() {
+        account.add_evidence(&lookup.learned).await;
     }
-    let finish = |mut found: PartialLookUpResult<'_>| {
+    let finish = |mut found: PartialLookup<'_>| {
         if let Some(search) = found.order_search {
             found.evidence = found.evidence.with_order_search(search);
         }
@@ -149,24 +149,24 @@ impl<'q> PaymentBeingLookedUp<'q> {
     }
 }
 
-impl PartialLookUpResult<'_> {
+impl PartialLookup<'_> {
     fn provider_responded(&self) -> bool {
         !matches!(self.evidence.outcome, LookupOutcome::Unreachable { .. })
     }
 }
 
-impl<'a> BatchLookUp<'a> {
+impl<'a> BatchLookup<'a> {
     fn new(
         store: &'a PgStore,
         account: &'a ProviderAccountContext,
-        basis: EvidenceFreshness,
+        freshness: EvidenceFreshness,
         report: &ProviderCalibrationReport,
     ) -> Self {
         let state = account.store_calibration_and_clone_state(report);
         Self {
             store,
             account,
-            basis,
+            freshness,
             calibration: report.calibration.clone(),
             links: account.provider().charge_fields_holding_our_ids(),
             asked_at: clock::now().0,
@@ -207,7 +207,7 @@ impl<'a> BatchLookUp<'a> {
                     && one.charge.class.has_ever_moved_money()
             })
         };
-        if (self.state.is_high_volume_shop() || self.basis == EvidenceFreshness::FreshInBulk)
+        if (self.state.is_high_volume_shop() || self.freshness == EvidenceFreshness::FreshInBulk)
             && has_charge()
         {
             AttemptPeriodListing::Skip
@@ -220,7 +220,7 @@ impl<'a> BatchLookUp<'a> {
     async fn find_each_payments_charges<'q>(
         &mut self,
         subjects: Vec<PaymentBeingLookedUp<'q>>,
-    ) -> Vec<PartialLookUpResult<'q>> {
+    ) -> Vec<PartialLookup<'q>> {
         let saved = Box::pin(self.look_up_in_charge_lists(&subjects)).await;
         let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
         for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
@@ -231,7 +231,7 @@ impl<'a> BatchLookUp<'a> {
                 }
                 continue;
             };
-            let found = PartialLookUpResult {
+            let found = PartialLookup {
                 subject,
                 evidence,
                 search: None,
@@ -248,7 +248,7 @@ impl<'a> BatchLookUp<'a> {
                 some.iter().map(|(_, one)| one.sent.clone()).collect();
             let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
             for ((position, subject), reply) in some.into_iter().zip(replies) {
-                let found = PartialLookUpResult {
+                let found = PartialLookup {
                     subject,
                     evidence: reply.evidence,
                     search: reply.search,
@@ -263,7 +263,7 @@ impl<'a> BatchLookUp<'a> {
     }
 }
 
-fn result_for_unsent_look_up(
+fn unsent_lookup(
     provider: &HttpProvider,
     query: &ProviderLookUpQuery,
     error: &StoreError,

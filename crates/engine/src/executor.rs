@@ -1,22 +1,22 @@
 //! Carries out actions that have passed the safety checks of the `guard` crate. Before a payment is
 //! resumed, the provider is checked one last time.
 //!
-//! Every change of a record goes through `Session::execute_validated_changes`: that of the dialog for one payment,
+//! Every change of a record goes through `OperatorSession::execute_validated_changes`: that of the dialog for one payment,
 //! a plan's canary, and each of its batches.
 
 use super::finish_command::run_command_with_timeout;
-use super::look_up::{LookUpNotMadeError, LookUpRequest, has_adapter, look_up_payments};
+use super::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
 use super::session::OperatorSession;
 use crate::ask_provider::EvidenceFreshness;
 use guard::log::Outcome;
 use guard::plan::{Armed, PendingExternalCommand};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 
 /// Selects where the result of a provider look-up is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LookUpResultStorage {
+pub enum LookupStorage {
     /// Stores the result in the database, and writes the look-up's start and outcome to the audit
     /// log.
     Database,
@@ -24,7 +24,7 @@ pub enum LookUpResultStorage {
     Memory,
 }
 
-impl LookUpResultStorage {
+impl LookupStorage {
     /// Returns how fresh the provider data in a look-up must be. A look-up that is stored in the database can authorise
     /// a change, so it never uses data saved from earlier requests.
     pub(crate) fn required_freshness(self) -> EvidenceFreshness {
@@ -46,7 +46,7 @@ pub(crate) enum FinalProviderCheck {
     Separate(EvidenceFreshness),
     /// The provider look-up that was just made and stored for this batch of payments is reused as the last check before
     /// the resume.
-    StoredLookUp,
+    StoredLookup,
 }
 
 impl OperatorSession {
@@ -59,7 +59,7 @@ impl OperatorSession {
     ) -> Vec<ExecutionResult> {
         let (to_check, mut to_send): (Vec<_>, Vec<_>) =
             changes.into_iter().enumerate().partition(|(_, armed)| {
-                check != FinalProviderCheck::StoredLookUp
+                check != FinalProviderCheck::StoredLookup
                     && armed
                         .authorised_change()
                         .affected_payment_and_evidence()
@@ -69,11 +69,11 @@ impl OperatorSession {
             .iter()
             .map(|(_, armed)| armed.record_id())
             .collect();
-        let basis = match check {
-            FinalProviderCheck::Separate(basis) => basis,
-            FinalProviderCheck::StoredLookUp => EvidenceFreshness::Fresh,
+        let freshness = match check {
+            FinalProviderCheck::Separate(freshness) => freshness,
+            FinalProviderCheck::StoredLookup => EvidenceFreshness::Fresh,
         };
-        let responses = Box::pin(self.run_final_provider_check(&ids, basis)).await;
+        let responses = Box::pin(self.run_final_provider_check(&ids, freshness)).await;
         let mut results = Vec::new();
         let mut contradicted = Vec::new();
         for ((position, armed), response) in to_check.into_iter().zip(responses) {
@@ -105,8 +105,8 @@ impl OperatorSession {
     async fn run_final_provider_check(
         &self,
         ids: &[RecordId],
-        basis: EvidenceFreshness,
-    ) -> Vec<Result<Evidence, LookUpNotMadeError>> {
+        freshness: EvidenceFreshness,
+    ) -> Vec<Result<Evidence, LookupError>> {
         let mut records = match self.store.load_records_with_history(ids).await {
             Ok(records) => records,
             Err(error) => return ids.iter().map(|_| Err(error.clone().into())).collect(),
@@ -114,17 +114,17 @@ impl OperatorSession {
         let requests = records
             .iter_mut()
             .flatten()
-            .map(|facts| {
-                LookUpRequest::for_idempotency_record(&self.store, facts, &self.context.operator)
+            .map(|history| {
+                LookupRequest::for_idempotency_record(&self.store, history, &self.context.operator)
             })
             .collect();
-        let mut responses = look_up_payments(&self.store, &self.providers, requests, basis)
+        let mut responses = look_up_payments(&self.store, &self.providers, requests, freshness)
             .await
             .into_iter();
         let response = |record: Option<RecordWithHistory>| {
             record
                 .and_then(|_| responses.next())
-                .unwrap_or(Err(LookUpNotMadeError::NoRecord))
+                .unwrap_or(Err(LookupError::NoRecord))
         };
         records.into_iter().map(response).collect()
     }
@@ -152,10 +152,10 @@ impl OperatorSession {
         final_check: Evidence,
     ) -> ExecutionResult {
         // If the evidence cannot be stored, the caller keeps it in memory.
-        let look_up = armed.into_look_up_only_action(&self.context);
-        if let Ok(intent) = self.store.log_provider_lookup_intent(&look_up).await {
+        let lookup = armed.into_look_up_only_action(&self.context);
+        if let Ok(intent) = self.store.log_provider_lookup_intent(&lookup).await {
             self.store
-                .store_lookup_result(look_up, intent, &final_check)
+                .store_lookup_result(lookup, intent, &final_check)
                 .await;
         }
         let why = format!(
@@ -186,49 +186,49 @@ impl OperatorSession {
 
     /// Carries out a provider look-up that has passed the safety checks. If it is stored, the audit log gets an intent
     /// and an outcome.
-    pub(crate) async fn execute_look_up(
+    pub(crate) async fn execute_lookup(
         &self,
         armed: Armed,
-        storage: LookUpResultStorage,
+        storage: LookupStorage,
     ) -> ExecutionResult {
-        let executed = Box::pin(self.try_look_up(armed, storage)).await;
+        let executed = Box::pin(self.try_lookup(armed, storage)).await;
         executed.unwrap_or_else(|why| (not_sent_outcome(&why.to_string()), None))
     }
 
-    async fn try_look_up(
+    async fn try_lookup(
         &self,
         armed: Armed,
-        storage: LookUpResultStorage,
-    ) -> Result<ExecutionResult, LookUpNotMadeError> {
-        let facts = self
+        storage: LookupStorage,
+    ) -> Result<ExecutionResult, LookupError> {
+        let record = self
             .store
             .load_record_with_history(&armed.record_id())
             .await?;
-        let mut facts = facts.ok_or(LookUpNotMadeError::NoRecord)?;
+        let mut record = record.ok_or(LookupError::NoRecord)?;
         let request =
-            LookUpRequest::for_idempotency_record(&self.store, &mut facts, &self.context.operator);
+            LookupRequest::for_idempotency_record(&self.store, &mut record, &self.context.operator);
         let asks_provider = has_adapter(&self.providers, request.provider.as_ref());
         let asking = async {
-            let basis = storage.required_freshness();
+            let freshness = storage.required_freshness();
             let mut results =
-                look_up_payments(&self.store, &self.providers, vec![request], basis).await;
-            results.pop().unwrap_or(Err(LookUpNotMadeError::NoRecord))
+                look_up_payments(&self.store, &self.providers, vec![request], freshness).await;
+            results.pop().unwrap_or(Err(LookupError::NoRecord))
         };
         let logging = async {
             self.store
                 .log_provider_lookup_intent(&armed)
                 .await
-                .map_err(LookUpNotMadeError::IntentNotLogged)
+                .map_err(LookupError::IntentNotLogged)
         };
         let (intent, evidence) = match storage {
-            LookUpResultStorage::Memory => {
+            LookupStorage::Memory => {
                 let evidence = asking.await?;
                 let detail = Some(evidence.outcome.as_str().to_owned());
                 return Ok((Outcome::Done { log: None, detail }, Some(evidence)));
             }
-            LookUpResultStorage::Database if asks_provider => (logging.await?, asking.await?),
+            LookupStorage::Database if asks_provider => (logging.await?, asking.await?),
             // The reports may not contain the payment, and then there is no look-up to log.
-            LookUpResultStorage::Database => {
+            LookupStorage::Database => {
                 let evidence = asking.await?;
                 (logging.await?, evidence)
             }
@@ -249,7 +249,7 @@ pub fn not_sent_outcome(why: &str) -> Outcome {
 }
 
 /// Finds the database's copy of a provider look-up that was just made. Returns `None` if it was not stored.
-pub fn find_stored_look_up(after: &RecordWithHistory, made: &Evidence) -> Option<Evidence> {
+pub fn find_stored_lookup(after: &RecordWithHistory, made: &Evidence) -> Option<Evidence> {
     let same = |stored: &&Evidence| {
         // The database rounds to microseconds.
         let apart = stored.started_at.signed_duration_since(made.started_at);

@@ -20,7 +20,7 @@ pub use planning::PlanningJob;
 pub const BATCH_SIZE: usize = 100;
 
 /// Returns how fresh the provider look-ups must be when a resume plan for this many payments is approved or run.
-fn look_up_freshness_for_plan_size(steps: usize) -> EvidenceFreshness {
+fn freshness_for_plan_size(steps: usize) -> EvidenceFreshness {
     if steps <= applying::SMALL_PLAN_MAX_STEPS {
         EvidenceFreshness::Fresh
     } else {

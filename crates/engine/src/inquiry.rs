@@ -1,10 +1,10 @@
 //! Collects the data about one customer's purchase, and decides whether it was charged twice. The
 //! `triage` and `show` commands and the search for refunds use it.
 
-use super::look_up::{self, LookUpRequest, has_adapter};
+use super::lookup::{self, LookupRequest, has_adapter};
 use crate::account::ProviderAccountContext;
 use crate::ask_provider::EvidenceFreshness;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
@@ -28,7 +28,7 @@ pub const MAX_KEYS_PER_SUPPORT_CASE: usize = 25;
 pub struct SupportCaseIdempotencyKey {
     pub id: RecordId,
     /// The idempotency record with this key, together with its history, or `None` if the record no longer exists.
-    pub facts: Option<RecordWithHistory>,
+    pub record: Option<RecordWithHistory>,
     /// The provider look-ups that were made for this key during the current run.
     pub asked: Vec<Evidence>,
 }
@@ -68,10 +68,10 @@ impl SupportCaseData {
         }
         let mut keys = Vec::new();
         for id in known.into_iter().take(MAX_KEYS_PER_SUPPORT_CASE) {
-            let facts = store.load_record_with_history(&id).await?;
+            let record = store.load_record_with_history(&id).await?;
             keys.push(SupportCaseIdempotencyKey {
                 id,
-                facts,
+                record,
                 asked: Vec::new(),
             });
         }
@@ -100,7 +100,7 @@ impl SupportCaseData {
             .zip(&evidence)
             .map(|(key, evidence)| IdempotencyKeyEvidence {
                 id: &key.id,
-                detail: key.facts.as_ref().map(|facts| &facts.detail),
+                detail: key.record.as_ref().map(|record| &record.detail),
                 evidence,
             })
             .collect();
@@ -112,8 +112,8 @@ impl SupportCaseData {
         let read = self
             .keys
             .iter()
-            .filter_map(|key| key.facts.as_ref())
-            .map(|facts| facts.at)
+            .filter_map(|key| key.record.as_ref())
+            .map(|record| record.at)
             .chain(self.case.now);
         let asked = self
             .keys
@@ -126,7 +126,7 @@ impl SupportCaseData {
 
 impl SupportCaseIdempotencyKey {
     fn all_provider_look_up_results(&self) -> Vec<Evidence> {
-        let stored = self.facts.iter().flat_map(|facts| &facts.evidence);
+        let stored = self.record.iter().flat_map(|record| &record.evidence);
         self.asked.iter().chain(stored).cloned().collect()
     }
 }
@@ -153,8 +153,8 @@ pub async fn look_up_support_case_payments(
                  {MAX_KEYS_PER_SUPPORT_CASE} idempotency keys are looked up for one case."
             ));
         }
-        for SupportCaseIdempotencyKey { id, facts, asked } in keys {
-            match build_provider_look_up_request(store, case, id, facts.as_mut(), operator) {
+        for SupportCaseIdempotencyKey { id, record, asked } in keys {
+            match build_provider_look_up_request(store, case, id, record.as_mut(), operator) {
                 None => unanswered.push(provider_not_asked_warning(
                     id,
                     "it has neither a record nor a payment",
@@ -168,7 +168,7 @@ pub async fn look_up_support_case_payments(
         }
     }
     let results =
-        look_up::look_up_payments(store, providers, requests, EvidenceFreshness::Saved).await;
+        lookup::look_up_payments(store, providers, requests, EvidenceFreshness::Saved).await;
     for ((id, provider, asked), result) in waiting.into_iter().zip(results) {
         match result {
             Ok(evidence) => {
@@ -185,11 +185,11 @@ pub async fn look_up_support_case_payments(
 /// matters for a finished payment.
 fn is_look_up_worthwhile(
     providers: &[Arc<ProviderAccountContext>],
-    request: &LookUpRequest<'_>,
+    request: &LookupRequest<'_>,
 ) -> bool {
-    let facts = request.facts.as_deref();
+    let record = request.record.as_deref();
     has_adapter(providers, request.provider.as_ref())
-        || facts.is_some_and(|facts| facts.detail.record.status == RecordStatus::Processing)
+        || record.is_some_and(|record| record.detail.record.status == RecordStatus::Processing)
 }
 
 fn provider_not_asked_warning(id: &RecordId, why: &str) -> String {
@@ -225,21 +225,21 @@ fn build_provider_look_up_request<'a>(
     store: &PgStore,
     case: &SupportCase,
     id: &RecordId,
-    facts: Option<&'a mut RecordWithHistory>,
+    record: Option<&'a mut RecordWithHistory>,
     operator: &Operator,
-) -> Option<LookUpRequest<'a>> {
-    if let Some(facts) = facts {
-        return Some(LookUpRequest::for_idempotency_record(
-            store, facts, operator,
+) -> Option<LookupRequest<'a>> {
+    if let Some(record) = record {
+        return Some(LookupRequest::for_idempotency_record(
+            store, record, operator,
         ));
     }
     // The record may have been removed while its payment still exists.
     let (provider, query) = provider_query_for_payment(case, id, operator)
         .or_else(|| provider_query_for_settlement_line(case, id, operator))?;
-    Some(LookUpRequest {
+    Some(LookupRequest {
         provider,
         query,
-        facts: None,
+        record: None,
     })
 }
 

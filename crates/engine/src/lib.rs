@@ -5,6 +5,7 @@
 
 pub mod account;
 pub mod ask_provider;
+pub mod background_lookups;
 pub mod calibration;
 pub mod changes;
 pub mod clock;
@@ -17,7 +18,7 @@ pub mod group;
 pub mod inquiry;
 pub mod item_storage;
 pub mod live;
-pub mod look_up;
+pub mod lookup;
 mod missed_event;
 pub mod observer;
 pub mod open_violations;
@@ -31,5 +32,4 @@ pub mod responses;
 mod screen_details;
 pub mod session;
 pub mod sources;
-pub mod survey;
 pub mod worker;

@@ -15,12 +15,12 @@ use tokio::sync::watch;
 use super::account::ProviderAccountContext;
 use super::clock;
 use super::item_storage::LocalState;
-pub(crate) use databases::DatabasesSharingProvider;
 pub use databases::MAX_CLOCK_SKEW;
+pub(crate) use databases::SharedDatabases;
 use databases::SlowDatabasePolicy;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
-pub(crate) use listing::list_charges_for_look_up;
+pub(crate) use listing::list_charges_for_lookup;
 use monitor::snapshot::OperatorAttentionLevel;
 use payments::balance::FindingKind;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
@@ -98,7 +98,7 @@ pub enum ReconciliationPersistence {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ReconciliationProgress {
+enum Progress {
     /// Another reconciliation round follows at once.
     CatchingUp,
     WaitingForSlowDatabase,
@@ -107,7 +107,7 @@ enum ReconciliationProgress {
 
 /// The reason why a reconciliation round ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ReconciliationRoundEnd {
+enum RoundEnd {
     /// All steps of the reconciliation round were done, or one failed.
     NoMoreSteps,
     OutOfTime(RemainingReconciliationWork),
@@ -119,7 +119,7 @@ pub struct Reconciler {
     scope: LiveReconciliationSettings,
     cadence: ReconciliationRunMode,
     round_time: Duration,
-    databases: DatabasesSharingProvider,
+    databases: SharedDatabases,
     state: ReconciliationState,
     acknowledged: BTreeSet<FindingAcknowledgementKey>,
     published: watch::Sender<PublishedSummaries>,
@@ -131,7 +131,7 @@ pub struct Reconciler {
 
 impl Reconciler {
     pub fn new(account: Arc<ProviderAccountContext>, cadence: ReconciliationRunMode) -> Self {
-        let databases = account.databases_using_account();
+        let databases = account.databases();
         let no_candidates = vec![Vec::new(); databases.stores().count()];
         Self {
             cadence,
@@ -140,7 +140,7 @@ impl Reconciler {
             candidates: watch::Sender::new(no_candidates.clone()),
             taken_candidates: no_candidates,
             earlier_runs: EarlierRuns::NotLoaded,
-            state: account.copy_state_for_reconciliation(),
+            state: account.copy_state(),
             scope: account.scope.clone(),
             account,
             acknowledged: BTreeSet::new(),
@@ -203,7 +203,7 @@ impl Reconciler {
                 continue;
             }
             let now = clock::now().0;
-            let due = self.next_reconciliation_time(now).unwrap_or(now);
+            let due = self.next_round_time(now).unwrap_or(now);
             let pause =
                 time::age(now, due).clamp(MIN_RECONCILIATION_PAUSE, MAX_RECONCILIATION_PAUSE);
             let changed = writes.iter_mut().map(|sent| Box::pin(sent.changed()));
@@ -214,7 +214,7 @@ impl Reconciler {
         }
     }
 
-    fn next_reconciliation_time(&self, now: Instant) -> Option<Instant> {
+    fn next_round_time(&self, now: Instant) -> Option<Instant> {
         let is_busy = self.state.newest_charge_time() > Some(RECENT_CHARGE_MAX_AGE.before(now));
         let every = if self.cadence != ReconciliationRunMode::Continuous {
             self.scope.every
@@ -246,16 +246,16 @@ impl Reconciler {
     ) -> Vec<LiveReconciliationSummary> {
         self.load_earlier_runs(now).await;
         let has_candidates = self.queue_rule_candidates(now).await;
-        let is_due = has_candidates || self.next_reconciliation_time(now).is_none();
-        self.reconcile_or_recheck_mismatches(now, is_due).await;
-        if self.databases.has_slow_database() {
+        let is_due = has_candidates || self.next_round_time(now).is_none();
+        self.reconcile_or_recheck(now, is_due).await;
+        if self.databases.any_slow() {
             // Publish the findings of the fast databases first, and then wait for the slow one.
-            self.publish_summaries(now, ReconciliationProgress::WaitingForSlowDatabase);
+            self.publish_summaries(now, Progress::WaitingForSlowDatabase);
             self.databases.slow_databases = SlowDatabasePolicy::Await;
             self.databases.reset_failures_and_recheck().await;
-            self.reconcile_or_recheck_mismatches(now, is_due).await;
+            self.reconcile_or_recheck(now, is_due).await;
         }
-        self.publish_summaries(now, ReconciliationProgress::Finished)
+        self.publish_summaries(now, Progress::Finished)
     }
 
     /// Compares up to this moment, and has each database leave out the open payments that put no money at risk. It
@@ -263,7 +263,7 @@ impl Reconciler {
     pub async fn set_aside_payments_without_money(mut self, now: Instant) {
         self.databases.slow_databases = SlowDatabasePolicy::Await;
         self.load_earlier_runs(now).await;
-        self.reconcile_or_recheck_mismatches(now, true).await;
+        self.reconcile_or_recheck(now, true).await;
         let is_current = *self.state.phase() == LiveReconciliationPhase::Current;
         for (index, store) in self.databases.stores().enumerate().filter(|_| is_current) {
             let unfinished = PartialReconciliationPolicy::HoldsSoFar;
@@ -289,7 +289,7 @@ impl Reconciler {
             self.account.inherit_items(&mut self.databases).await;
         }
         self.account.reuse_saved_calibration();
-        self.state = self.account.copy_state_for_reconciliation();
+        self.state = self.account.copy_state();
         if is_first {
             self.earlier_runs = if self.state.has_position() {
                 EarlierRuns::Found
@@ -324,9 +324,9 @@ impl Reconciler {
         has_any
     }
 
-    async fn reconcile_or_recheck_mismatches(&mut self, now: Instant, is_due: bool) {
+    async fn reconcile_or_recheck(&mut self, now: Instant, is_due: bool) {
         if is_due && self.databases.any_responding() {
-            return Box::pin(self.run_reconciliation_rounds(now)).await;
+            return Box::pin(self.run_rounds(now)).await;
         }
         let charges = self.state.tracked_charges();
         if !charges.is_empty() {
@@ -335,7 +335,7 @@ impl Reconciler {
                 .rows_matching_charges(self.account.provider(), &charges)
                 .await;
             self.state.compare_tracked_charges(&self.scope, &rows, now);
-            self.account.share_reconciliation_state(&self.state);
+            self.account.share_state(&self.state);
             self.account
                 .save_items(&self.databases, self.state.items())
                 .await;
@@ -345,14 +345,13 @@ impl Reconciler {
 
     /// Runs one reconciliation round, or as many as the run mode asks for. Several short rounds are used instead of a
     /// long one, because a round's memory grows with its length and its result ages meanwhile.
-    async fn run_reconciliation_rounds(&mut self, start: Instant) {
+    async fn run_rounds(&mut self, start: Instant) {
         let elapsed = clock::stopwatch();
         let (mut now, mut backlog) = (start, None);
-        while let ReconciliationRoundEnd::OutOfTime(left) =
-            self.run_reconciliation_round(now, backlog).await
+        while let RoundEnd::OutOfTime(left) = self.run_round(now, backlog).await
             && self.cadence == ReconciliationRunMode::UntilComplete
         {
-            self.publish_summaries(now, ReconciliationProgress::CatchingUp);
+            self.publish_summaries(now, Progress::CatchingUp);
             now = Seconds(elapsed().as_secs()).after(start);
             backlog = Some(left);
             self.databases.reset_failures_and_recheck().await;
@@ -362,11 +361,11 @@ impl Reconciler {
     /// Runs one round of live reconciliation. If `backlog` is given, the round continues past its time limit until less
     /// work than that remains, so that a series of rounds ends even if new charges arrive faster than they can be
     /// listed.
-    async fn run_reconciliation_round(
+    async fn run_round(
         &mut self,
         now: Instant,
         backlog: Option<RemainingReconciliationWork>,
-    ) -> ReconciliationRoundEnd {
+    ) -> RoundEnd {
         let account = Arc::clone(&self.account);
         let (slices, lister) = SliceQueue::new(account.provider());
         let steps = Box::pin(self.run_steps(slices, now, backlog));
@@ -378,7 +377,7 @@ impl Reconciler {
         mut slices: SliceQueue,
         now: Instant,
         backlog: Option<RemainingReconciliationWork>,
-    ) -> ReconciliationRoundEnd {
+    ) -> RoundEnd {
         let elapsed = clock::stopwatch();
         let mut state = self.state.clone();
         let scope = self.scope.clone();
@@ -386,12 +385,12 @@ impl Reconciler {
         let mut problem = None;
         let mut stretch = Stretch::FIRST_OF_ROUND;
         let mut has_listed = false;
-        let mut end = ReconciliationRoundEnd::NoMoreSteps;
+        let mut end = RoundEnd::NoMoreSteps;
         while problem.is_none() {
             if has_listed && elapsed() >= self.round_time {
                 let left = round.remaining_work();
                 if backlog.is_none_or(|before| left < before) {
-                    end = ReconciliationRoundEnd::OutOfTime(left);
+                    end = RoundEnd::OutOfTime(left);
                     break;
                 }
             }
@@ -406,14 +405,14 @@ impl Reconciler {
             if is_listing && has_listed {
                 stretch = stretch.next();
                 // Save the progress, because a monitoring system may kill a long run.
-                round.cache_completely_listed_periods();
-                if self.databases.first_database_failure().is_some() {
+                round.cache_listed_periods();
+                if self.databases.first_failure().is_some() {
                     self.publish_and_save_state(round.state()).await;
                 } else {
-                    self.account.share_reconciliation_state(round.state());
+                    self.account.share_state(round.state());
                     let account = Arc::clone(&self.account);
                     saving = Some(Box::pin(async move {
-                        account.save_state(&account.databases_using_account()).await;
+                        account.save_state(&account.databases()).await;
                     }));
                 }
                 self.publish_partial_results(round.state(), now).await;
@@ -431,7 +430,7 @@ impl Reconciler {
         self.worker(&mut slices, now, stretch)
             .recheck_tracked_charges(&mut round)
             .await;
-        round.finish(problem.or_else(|| self.databases.first_database_failure()));
+        round.finish(problem.or_else(|| self.databases.first_failure()));
         self.state = state;
         self.read_acknowledged_findings().await;
         self.state
@@ -441,7 +440,7 @@ impl Reconciler {
     }
 
     async fn publish_and_save_state(&self, state: &ReconciliationState) {
-        self.account.share_reconciliation_state(state);
+        self.account.share_state(state);
         self.account.save_state(&self.databases).await;
     }
 
@@ -465,15 +464,15 @@ impl Reconciler {
     /// and a command that is cut short can say how far it got.
     async fn publish_partial_results(&mut self, state: &ReconciliationState, now: Instant) {
         let progress = match self.cadence {
-            ReconciliationRunMode::Continuous => ReconciliationProgress::Finished,
+            ReconciliationRunMode::Continuous => Progress::Finished,
             ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete
                 if *state.phase() == LiveReconciliationPhase::CatchingUp =>
             {
-                ReconciliationProgress::CatchingUp
+                Progress::CatchingUp
             }
             ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete => return,
         };
-        if self.databases.first_database_failure().is_none() {
+        if self.databases.first_failure().is_none() {
             self.state = state.clone();
             self.read_acknowledged_findings().await;
             self.publish_summaries(now, progress);
@@ -506,7 +505,7 @@ impl Reconciler {
     fn publish_summaries(
         &self,
         now: Instant,
-        progress: ReconciliationProgress,
+        progress: Progress,
     ) -> Vec<LiveReconciliationSummary> {
         let mut summaries = Vec::new();
         for (index, store) in self.databases.stores().enumerate() {
@@ -518,9 +517,9 @@ impl Reconciler {
             );
             let of_another = self
                 .databases
-                .first_database_failure()
+                .first_failure()
                 .filter(|_| !is_provider_blocked);
-            let problem = self.databases.failure_of_database(index).or(of_another);
+            let problem = self.databases.failure_of(index).or(of_another);
             let scope = &self.scope;
             let acknowledged = &self.acknowledged;
             // A console lists the payments that are not compared yet, because somebody may have to act on them.
@@ -544,11 +543,9 @@ impl Reconciler {
             );
         }
         let waiting = match progress {
-            ReconciliationProgress::CatchingUp => (0..summaries.len()).collect(),
-            ReconciliationProgress::WaitingForSlowDatabase => {
-                self.databases.slow_database_indexes().collect()
-            }
-            ReconciliationProgress::Finished => Vec::new(),
+            Progress::CatchingUp => (0..summaries.len()).collect(),
+            Progress::WaitingForSlowDatabase => self.databases.slow_indexes().collect(),
+            Progress::Finished => Vec::new(),
         };
         self.published.send_replace(PublishedSummaries {
             summaries: summaries.clone(),

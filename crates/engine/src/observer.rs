@@ -7,15 +7,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 
+use super::background_lookups::LookupTask;
 use super::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use super::open_violations::Recalled;
 use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
-use super::survey::BackgroundProviderLookUpHandle;
 use crate::account::ProviderAccountContext;
+use monitor::lookup_summary::BackgroundProviderLookups;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::survey::BackgroundProviderLookups;
 use payments::live::PartialReconciliationPolicy;
 use payments::policy::OperatorContext;
 use store::background::BackgroundWorkOutcome;
@@ -80,7 +80,7 @@ impl BackgroundSourceWatcher {
 pub struct Observer {
     store: Arc<PgStore>,
     sources: ExternalDataSources,
-    survey: Option<BackgroundProviderLookUpHandle>,
+    survey: Option<LookupTask>,
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
     progress: Mutex<Option<(SnapshotStage, PollResult)>>,
@@ -113,13 +113,13 @@ impl Observer {
 
     /// Adds background provider look-ups of the open payments to the snapshots that the console shows.
     #[must_use]
-    pub fn with_background_look_ups(
+    pub fn with_background_lookups(
         mut self,
         providers: Vec<Arc<ProviderAccountContext>>,
         context: OperatorContext,
     ) -> Self {
         if !providers.is_empty() {
-            self.survey = Some(BackgroundProviderLookUpHandle::start(
+            self.survey = Some(LookupTask::start(
                 Arc::clone(&self.store),
                 providers,
                 context,
@@ -131,10 +131,7 @@ impl Observer {
     pub(crate) fn background_source_watcher(&self) -> BackgroundSourceWatcher {
         BackgroundSourceWatcher {
             live: self.sources.live.watch_for_updates(),
-            survey: self
-                .survey
-                .as_ref()
-                .map(BackgroundProviderLookUpHandle::subscribe_to_results),
+            survey: self.survey.as_ref().map(LookupTask::subscribe_to_results),
             details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
         }
     }

@@ -58,8 +58,8 @@ pub async fn list_charges_of_payer(
     ];
     let provider = account.provider();
     let links = provider.charge_fields_holding_our_ids();
-    let query = (key.facts.as_ref()).map(|facts| {
-        ProviderLookUpQuery::for_idempotency_record(&facts.detail, evidence.operator.clone())
+    let query = (key.record.as_ref()).map(|record| {
+        ProviderLookUpQuery::for_idempotency_record(&record.detail, evidence.operator.clone())
     });
     let sent = store
         .translate_to_provider_ids(query.as_slice(), &links)

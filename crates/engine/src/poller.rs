@@ -92,13 +92,13 @@ async fn run_background_work(
         let working = Arc::clone(&store);
         // Each step has its own task, so that a panic loses only that step.
         let step = tokio::spawn(async move { working.run_next_background_task().await }).await;
-        if let Some(facts) = store
+        if let Some(server) = store
             .cached_server_info()
-            .filter(|facts| reported.as_ref() != Some(facts))
+            .filter(|server| reported.as_ref() != Some(server))
         {
-            reported = Some(facts.clone());
+            reported = Some(server.clone());
             // This fails only when the console has ended.
-            let _ = events.send(PollerEvent::Connected(Box::new(facts))).await;
+            let _ = events.send(PollerEvent::Connected(Box::new(server))).await;
         }
         match step {
             Ok(Ok(BackgroundWorkOutcome::Worked { rest })) => clock::sleep_for(rest).await,

@@ -19,7 +19,7 @@ use rehearsal::writes::RecoveryStepRehearsal;
 use crate::ask_provider::EvidenceFreshness;
 use crate::calibration::calibrate_provider;
 use crate::clock;
-use crate::look_up::look_up_idempotency_records;
+use crate::lookup::look_up_idempotency_records;
 use crate::session::OperatorSession;
 
 /// The number of payments that are looked up together, and share the provider's lists of charges.
@@ -271,7 +271,7 @@ async fn look_up_after_simulated_crash(
     .await;
     let judge_one = |operation: &SampledPaymentOperation| {
         let mut all = found.iter();
-        let Some(own) = all.find(|one| one.facts.detail.record.id == operation.detail.record.id)
+        let Some(own) = all.find(|one| one.record.detail.record.id == operation.detail.record.id)
         else {
             return (
                 RehearsedLookUpResult::look_up_failed("its rows no longer exist".to_owned()),
@@ -280,7 +280,7 @@ async fn look_up_after_simulated_crash(
         };
         match &own.evidence {
             Ok(evidence) => (
-                judge_rehearsed_look_up(operation, &own.facts.detail, evidence, context),
+                judge_rehearsed_look_up(operation, &own.record.detail, evidence, context),
                 Some(evidence.clone()),
             ),
             Err(why) => (RehearsedLookUpResult::look_up_failed(why.to_string()), None),

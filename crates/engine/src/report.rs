@@ -7,7 +7,7 @@ use crate::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, IncidentReport, RefundOwed, group_operator_actions,
     is_resume_attempt, widen_period_by_margin,
@@ -22,7 +22,7 @@ use payments::record::Record;
 use payments::time::{Instant, Seconds};
 
 use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
-use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
+use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::session::OperatorSession;
 
 /// The number of payments that are looked up together.
@@ -256,12 +256,12 @@ async fn add_looked_up_payments(
     let ids: Vec<RecordId> = ids.iter().cloned().collect();
     for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
         let mut records = Vec::new();
-        for (id, facts) in ids
+        for (id, history) in ids
             .iter()
             .zip(session.store.load_records_with_history(ids).await?)
         {
-            match facts {
-                Some(facts) => records.push(facts),
+            match history {
+                Some(history) => records.push(history),
                 None => report.problems.push(format!(
                     "Record {id} no longer exists, so it could not be read back."
                 )),
@@ -277,13 +277,16 @@ async fn add_looked_up_payments(
         .await;
         let current: Vec<RecordWithHistory> = looked_up
             .into_iter()
-            .map(RecordWithLookUp::merge_look_up_into_record)
+            .map(RecordWithLookup::into_record)
             .collect();
-        let records: Vec<&Record> = current.iter().map(|facts| &facts.detail.record).collect();
+        let records: Vec<&Record> = current
+            .iter()
+            .map(|history| &history.detail.record)
+            .collect();
         let names = session.store.customer_details_of_records(&records).await?;
-        for (facts, names) in current.into_iter().zip(names) {
-            let balance = facts.balance();
-            let record = facts.detail.record;
+        for (history, names) in current.into_iter().zip(names) {
+            let balance = history.balance();
+            let record = history.detail.record;
             if let Some(balance) = &balance {
                 add_refunds_owed(&record.id, balance, report);
             }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use crate::account::ProviderAccountContext;
 use crate::ask_provider::EvidenceFreshness;
 use crate::clock;
-use crate::executor::{LookUpResultStorage, find_stored_look_up};
+use crate::executor::{LookupStorage, find_stored_lookup};
 use crate::live::{Reconciler, ReconciliationRunMode};
-use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
+use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::observer::{Observer, SnapshotDetailLevel};
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
 use monitor::backlog::UnresolvedPaymentBacklog;
@@ -75,10 +75,10 @@ impl From<RecordProcessingError> for PlanStepResult {
 }
 
 /// An idempotency record as it was read after a provider look-up, and the result of that look-up.
-pub type RecordLookUpResult = Result<(RecordWithHistory, Evidence), RecordProcessingError>;
+pub type RecordLookupResult = Result<(RecordWithHistory, Evidence), RecordProcessingError>;
 
 /// Returns true if a look-up was sent and the provider did not answer it.
-pub fn is_provider_unreachable(answer: &RecordLookUpResult) -> bool {
+pub fn is_provider_unreachable(answer: &RecordLookupResult) -> bool {
     answer
         .as_ref()
         .is_ok_and(|(_, evidence)| matches!(evidence.outcome, LookupOutcome::Unreachable { .. }))
@@ -191,8 +191,8 @@ impl OperatorSession {
         &self,
         id: &RecordId,
     ) -> Result<RecordWithHistory, RecordProcessingError> {
-        let facts = self.store.load_record_with_history(id).await?;
-        facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
+        let record = self.store.load_record_with_history(id).await?;
+        record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
     }
 
     /// Reads several records, and returns them in the same order. A batch that times out is read in smaller parts.
@@ -208,8 +208,8 @@ impl OperatorSession {
         {
             match self.store.load_records_with_history(part).await {
                 Ok(read) => {
-                    all.extend(read.into_iter().zip(part).map(|(facts, id)| {
-                        facts.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
+                    all.extend(read.into_iter().zip(part).map(|(record, id)| {
+                        record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
                     }));
                     size = size.saturating_mul(2);
                 }
@@ -226,19 +226,19 @@ impl OperatorSession {
         all
     }
 
-    fn authorise_look_up(&self, facts: &RecordWithHistory) -> Result<Armed, StepRefusal> {
+    fn authorise_lookup(&self, record: &RecordWithHistory) -> Result<Armed, StepRefusal> {
         let now = clock::now();
-        let plan = plan_requested_action(RequestedAction::LookUp, facts, &self.context, now)?;
-        plan.authorise(facts, &OperatorInput::default(), &self.context, now)
+        let plan = plan_requested_action(RequestedAction::LookUp, record, &self.context, now)?;
+        plan.authorise(record, &OperatorInput::default(), &self.context, now)
     }
 
     /// Looks up several idempotency records at their providers together, and returns the results in the same order.
     pub async fn look_up_at_providers(
         &self,
         records: Vec<RecordWithHistory>,
-        storage: LookUpResultStorage,
-        basis: EvidenceFreshness,
-    ) -> Vec<RecordLookUpResult> {
+        storage: LookupStorage,
+        freshness: EvidenceFreshness,
+    ) -> Vec<RecordLookupResult> {
         if let [only] = records.as_slice() {
             return vec![Box::pin(self.look_up_single_record(only, storage)).await];
         }
@@ -247,42 +247,42 @@ impl OperatorSession {
             &self.providers,
             &self.context.operator,
             records,
-            basis,
+            freshness,
         )
         .await;
-        let answered = |RecordWithLookUp { facts, evidence }| {
+        let answered = |RecordWithLookup { record, evidence }| {
             Ok((
-                facts,
+                record,
                 evidence.map_err(|why| {
                     RecordProcessingError::LookUp(format!("Nothing was sent: {why}"))
                 })?,
             ))
         };
-        let mut all: Vec<RecordLookUpResult> = looked_up.into_iter().map(answered).collect();
-        if storage == LookUpResultStorage::Database {
-            self.store_look_ups_in_batches(&mut all).await;
+        let mut all: Vec<RecordLookupResult> = looked_up.into_iter().map(answered).collect();
+        if storage == LookupStorage::Database {
+            self.store_lookups_in_batches(&mut all).await;
         }
         all
     }
 
-    pub(crate) async fn store_look_ups_in_batches(&self, all: &mut [RecordLookUpResult]) {
+    pub(crate) async fn store_lookups_in_batches(&self, all: &mut [RecordLookupResult]) {
         for some in all.chunks_mut(LOOK_UP_STORE_BATCH_SIZE) {
-            self.store_look_ups(some).await;
+            self.store_lookups(some).await;
         }
     }
 
     /// Stores the results of provider look-ups, and replaces each idempotency record by a copy that is read afterwards.
-    async fn store_look_ups(&self, all: &mut [RecordLookUpResult]) {
+    async fn store_lookups(&self, all: &mut [RecordLookupResult]) {
         let mut pending = Vec::new();
         let mut armed = Vec::new();
         for slot in all {
-            let Ok((facts, evidence)) = slot else {
+            let Ok((record, evidence)) = slot else {
                 continue;
             };
-            match self.authorise_look_up(facts) {
-                Ok(look_up) => {
-                    armed.push(look_up);
-                    pending.push((facts.detail.record.id.clone(), evidence.clone(), slot));
+            match self.authorise_lookup(record) {
+                Ok(lookup) => {
+                    armed.push(lookup);
+                    pending.push((record.detail.record.id.clone(), evidence.clone(), slot));
                 }
                 Err(refused) => *slot = Err(refused.into()),
             }
@@ -291,8 +291,8 @@ impl OperatorSession {
             return;
         }
         let evidence = pending.iter().map(|(_, evidence, _)| evidence);
-        let look_ups: Vec<_> = armed.into_iter().zip(evidence).collect();
-        let stored = self.store.store_lookup_results(look_ups).await;
+        let lookups: Vec<_> = armed.into_iter().zip(evidence).collect();
+        let stored = self.store.store_lookup_results(lookups).await;
         let stored = stored.unwrap_or_else(|error| vec![Err(format!("{error}.")); pending.len()]);
         let ids: Vec<RecordId> = pending.iter().map(|(id, ..)| id.clone()).collect();
         let after = self.read_records(&ids).await;
@@ -301,7 +301,7 @@ impl OperatorSession {
                 .map_err(RecordProcessingError::LookUp)
                 .and(after)
                 .map(|after| {
-                    let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);
+                    let evidence = find_stored_lookup(&after, &evidence).unwrap_or(evidence);
                     (after, evidence)
                 });
         }
@@ -311,11 +311,11 @@ impl OperatorSession {
     /// each look-up of a bulk operation gets only one entry.
     async fn look_up_single_record(
         &self,
-        facts: &RecordWithHistory,
-        storage: LookUpResultStorage,
+        record: &RecordWithHistory,
+        storage: LookupStorage,
     ) -> Result<(RecordWithHistory, Evidence), RecordProcessingError> {
-        let armed = self.authorise_look_up(facts)?;
-        let evidence = match self.execute_look_up(armed, storage).await {
+        let armed = self.authorise_lookup(record)?;
+        let evidence = match self.execute_lookup(armed, storage).await {
             (Outcome::Done { .. }, Some(evidence)) => evidence,
             (Outcome::Done { .. }, None) => {
                 return Err(RecordProcessingError::LookUp(
@@ -327,8 +327,8 @@ impl OperatorSession {
                 _,
             ) => return Err(RecordProcessingError::LookUp(why)),
         };
-        let after = self.read_record(&facts.detail.record.id).await?;
-        let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);
+        let after = self.read_record(&record.detail.record.id).await?;
+        let evidence = find_stored_lookup(&after, &evidence).unwrap_or(evidence);
         Ok((after, evidence))
     }
 }

@@ -7,7 +7,7 @@ use tokio::sync::Mutex;
 
 use super::ask_provider::EvidenceFreshness;
 use super::executor::{
-    ExecutionResult, FinalProviderCheck, LookUpResultStorage, find_stored_look_up, not_sent_outcome,
+    ExecutionResult, FinalProviderCheck, LookupStorage, find_stored_lookup, not_sent_outcome,
 };
 use super::find_charge::search_database_then_providers;
 use super::inquiry::{self, SupportCaseData};
@@ -20,7 +20,7 @@ use guard::action::GuardedChange;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedActionEvent};
 use guard::plan::Armed;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
@@ -243,7 +243,7 @@ impl Worker {
     pub fn execute_change_and_reread_record(
         self,
         armed: Armed,
-        storage: LookUpResultStorage,
+        storage: LookupStorage,
     ) -> impl Future<Output = ActionReport> {
         let id = armed.record_id();
         let sending = self.clone().execute_change_in_new_session(armed, storage);
@@ -271,10 +271,10 @@ impl Worker {
             (Outcome::Unknown { why, intent: None }, None)
         });
         let after = self.read_record_with_history(&id).await;
-        let after = after.map(|facts| facts.map(|facts| *facts));
-        let facts = after.as_ref().ok().and_then(Option::as_ref);
+        let after = after.map(|record| record.map(|record| *record));
+        let record = after.as_ref().ok().and_then(Option::as_ref);
         let evidence = evidence.map(|made| {
-            let stored = facts.and_then(|facts| find_stored_look_up(facts, &made));
+            let stored = record.and_then(|record| find_stored_lookup(record, &made));
             stored.unwrap_or(made)
         });
         ActionReport {
@@ -287,14 +287,14 @@ impl Worker {
     async fn execute_change_in_new_session(
         self,
         armed: Armed,
-        storage: LookUpResultStorage,
+        storage: LookupStorage,
     ) -> ExecutionResult {
         let session = match self.session().await {
             Ok(session) => session,
             Err(error) => return (not_sent_outcome(&format!("{error}.")), None),
         };
         if armed.authorised_change() == &GuardedChange::LookUp {
-            return session.execute_look_up(armed, storage).await;
+            return session.execute_lookup(armed, storage).await;
         }
         let mut results = session
             .execute_validated_changes(

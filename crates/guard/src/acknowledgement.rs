@@ -93,14 +93,14 @@ impl Acknowledgement {
 pub fn acknowledge_finding(
     subject: &FindingToAcknowledge,
     input: &OperatorInput,
-    facts: &DatabaseServerInfo,
+    server: &DatabaseServerInfo,
     context: &OperatorContext,
 ) -> Result<Acknowledgement, StepRefusal> {
-    if let Some(why) = &facts.read_only {
+    if let Some(why) = &server.read_only {
         let way_out = "An acknowledgement has to be written to the audit log.";
         return Err(StepRefusal::new(why.clone(), way_out));
     }
-    let named = facts.environment.as_ref().map(|place| &place.name);
+    let named = server.environment.as_ref().map(|place| &place.name);
     if named != Some(&context.environment.name) {
         return Err(StepRefusal::new(
             format!(

@@ -1,7 +1,7 @@
 //! The application's own step as it applies to a record that was just read.
 
 use crate::approval::ResumeDecisionKind;
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::application::FinishViaAppInstruction;
 use payments::recovery::RecoveryStep;
 

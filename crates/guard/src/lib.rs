@@ -12,7 +12,7 @@ pub mod log;
 pub mod payment_state;
 pub mod plan;
 pub mod plan_line;
-pub mod record_facts;
+pub mod record_history;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
 pub mod saved_plan;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::balance::{
     Balance, Charged, DoubtKind, Entry, FindingKind, OpenEnd, Owner, Role, State,
 };
@@ -65,8 +65,8 @@ impl PaymentState {
     }
 
     /// Words the balance of a payment by its newest look-up. Returns `None` if the payment was never looked up.
-    pub fn from_newest_look_up(facts: &RecordWithHistory) -> Option<Self> {
-        facts.balance().as_ref().map(Self::from_balance)
+    pub fn from_newest_look_up(record: &RecordWithHistory) -> Option<Self> {
+        record.balance().as_ref().map(Self::from_balance)
     }
 
     /// Words a balance whose first row is the open payment.

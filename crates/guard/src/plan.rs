@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::action::{ConfirmationLevel, GuardedChange, RequestedAction};
 use super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState, StoredPlan};
-use super::record_facts::RecordWithHistory;
+use super::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::ids::{Attempt, PlanHash, RecordId};
 use payments::policy::{OperatorContext, Policy};
@@ -191,7 +191,7 @@ impl Plan {
     /// that is waiting.
     pub fn operators_open_approval_request<'f>(
         &self,
-        facts: &'f RecordWithHistory,
+        record: &'f RecordWithHistory,
         context: &OperatorContext,
     ) -> Option<&'f ApprovalRequest> {
         let mine = |request: &&ApprovalRequest| {
@@ -200,7 +200,7 @@ impl Plan {
                 && request.session_user == context.role
         };
         let of = |state: ApprovalState| {
-            facts
+            record
                 .approvals
                 .iter()
                 .filter(mine)

@@ -1,6 +1,6 @@
 //! Re-read records for tests of the guard.
 
-use super::record_facts::RecordWithHistory;
+use super::record_history::RecordWithHistory;
 use payments::answer::DatabaseQueryOutcome;
 use payments::evidence::Evidence;
 use payments::record::RecordDetail;

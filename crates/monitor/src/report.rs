@@ -16,8 +16,8 @@ use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
 
 use crate::cause::{RecordsWithSameCause, group_records_by_cause};
+use crate::lookup_summary::PaymentTally;
 use crate::snapshot::{ChangeEvent, Snapshot};
-use crate::survey::PaymentTally;
 use guard::payment_state::PaymentState;
 
 pub use incident::widen_period_by_margin;

@@ -242,7 +242,7 @@ pub struct Snapshot {
     pub live: Vec<LiveReconciliationSummary>,
     /// The results of the provider look-ups that the console makes in the background, or `None` if it makes none.
     #[serde(default)]
-    pub survey: Option<Arc<crate::survey::BackgroundProviderLookups>>,
+    pub survey: Option<Arc<crate::lookup_summary::BackgroundProviderLookups>>,
     #[serde(default)]
     pub details: Arc<ConsoleOnlySnapshotData>,
     pub stuck: Arc<DatabaseQueryOutcome<Vec<Record>>>,

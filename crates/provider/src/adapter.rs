@@ -78,7 +78,7 @@ pub struct Adapter {
     pub locations: BTreeSet<String>,
     /// The time after which an authorisation hold lapses, where the responses do not say so.
     pub hold_life: Option<Seconds>,
-    pub capacity: super::pace::ProviderRequestCapacity,
+    pub capacity: super::rate_limit::ProviderRequestCapacity,
     /// The provider's notation for amounts.
     pub counting: ProviderAmountFormat,
     /// The currency of a provider whose responses name none.

@@ -16,7 +16,7 @@ use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 use super::auth::ProviderAuthScheme;
 use super::credentials::Credentials;
 use super::fixed::{LoginOrStatusPostRequest, SignedStatusQuery};
-use super::pace::ProviderRateLimiters;
+use super::rate_limit::ProviderRateLimiters;
 use super::{address, clock};
 pub use paced::{OnRateLimit, PacedRequest};
 use payments::fault::step;

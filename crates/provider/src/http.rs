@@ -24,7 +24,7 @@ use super::calibrate::ProviderCalibrationCache;
 use super::credentials::Credentials;
 use super::fingerprint::account_fingerprint;
 use super::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
-use super::pace::{ProviderRateLimiters, RateLimitDelay};
+use super::rate_limit::{ProviderRateLimiters, RateLimitDelay};
 use super::reply::{AttemptPeriodListing, LookUpReply};
 
 /// The reason why a configured provider cannot be used. It never holds a secret.

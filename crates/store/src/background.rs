@@ -74,7 +74,7 @@ impl PgStore {
         {
             spare.close().await;
         }
-        if let Err(why) = self.resolve_interrupted_call(&bound.facts.role).await {
+        if let Err(why) = self.resolve_interrupted_call(&bound.info.role).await {
             tracing::warn!(%why, "an interrupted action could not be closed in the audit log yet");
         }
         let age = monotonic_now().duration_since(looked);

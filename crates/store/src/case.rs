@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::connect::QueryTransaction;
-use super::known::DiscoveredPaymentIds;
+use super::discovered_ids::DiscoveredPaymentIds;
 use super::poll::data_warning;
 use super::postgres::PgStore;
 use super::reading::{

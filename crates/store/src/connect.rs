@@ -50,7 +50,7 @@ pub(super) enum InspectionStatus {
 /// The queries that can run on one database, and the reasons why the others cannot.
 pub(super) struct DatabaseInspection {
     pub(super) profile: QueryProfile,
-    pub(super) facts: DatabaseServerInfo,
+    pub(super) info: DatabaseServerInfo,
     pub(super) schema: Schema,
     pub(super) standing: InspectionStatus,
     pub(super) version: SchemaVersion,
@@ -180,7 +180,7 @@ pub(super) async fn inspect_database_quickly(
     profile.disable_unconfigured_rules(&options.policy.rules);
     mapping::own_rules::apply_rule_settings(&options.rules, &mut profile, reading).await;
     let not_yet = "The tables have not been inspected yet.";
-    let facts = DatabaseServerInfo {
+    let info = DatabaseServerInfo {
         profile: profile.name.clone(),
         server: format!(
             "PostgreSQL {}",
@@ -200,7 +200,7 @@ pub(super) async fn inspect_database_quickly(
     };
     Ok(DatabaseInspection {
         profile,
-        facts,
+        info,
         schema,
         standing: InspectionStatus::Glanced,
         version,
@@ -230,9 +230,9 @@ pub(super) async fn inspect_database_fully(
         .await?
         .pop()
     {
-        bound.facts.operator_role = name;
+        bound.info.operator_role = name;
     }
-    bound.facts.unmapped_key_stores = Box::pin(bound.unmapped_idempotency_tables(reading)).await;
+    bound.info.unmapped_key_stores = Box::pin(bound.unmapped_idempotency_tables(reading)).await;
     let mut asking = QueryTransaction {
         bound: &bound,
         reading,
@@ -241,11 +241,11 @@ pub(super) async fn inspect_database_fully(
         .run_query(NamedQuery::Environment, &[])
         .await
         .map(|mut named| named.pop());
-    bound.facts.excess_rights = rights::read_extra_privileges(&mut asking).await;
-    bound.facts.environment = environment.clone().ok().flatten();
+    bound.info.excess_rights = rights::read_extra_privileges(&mut asking).await;
+    bound.info.environment = environment.clone().ok().flatten();
     let no_right = format!(
         "Database user {} is not an operator. Ask an administrator for the role {}.",
-        bound.server.role, bound.facts.operator_role
+        bound.server.role, bound.info.operator_role
     );
     let why_not = |name: &str| {
         let is_denied = denied.iter().any(|denied| denied == name);
@@ -273,8 +273,8 @@ pub(super) async fn inspect_database_fully(
             .await;
         may_change.err().or(why_not("do_intent"))
     };
-    bound.facts.closed = closed;
-    bound.facts.read_only = read_only;
+    bound.info.closed = closed;
+    bound.info.read_only = read_only;
     Ok(bound)
 }
 
@@ -349,17 +349,17 @@ impl DatabaseInspection {
                 "rows of {} are stored on other servers. Run unstuck doctor on each of them",
                 remote.join(", ")
             );
-            self.facts
+            self.info
                 .off
                 .push(off("the check of indexes and row security", &why));
         }
-        self.facts.off.extend(
+        self.info.off.extend(
             self.schema
                 .disabled_direct_write_actions()
                 .iter()
                 .map(|(name, why)| off(name, why)),
         );
-        self.facts.off.extend(
+        self.info.off.extend(
             self.profile
                 .rules_off
                 .iter()
@@ -392,7 +392,7 @@ impl DatabaseInspection {
             rules.map(|file| reading::StatementRequest::for_query_plan_only(&file.checked, &given));
         let ahead = PrefetchRequests::new(queries.chain(rules), TransactionAfterPrefetch::Continue);
         reading.prefetch(ahead).await;
-        let sql = Arc::make_mut(&mut self.facts.sql);
+        let sql = Arc::make_mut(&mut self.info.sql);
         let is_older = matches!(self.version, SchemaVersion::Older(_));
         for (query, statement) in &mut self.profile.queries {
             if let Ok(checked) = statement {
@@ -455,7 +455,7 @@ impl DatabaseInspection {
             } else {
                 QueryDisabledReason::Failed
             };
-            self.facts.off.push(DisabledQuery {
+            self.info.off.push(DisabledQuery {
                 query,
                 why: why.to_string(),
                 lack,
@@ -515,8 +515,8 @@ impl DatabaseInspection {
         }
         rights::extra_privileges_refusal(
             &theirs,
-            &self.facts.excess_rights,
-            &self.facts.operator_role,
+            &self.info.excess_rights,
+            &self.info.operator_role,
         )
         .map_or(Ok(()), Err)
     }

@@ -20,6 +20,7 @@ pub mod chain;
 mod citus;
 mod connect;
 pub mod contradictions;
+mod discovered_ids;
 mod error;
 mod history;
 mod indexes;
@@ -27,7 +28,6 @@ pub mod install;
 pub mod installed;
 mod introspection;
 mod key_stores;
-mod known;
 mod live;
 mod live_state;
 mod names;
@@ -37,7 +37,7 @@ mod poll;
 pub mod postgres;
 pub mod reading;
 pub mod record_checks;
-mod record_facts;
+mod record_history;
 mod rewinding;
 pub mod rows;
 mod search;
@@ -50,7 +50,7 @@ pub use act::write_session::WriteSessionKeeper;
 pub use case::MAX_CASE_ROWS_PER_SOURCE;
 pub use history::MAX_ACTIONS_PER_REPORT;
 pub use poll::MAX_REPLICA_LAG;
-pub use record_facts::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS};
+pub use record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS};
 
 /// Returns the text of a checked statement as SQL that sqlx will send.
 fn trusted_statement_sql(checked: &Checked) -> SqlStr {

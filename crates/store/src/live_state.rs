@@ -64,9 +64,7 @@ impl PgStore {
         .await
     }
 
-    pub async fn load_states_of_earlier_releases(
-        &self,
-    ) -> Result<Vec<ReconciliationState>, StoreError> {
+    pub async fn load_earlier_states(&self) -> Result<Vec<ReconciliationState>, StoreError> {
         self.read_documents(NamedQuery::EarlierStates, &[]).await
     }
 

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::act::cut_off::InterruptedGuardedCall;
 use super::act::write_session::IdleSession;
 use super::connect::{self, DatabaseInspection, InspectionStatus, QueryTransaction};
-use super::known::DiscoveredIdsByRecord;
+use super::discovered_ids::DiscoveredIdsByRecord;
 use super::options::{StoreClientKind, StoreOptions};
 use super::poll::{self, PollState, SharedPollingState};
 use super::reading::{
@@ -92,19 +92,19 @@ impl PgStore {
     /// # Errors
     /// The connection or the login fails, or the tables have no mapping.
     pub async fn connect(&self) -> Result<DatabaseServerInfo, StoreError> {
-        Ok(Box::pin(self.inspect_database()).await?.facts.clone())
+        Ok(Box::pin(self.inspect_database()).await?.info.clone())
     }
 
     /// Returns the server's version, role and environment from the last inspection, and inspects the database if there
     /// was none.
     pub async fn get_or_load_server_info(&self) -> Result<DatabaseServerInfo, StoreError> {
-        Ok(self.get_or_inspect_database().await?.facts.clone())
+        Ok(self.get_or_inspect_database().await?.info.clone())
     }
 
     /// Returns the server's version, role and environment from the last inspection, or `None` before the first one.
     pub fn cached_server_info(&self) -> Option<DatabaseServerInfo> {
         let (_, bound) = self.cached_database_inspection()?;
-        (bound.standing != InspectionStatus::Glanced).then(|| bound.facts.clone())
+        (bound.standing != InspectionStatus::Glanced).then(|| bound.info.clone())
     }
 
     pub fn current_operator_attention(&self) -> OperatorAttentionLevel {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::lock_ignoring_poison;
 use super::postgres::PgStore;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{PaymentId, RecordId};
 use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
@@ -43,19 +43,19 @@ impl PgStore {
     }
 
     /// Hides the outcome of a finished payment operation whose crash is simulated in a rehearsal.
-    pub(super) fn rewind_to_simulated_crash(&self, facts: &mut RecordWithHistory) {
+    pub(super) fn rewind_to_simulated_crash(&self, record: &mut RecordWithHistory) {
         let rewound = lock_ignoring_poison(&self.rewound);
-        let id = facts.detail.record.id.clone();
+        let id = record.detail.record.id.clone();
         if !rewound.records.contains(&id) {
             return;
         }
         rewound
             .crash
-            .simulate_crash_of_completed_payment(&mut facts.detail, facts.at);
-        let order = &mut facts.detail.record.order;
+            .simulate_crash_of_completed_payment(&mut record.detail, record.at);
+        let order = &mut record.detail.record.order;
         *order = order.take().or(self.discovered_payment_ids(&id).order);
-        facts.evidence.clear();
-        facts.timeline = DatabaseQueryOutcome::known(Vec::new(), facts.at);
+        record.evidence.clear();
+        record.timeline = DatabaseQueryOutcome::known(Vec::new(), record.at);
     }
 
     /// Whether the simulated crash of a rehearsal hides the charge id that this payment stores.

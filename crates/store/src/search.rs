@@ -92,11 +92,11 @@ impl PgStore {
         &self,
         id: &RecordId,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-        let Some(facts) = self.load_record_with_history(id).await? else {
+        let Some(record) = self.load_record_with_history(id).await? else {
             return Ok(Vec::new());
         };
         let names = self
-            .customer_details_of_records(&[&facts.detail.record])
+            .customer_details_of_records(&[&record.detail.record])
             .await?
             .pop();
         let (term, why) = match names.map(|names| (names.customer_id, names.email)) {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::postgres::PgStore;
 use super::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use mapping::statement::Checked;
 use mapping::{ColumnRoleSource, Relation, Schema};
 use monitor::store_error::StoreError;
@@ -98,14 +98,14 @@ impl PgStore {
             .run_history_sample_query(schema, "finished", &given)
             .await?;
         let ids: Vec<RecordId> = sampled.iter().map(|one| one.id.clone()).collect();
-        let facts = self.load_records_with_history(&ids).await?;
-        let operations = sampled.into_iter().zip(facts);
+        let record = self.load_records_with_history(&ids).await?;
+        let operations = sampled.into_iter().zip(record);
         let mut history = PaymentHistorySample {
             file: schema.mapping().file.clone(),
             operations: operations
-                .filter_map(|(sampled, facts)| operation_from_sample(&sampled, facts?))
+                .filter_map(|(sampled, record)| operation_from_sample(&sampled, record?))
                 .collect(),
-            unmapped_key_stores: bound.facts.unmapped_key_stores.clone(),
+            unmapped_key_stores: bound.info.unmapped_key_stores.clone(),
             ..PaymentHistorySample::default()
         };
         if let Err(why) = decided {
@@ -361,9 +361,9 @@ fn parse_sampled_json<T: DeserializeOwned>(document: Value) -> Result<T, StoreEr
 
 fn operation_from_sample(
     sampled: &FinishedOperationSample,
-    facts: RecordWithHistory,
+    history: RecordWithHistory,
 ) -> Option<SampledPaymentOperation> {
-    let record = &facts.detail.record;
+    let record = &history.detail.record;
     let is_sampled_payment = sampled.payment.is_none() || sampled.payment == record.payment;
     let outcome = match (&record.payment_status, sampled.outcome) {
         (Some(PaymentStatus::Failed), _) => SampledOperationOutcome::Declined,
@@ -371,10 +371,10 @@ fn operation_from_sample(
         (Some(_), _) => SampledOperationOutcome::Refunded,
         (None, outcome) => outcome,
     };
-    let is_services = facts.resumes.is_empty() && record.status == RecordStatus::Done;
+    let is_services = history.resumes.is_empty() && record.status == RecordStatus::Done;
     (is_sampled_payment && is_services).then(|| SampledPaymentOperation {
         outcome,
-        detail: facts.detail,
+        detail: history.detail,
         rows: BTreeMap::new(),
         utc_offset: 0,
         xmins: BTreeMap::new(),

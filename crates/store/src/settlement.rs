@@ -120,7 +120,7 @@ impl<'s> ReportLoadSession<'s> {
     /// since nothing may be written otherwise.
     pub async fn open(store: &'s PgStore, operator: Operator) -> Result<Self, StoreError> {
         let bound = store.get_or_inspect_database().await?;
-        let place = bound.facts.environment.as_ref();
+        let place = bound.info.environment.as_ref();
         let environment =
             place
                 .map(|place| place.name.clone())

@@ -8,8 +8,7 @@ use payments::balance::State;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
-mod asked;
-mod case_facts;
+mod by_purchase;
 mod cause;
 mod caveats;
 mod charge_state;
@@ -20,6 +19,7 @@ mod doubts;
 mod events;
 mod exits;
 mod findings;
+mod grouping;
 mod instalments;
 mod labels;
 mod leak;
@@ -33,18 +33,18 @@ mod note;
 mod order;
 mod other_method;
 mod payer;
-mod place;
 mod proof;
 mod purchase;
 mod remark;
 mod report;
 mod report_evidence;
+mod selection;
 mod to_refund;
 mod unattributed;
 
 pub use crate::next::SupportNextStep;
 pub use cause::DoubleChargeCause;
-pub(crate) use place::contains_known_idempotency_key;
+pub(crate) use grouping::contains_known_idempotency_key;
 pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;
 
@@ -261,7 +261,7 @@ impl Confidence {
 /// Returns the verdict on a support case, such as charged once or charged twice. It claims nothing that the evidence
 /// does not support.
 pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
-    let case_facts = case_facts::group_into_purchases(case);
+    let case_facts = by_purchase::group_into_purchases(case);
     let mut triage = combine::combine_purchase_verdicts(&case_facts);
     triage.missing = missing::describe_missing_sources(case);
     triage

@@ -7,7 +7,7 @@ use super::DatabaseAuditLog;
 use super::args::DisputeLookupArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
-use console::world::WriteMode;
+use console::data::WriteMode;
 use guard::approval;
 use guard::log::Outcome;
 use payments::ids::RecordId;

@@ -8,7 +8,7 @@ use crate::cli::args::ReconcileArgs;
 use crate::cli::connect;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
-use console::world::WriteMode;
+use console::data::WriteMode;
 use settlement::report::file_sha256;
 use store::settlement::{ReportLoadSession, ReportStorageError, ReportWithdrawalRequest};
 

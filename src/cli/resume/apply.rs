@@ -8,7 +8,7 @@ use super::{ResumeArgs, progress, watch};
 use crate::cli::out::{CommandResult, Failure, Out};
 use crate::shell::signals::TerminationSignals;
 use config::settings::Settings;
-use console::world::WriteMode;
+use console::data::WriteMode;
 use engine::clock;
 use engine::group::ApplyPlanJob;
 use engine::session::OperatorSession;

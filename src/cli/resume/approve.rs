@@ -9,7 +9,7 @@ use super::progress::{self, MAX_PAYMENTS_PRINTED_SINGLY};
 use super::report::{self, ResumeResultPrinter};
 use crate::cli::out::{CommandResult, Failure, Out};
 use config::settings::Settings;
-use console::world::WriteMode;
+use console::data::WriteMode;
 use engine::group::BulkApprovalJob;
 use engine::session::OperatorSession;
 use guard::approval::ApprovalRequest;

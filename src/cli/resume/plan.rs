@@ -11,12 +11,12 @@ use crate::cli::list::fail_if_truncated;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
 use config::settings::Settings;
-use console::world::WriteMode;
+use console::data::WriteMode;
 use engine::clock;
-use engine::executor::LookUpResultStorage;
+use engine::executor::LookupStorage;
 use engine::group::PlanningJob;
 use engine::session::{OperatorSession, RecordProcessingError};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
 use payments::answer::DatabaseQueryOutcome;
@@ -38,9 +38,9 @@ pub async fn run(
 ) -> CommandResult {
     let session = super::open_session(settings, variable, out).await?;
     let keeping = if settings.acting == WriteMode::On && session.server.read_only.is_none() {
-        LookUpResultStorage::Database
+        LookupStorage::Database
     } else {
-        LookUpResultStorage::Memory
+        LookupStorage::Memory
     };
     let mut planner = ResumePlanner {
         session: &session,
@@ -183,7 +183,7 @@ fn apply_order_id_option(
 
 struct ResumePlanner<'a> {
     session: &'a OperatorSession,
-    keeping: LookUpResultStorage,
+    keeping: LookupStorage,
     /// A message for each thing that could not be determined during planning. If there is any, the recovery steps are
     /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
@@ -219,17 +219,17 @@ impl ResumePlanner<'_> {
         ids: &[&RecordId],
         limit: Seconds,
     ) -> PaidStateByRecord {
-        let agrees = |facts: &RecordWithHistory| {
-            RecordedPaidState::from_record_detail(&facts.detail).is_recorded_as_paid()
+        let agrees = |record: &RecordWithHistory| {
+            RecordedPaidState::from_record_detail(&record.detail).is_recorded_as_paid()
         };
         watch::poll_records_until_done(self.session, ids, limit, agrees).await;
         let mut watched = PaidStateByRecord::new();
         for id in ids {
             match self.session.read_record(id).await {
-                Ok(facts) => {
+                Ok(record) => {
                     watched.insert(
                         (*id).clone(),
-                        RecordedPaidState::from_record_detail(&facts.detail),
+                        RecordedPaidState::from_record_detail(&record.detail),
                     );
                 }
                 Err(why) => self.gaps.push(format!("NOT KNOWN: {id}. {why}")),
@@ -247,7 +247,7 @@ impl ResumePlanner<'_> {
         let store = &self.session.store;
         let payment = Some(PaymentId::new(typed.key.as_str()));
         let literal = store.load_record_with_history(&typed).await?;
-        if literal.is_some_and(|facts| facts.detail.record.payment != payment) {
+        if literal.is_some_and(|history| history.detail.record.payment != payment) {
             // A tenant really is called "payment".
             return Ok(typed);
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use engine::clock;
 use engine::session::OperatorSession;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Seconds;
 
@@ -26,7 +26,7 @@ pub async fn poll_records_until_done(
         open.retain(|_| {
             !read
                 .next()
-                .is_some_and(|facts| facts.is_ok_and(|facts| is_over(&facts)))
+                .is_some_and(|record| record.is_ok_and(|record| is_over(&record)))
         });
         if open.is_empty() {
             return;
@@ -35,6 +35,6 @@ pub async fn poll_records_until_done(
     }
 }
 
-pub fn has_no_pending_resume_decision(facts: &RecordWithHistory) -> bool {
-    facts.resume_request_awaiting_service().is_none()
+pub fn has_no_pending_resume_decision(record: &RecordWithHistory) -> bool {
+    record.resume_request_awaiting_service().is_none()
 }

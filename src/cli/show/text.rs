@@ -2,7 +2,7 @@
 
 use crate::cli::format_timestamp;
 use guard::action;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{
     AbsenceCertainty, ChargeOwner, ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge,

@@ -188,7 +188,7 @@ fn summarise_new_lookups(
 ) -> ProviderLookupSummary {
     let keys = inquiry.keys.iter().map(|key| IdempotencyKeyEvidence {
         id: &key.id,
-        detail: key.facts.as_ref().map(|facts| &facts.detail),
+        detail: key.record.as_ref().map(|record| &record.detail),
         evidence: &key.asked,
     });
     summarise_provider_lookups(case, &keys.collect::<Vec<_>>(), context)

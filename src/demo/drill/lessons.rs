@@ -1,6 +1,6 @@
 //! The rules that detect each incident, or the most common mistake in handling it.
 
-use console::world::lesson::IncidentDetectionRule;
+use console::data::lesson::IncidentDetectionRule;
 
 /// The name of each incident that a rule detects, with the id of each such rule and when it is violated.
 const DETECTING_RULES: &[(&str, &[(&str, &str)])] = &[

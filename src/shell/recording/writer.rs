@@ -15,10 +15,10 @@ use ratatui::{Terminal, TerminalOptions, Viewport};
 use tokio::sync::mpsc;
 
 use super::{RecordingEvent, asciicast_header_line};
+use console::data::ConsoleSettings;
 use console::model::Model;
 use console::msg::Msg;
 use console::recording::MaskedConsole;
-use console::world::ConsoleSettings;
 use payments::time::Now;
 
 /// The maximum number of lines that may wait to be written to the recording file. Beyond that, recording stops.

@@ -17,7 +17,7 @@ use sqlx::postgres::PgConnectOptions;
 use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::demo::demo_policy;
-use unstuck::shell::act::{EffectRunner, LookUpResultStorage};
+use unstuck::shell::act::{EffectRunner, LookupStorage};
 use unstuck::shell::poll;
 
 use crate::support::PATIENCE;
@@ -71,9 +71,9 @@ impl HeadlessConsole {
             look: look("dark"),
             poll_every: Seconds(1),
             normals: std::collections::BTreeMap::new(),
-            second: console::world::ApproverConsoleAvailability::None,
-            practice: console::world::lesson::PracticeDrillCatalogue::default(),
-            team: console::world::team::TeamSettings::default(),
+            second: console::data::ApproverConsoleAvailability::None,
+            practice: console::data::lesson::PracticeDrillCatalogue::default(),
+            team: console::data::team::TeamSettings::default(),
         };
         Self {
             model: Model::new(setup),
@@ -90,8 +90,7 @@ impl HeadlessConsole {
     fn take(&mut self, msg: Msg) {
         let now = clock::now();
         for effect in update(&mut self.model, msg, now) {
-            self.hands
-                .start_effect(effect, LookUpResultStorage::Database);
+            self.hands.start_effect(effect, LookupStorage::Database);
         }
         update(&mut self.model, Msg::Drawn, now);
     }
@@ -169,7 +168,7 @@ impl HeadlessConsole {
     pub async fn mark_all(&mut self, count: usize) {
         self.until("the stuck records", |model| {
             model
-                .world
+                .data
                 .latest_poll
                 .snapshot()
                 .is_some_and(|s| s.stuck.value().is_some_and(|r| r.len() == count))
@@ -179,19 +178,19 @@ impl HeadlessConsole {
         for _ in 0..count {
             self.write(" j").await;
         }
-        assert_eq!(self.model.world.marks.len(), count, "{}", self.rendered());
+        assert_eq!(self.model.data.marks.len(), count, "{}", self.rendered());
     }
 
     /// Looks up all that is marked.
     pub async fn look_up(&mut self) {
         self.write("al").await;
-        self.until("the responses", |model| model.world.look_up.is_none())
+        self.until("the responses", |model| model.data.look_up.is_none())
             .await;
     }
 
     /// Makes a plan for the marked payments and types its phrase, but does not start it.
     pub async fn plan(&mut self) {
-        self.until("the privileges", |model| model.world.facts.is_some())
+        self.until("the privileges", |model| model.data.server.is_some())
             .await;
         self.write("ar").await;
         self.until_phase(DialogPhase::Plan).await;

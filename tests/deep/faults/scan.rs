@@ -17,7 +17,7 @@ const WAY: &[&str] = &[
     "crates/engine/src/missed_event.rs",
     "crates/store/src/history.rs",
     "crates/store/src/poll/rules/one_record.rs",
-    "crates/engine/src/look_up.rs",
+    "crates/engine/src/lookup.rs",
     "crates/engine/src/paid_siblings.rs",
     "crates/engine/src/ask_provider.rs",
     "crates/engine/src/ask_provider/",
@@ -26,7 +26,7 @@ const WAY: &[&str] = &[
     "crates/store/src/act/",
     "crates/store/src/attribution.rs",
     "crates/store/src/contradictions.rs",
-    "crates/store/src/record_facts.rs",
+    "crates/store/src/record_history.rs",
     "crates/store/src/live.rs",
     "crates/store/src/search.rs",
     "crates/store/src/names.rs",
@@ -44,7 +44,7 @@ const WAY: &[&str] = &[
     "crates/provider/src/get_only.rs",
     "crates/provider/src/get_only/",
     "crates/provider/src/http.rs",
-    "crates/provider/src/pace.rs",
+    "crates/provider/src/rate_limit.rs",
 ];
 
 /// Awaits that are no steps: file, what is awaited, and why not.
@@ -96,7 +96,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/ask_provider.rs",
-        "add_look_up_evidence",
+        "add_evidence",
         "saves the evidence, which changes no payment",
     ),
     (
@@ -126,8 +126,8 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/group/applying.rs",
-        "writing",
-        "stores the look-ups and makes the changes, whose requests are steps",
+        "work",
+        "the look-ups or the changes of a batch, whose requests are steps",
     ),
     (
         "crates/engine/src/ask_provider/from_lists.rs",
@@ -220,7 +220,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the team's own process; the calls that log its start and its end are steps",
     ),
     (
-        "crates/engine/src/look_up.rs",
+        "crates/engine/src/lookup.rs",
         "collect",
         "runs calls that lead on at the same time",
     ),
@@ -280,12 +280,12 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the caller's questions; what they await is on the way",
     ),
     (
-        "crates/store/src/record_facts.rs",
+        "crates/store/src/record_history.rs",
         "run_optional_query",
         "leads to `Reading::ask`",
     ),
     (
-        "crates/store/src/record_facts.rs",
+        "crates/store/src/record_history.rs",
         "run_panel_query",
         "leads to `Reading::ask`",
     ),

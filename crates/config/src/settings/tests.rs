@@ -6,7 +6,7 @@ use crate::settings::{
     CommandLineOverrides, DATABASE_URL_VARIABLE, Settings, SettingsError, resolve_theme_and_charset,
 };
 use crate::{Config, parse_config};
-use console::world::WriteMode;
+use console::data::WriteMode;
 use payments::evidence::LiveOrTestMode;
 use payments::text::glyphs::Charset;
 

@@ -38,7 +38,7 @@ fn filters_compare_numbers_and_hide_nothing_that_is_not_known() {
     let console = with("[filters]\nbig = \"amount>100 age<2h\"");
     let left = |filter: &str| -> String {
         let stays = all.iter().filter(|record| {
-            console::screen::records::record_matches_filter(&console.model.world, record, filter)
+            console::screen::records::record_matches_filter(&console.model.data, record, filter)
         });
         stays.map(|record| record.id.key.as_str()).collect()
     };
@@ -133,7 +133,7 @@ fn a_record_shows_its_tries_and_links_and_c_copies_them() {
     console
         .keys("l<C-d>")
         .shows("the provider's request id req_8Kq2");
-    let link = console::world::team::LinkTemplate::parse("https://l/{key}?o={order}").unwrap();
+    let link = console::data::team::LinkTemplate::parse("https://l/{key}?o={order}").unwrap();
     let hostile = record("s", "../{order}&\u{1b}", "o", 1, 60, RecoveryPoint::Created);
     assert_eq!(
         link.url_for_record(&hostile).unwrap(),

@@ -3,13 +3,13 @@
 use ratatui::layout::Rect;
 
 use super::form::{FieldName, Form, LabelledField, TICKET_FIELD};
+use crate::data::ConsoleData;
 use crate::effect::Effect;
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
-use crate::out::UiRequests;
+use crate::requests::UiRequests;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::action::RequestedAction;
 use payments::time::Now;
@@ -30,8 +30,8 @@ pub struct AcknowledgeDialog {
 
 /// Returns the reason why no finding can be acknowledged now. Like adding a note, it requires `--act`, fresh data and
 /// an operator's database user.
-pub fn why_cannot_acknowledge(world: &ConsoleData, now: Now) -> Option<String> {
-    world.action_planning_blocked_reason(RequestedAction::Note, now)
+pub fn why_cannot_acknowledge(data: &ConsoleData, now: Now) -> Option<String> {
+    data.action_planning_blocked_reason(RequestedAction::Note, now)
 }
 
 impl AcknowledgeDialog {
@@ -47,7 +47,7 @@ impl AcknowledgeDialog {
             .map(|name| self.form.field_mut(name))
     }
 
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
                 return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
@@ -56,7 +56,7 @@ impl AcknowledgeDialog {
             Command::Row(RowCommand::Enter)
                 if self.form.focused_field_name() == Some(FieldName::Ticket) =>
             {
-                return self.submit_acknowledgement(world, now);
+                return self.submit_acknowledgement(data, now);
             }
             Command::Row(RowCommand::Enter) | Command::Guard(PlanDialogCommand::NextField) => {
                 self.form.focus_next_field();
@@ -66,18 +66,18 @@ impl AcknowledgeDialog {
         UiRequests::none()
     }
 
-    fn submit_acknowledgement(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
-        if let Some(why) = why_cannot_acknowledge(world, now) {
+    fn submit_acknowledgement(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
+        if let Some(why) = why_cannot_acknowledge(data, now) {
             return UiRequests::show_caution_notice(why, now);
         }
-        let Some(facts) = &world.facts else {
+        let Some(server) = &data.server else {
             return UiRequests::none();
         };
-        let context = &world.setup.context;
+        let context = &data.setup.context;
         match acknowledgement::acknowledge_finding(
             &self.subject,
             &self.form.operator_input(),
-            facts,
+            server,
             context,
         ) {
             Ok(checked) => {
@@ -90,7 +90,7 @@ impl AcknowledgeDialog {
         }
     }
 
-    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let title = Line::new(StyleRole::Heading, "Acknowledge a finding");
         let mut lines = vec![
             Line::plain(self.subject.description.clone()),
@@ -101,7 +101,7 @@ impl AcknowledgeDialog {
             ),
             Line::empty(),
         ];
-        lines.extend(self.form.lines(&world.setup.context));
+        lines.extend(self.form.lines(&data.setup.context));
         draw_dialog_box(canvas, area, &title, StyleRole::Dialog, &lines, 0);
     }
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::plan_text::truncated_list_lines;
 use super::steps::{DialogPhase, DialogWizardState, StopRequest};
+use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, Effect};
 use crate::msg::BulkTaskResponse;
-use crate::out::UiRequests;
+use crate::requests::UiRequests;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::saved_plan::{BulkTaskProgress, PlanStepReport, PlanStepStatus};
 
 #[derive(Debug, Default)]
@@ -209,7 +209,7 @@ impl Batches {
     }
 
     /// Returns what stands below the headline: what was read back of one payment, or the counts and problems of many.
-    pub(super) fn result_lines(&self, world: &ConsoleData) -> Vec<Line> {
+    pub(super) fn result_lines(&self, data: &ConsoleData) -> Vec<Line> {
         if let Some(report) = self.only_result() {
             return vec![
                 Line::empty(),
@@ -233,7 +233,7 @@ impl Batches {
         let problems = problems.iter().map(|report| {
             format!(
                 "{}  {}: {}",
-                world.payment_display_label(&report.id),
+                data.payment_display_label(&report.id),
                 report.result.status.label(),
                 report.result.detail
             )

@@ -5,17 +5,17 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
+use crate::data::marks::{MarkedRecord, MarkedRecordState};
 use crate::decision;
 use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
-use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
+use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::screen::record::next_recovery_step_lines;
 use crate::texts::NOTHING_SENT_NOTICE;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::marks::{MarkedRecord, MarkedRecordState};
 use guard::action::{RequestedAction, recovery_step_title};
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;
@@ -33,12 +33,11 @@ pub struct ActionMenu {
 }
 
 impl ActionMenu {
-    fn listed_actions(&self, world: &ConsoleData) -> Vec<RequestedAction> {
+    fn listed_actions(&self, data: &ConsoleData) -> Vec<RequestedAction> {
         let was_retry_requested = |id| {
-            world
-                .records
+            data.records
                 .get(id)
-                .is_some_and(|facts| !facts.resumes.is_empty())
+                .is_some_and(|record| !record.resumes.is_empty())
         };
         let is_listed = |request: &RequestedAction| match &self.id {
             Some(id) => *request != RequestedAction::Withdraw || was_retry_requested(id),
@@ -54,8 +53,8 @@ impl ActionMenu {
             .collect()
     }
 
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
-        let requests = self.listed_actions(world);
+    pub fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
+        let requests = self.listed_actions(data);
         match (command, self.id.clone()) {
             (Command::Row(RowCommand::Move(motion)), _) => {
                 self.at =
@@ -63,17 +62,17 @@ impl ActionMenu {
                 UiRequests::none()
             }
             (Command::Row(RowCommand::Enter), _) if let Some(request) = requests.get(self.at) => {
-                self.on_command(world, Command::Ask(*request))
+                self.on_command(data, Command::Ask(*request))
             }
             (Command::Ask(request), Some(id)) => DialogToOpen::Plan(request, id).into(),
             (Command::Ask(RequestedAction::LookUp), None) => {
-                DialogToOpen::LookUp(world.marks.ids()).into()
+                DialogToOpen::LookUp(data.marks.ids()).into()
             }
             (Command::Ask(RequestedAction::Resume), None) => {
-                DialogToOpen::Group(world.marks.ids()).into()
+                DialogToOpen::Group(data.marks.ids()).into()
             }
             (Command::Ask(RequestedAction::Escalate), None) => {
-                DialogToOpen::Escalate(world.marks.ids()).into()
+                DialogToOpen::Escalate(data.marks.ids()).into()
             }
             (Command::Row(RowCommand::Unmark), _) => UiRequests {
                 mark: Some(RecordSelectionChange::Clear),
@@ -86,19 +85,19 @@ impl ActionMenu {
         }
     }
 
-    pub fn draw_menu(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    pub fn draw_menu(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (whose, mut lines) = if let Some(id) = &self.id {
             let head = Line::new(StyleRole::Dim, "   RECORD  ").append_plain(id.to_string());
             (
-                world.payment_display_label(id),
-                [vec![head], next_recovery_step_lines(world, id, now)].concat(),
+                data.payment_display_label(id),
+                [vec![head], next_recovery_step_lines(data, id, now)].concat(),
             )
         } else {
             let head = Line::new(StyleRole::Dim, "   MARKED  ")
-                .append_styled(StyleRole::Heading, world.marks.count_and_total_label());
-            let changed = world
+                .append_styled(StyleRole::Heading, data.marks.count_and_total_label());
+            let changed = data
                 .marks
-                .describe_changed_records(&world.latest_poll)
+                .describe_changed_records(&data.latest_poll)
                 .into_iter();
             let changed = changed.map(|message| {
                 Line::new(
@@ -107,12 +106,12 @@ impl ActionMenu {
                 )
             });
             (
-                format!("the {} MARKED", world.marks.len()),
+                format!("the {} MARKED", data.marks.len()),
                 std::iter::once(head).chain(changed).collect(),
             )
         };
         lines.push(Line::empty());
-        lines.extend(self.action_list_lines(world, now));
+        lines.extend(self.action_list_lines(data, now));
         lines.push(Line::empty());
         let never = Line::new(
             StyleRole::Dim,
@@ -136,11 +135,11 @@ impl ActionMenu {
             lines.push(Line::plain(
                 "For other actions, close this menu, open one record and press a. Marked:",
             ));
-            lines.extend(world.marks.iter().map(|one| marked_record_line(world, one)));
+            lines.extend(data.marks.iter().map(|one| marked_record_line(data, one)));
         }
         let title = format!(
             "Actions for {whose} ({})",
-            world.setup.context.environment.banner_text()
+            data.setup.context.environment.banner_text()
         );
         draw_dialog_box(
             canvas,
@@ -152,13 +151,13 @@ impl ActionMenu {
         );
     }
 
-    fn action_list_lines(&self, world: &ConsoleData, now: Now) -> Vec<Line> {
+    fn action_list_lines(&self, data: &ConsoleData, now: Now) -> Vec<Line> {
         let (mut lines, mut off, mut off_because, mut message) =
             (Vec::new(), Vec::new(), None, None);
-        for (place, request) in self.listed_actions(world).into_iter().enumerate() {
+        for (place, request) in self.listed_actions(data).into_iter().enumerate() {
             let key = key_label(KeyBindingScope::Menu, Command::Ask(request));
             let title = match &self.id {
-                Some(id) => decision::operator_action_title(world, id, request),
+                Some(id) => decision::operator_action_title(data, id, request),
                 None if request == RequestedAction::LookUp => "Look up every marked record",
                 None if request == RequestedAction::Escalate => "Escalate marked records",
                 None => "Resume marked records",
@@ -167,8 +166,8 @@ impl ActionMenu {
                 .append_styled(StyleRole::Key, format!("{key}  "))
                 .append_styled(StyleRole::Heading, title);
             match (
-                world.action_planning_blocked_reason(request, now),
-                self.describe_action(world, request, now),
+                data.action_planning_blocked_reason(request, now),
+                self.describe_action(data, request, now),
             ) {
                 // The reason applies to all actions, so it is shown once, below the list.
                 (Some(why), _) => {
@@ -205,20 +204,20 @@ impl ActionMenu {
     /// Describes what an operator's action would do, or why the safety checks would refuse it.
     fn describe_action(
         &self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         request: RequestedAction,
         now: Now,
     ) -> Result<String, String> {
-        let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
+        let hold_of = |id: &RecordId| Some(data.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
             (RequestedAction::LookUp, None) => "no charge, no change of state.",
             (RequestedAction::Escalate, None) => "one owner and one note for all of them.",
             (_, None) => "one plan marks them as paid or failed. No new charge.",
-            (RequestedAction::Resume, Some(id)) if depends_on_new_look_up(world, id, now) => {
+            (RequestedAction::Resume, Some(id)) if depends_on_new_look_up(data, id, now) => {
                 return Ok("asks the provider, then shows the plan.".to_owned());
             }
             (RequestedAction::Resume, Some(id))
-                if let Some(step) = world.next_recovery_step(id, now) =>
+                if let Some(step) = data.next_recovery_step(id, now) =>
             {
                 recovery_step_title(&step)
             }
@@ -234,14 +233,15 @@ impl ActionMenu {
                 "lets other operators act again."
             }
             (RequestedAction::Withdraw, Some(id))
-                if decision::newest_resume_decision(world, id).is_some() =>
+                if decision::newest_resume_decision(data, id).is_some() =>
             {
                 "your service can no longer carry it out."
             }
             (_, Some(_)) => request.menu_description(),
         };
-        let facts = self.id.as_ref().and_then(|id| world.records.get(id));
-        match facts.map(|facts| plan_requested_action(request, facts, &world.setup.context, now)) {
+        let record = self.id.as_ref().and_then(|id| data.records.get(id));
+        match record.map(|record| plan_requested_action(request, record, &data.setup.context, now))
+        {
             Some(Err(refused)) => Err(refused.to_string()),
             Some(Ok(plan)) if *plan.approval_requirement() != ApprovalRequirement::No => {
                 Ok(format!("{does}; needs approval"))
@@ -252,32 +252,32 @@ impl ActionMenu {
 }
 
 /// Whether it takes a new look-up by this operator to know if the payment can be resumed.
-fn depends_on_new_look_up(world: &ConsoleData, id: &RecordId, now: Now) -> bool {
-    let Some(record) = world.records.get(id) else {
+fn depends_on_new_look_up(data: &ConsoleData, id: &RecordId, now: Now) -> bool {
+    let Some(record) = data.records.get(id) else {
         return false;
     };
-    match world.next_recovery_step(id, now) {
+    match data.next_recovery_step(id, now) {
         _ if record.open_resume_request().is_some() => false,
         None | Some(RecoveryStep::Refuse(_) | RecoveryStep::NothingToDo) => false,
         Some(RecoveryStep::LookUpFirst { .. }) => true,
         Some(RecoveryStep::Wait { look_again, .. }) => {
-            look_again <= world.database_time_for_ages(now)
+            look_again <= data.database_time_for_ages(now)
         }
         // The look-up that the page makes by itself is not stored, and a write relies on a stored one.
         Some(_) => record.newest_provider_look_up().is_none_or(|newest| {
-            newest.id.is_none() || newest.operator != world.setup.context.operator
+            newest.id.is_none() || newest.operator != data.setup.context.operator
         }),
     }
 }
 
-fn marked_record_line(world: &ConsoleData, mark: &MarkedRecord) -> Line {
+fn marked_record_line(data: &ConsoleData, mark: &MarkedRecord) -> Line {
     let money = mark
         .money
         .as_ref()
         .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
     let line = Line::plain(format!("   {}", mark.target.id))
         .append_styled(StyleRole::Heading, format!("  {money}"));
-    match mark.state_in_latest_poll(&world.latest_poll) {
+    match mark.state_in_latest_poll(&data.latest_poll) {
         MarkedRecordState::Same => line,
         MarkedRecordState::Changed => {
             line.append_styled(StyleRole::Caution, "  changed since marked")

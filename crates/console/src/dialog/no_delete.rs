@@ -5,13 +5,13 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::effect::Effect;
 use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
-use crate::out::{DialogToOpen, UiRequests};
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -29,7 +29,7 @@ pub struct DeleteRefusalDialog {
 }
 
 impl DeleteRefusalDialog {
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
         match (command, &self.on) {
             (Command::Ask(request), Some(id)) => DialogToOpen::Plan(request, id.clone()).into(),
             (Command::Ask(_), None) => UiRequests::info_notice(
@@ -39,7 +39,7 @@ impl DeleteRefusalDialog {
             .with_close_dialog_request(),
             (Command::Row(RowCommand::Back), _) => DialogToOpen::Nothing.into(),
             (Command::App(AppCommand::Copy), on) => Effect::Copy(Line::join_as_plain_text(
-                &delete_refusal_lines(world, on.as_ref()),
+                &delete_refusal_lines(data, on.as_ref()),
             ))
             .into(),
             (Command::Row(RowCommand::Move(motion)), _) => {
@@ -50,20 +50,20 @@ impl DeleteRefusalDialog {
         }
     }
 
-    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let title = Line::new(StyleRole::Heading, "Deleting is not possible here");
         draw_dialog_box(
             canvas,
             area,
             &title,
             StyleRole::Dialog,
-            &delete_refusal_lines(world, self.on.as_ref()),
+            &delete_refusal_lines(data, self.on.as_ref()),
             self.from,
         );
     }
 }
 
-fn delete_refusal_lines(world: &ConsoleData, on: Option<&RecordId>) -> Vec<Line> {
+fn delete_refusal_lines(data: &ConsoleData, on: Option<&RecordId>) -> Vec<Line> {
     let what = on.map_or_else(
         || "You asked to delete.".to_owned(),
         |id| format!("You asked to delete {id}."),
@@ -81,8 +81,8 @@ fn delete_refusal_lines(world: &ConsoleData, on: Option<&RecordId>) -> Vec<Line>
         Line::empty(),
         Line::plain("This console cannot delete, edit or force the state of a record. "),
     ];
-    if let Some(facts) = &world.facts {
-        lines.push(match facts.excess_rights.value() {
+    if let Some(server) = &data.server {
+        lines.push(match server.excess_rights.value() {
             Some(excess) if excess.is_empty() => Line::plain(
                 "Its database role has neither DELETE nor TRUNCATE (checked at startup).",
             ),

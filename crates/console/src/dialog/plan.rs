@@ -7,27 +7,27 @@ use ratatui::layout::Rect;
 
 use super::batches::Batches;
 use super::form::FieldName;
-use super::group::{LeftToService, ResumeDialog};
-use super::one::SingleRecordDialog;
+use super::resume::{LeftToService, ResumeDialog};
 use super::review::ReviewDialog;
+use super::simple_action::SingleRecordDialog;
 use super::steps::{
     DialogPhase, DialogWizardState, FinishedAction, Outline, StopRequest, refusal_needing_new_plan,
     step_name,
 };
+use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use crate::keys::keymap::{
     AppCommand, Command, KeyBindingScope, PlanDialogCommand, RowCommand, SupportCaseCommand,
 };
 use crate::list::position_after_motion;
 use crate::msg::{PlanDialogResponse, RecordReadResult};
-use crate::out::{DialogToOpen, UiRequests};
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::layout::split_top;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::log::Outcome;
 use guard::plan::{ConfirmationPhrase, Plan, StepRefusal};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -165,10 +165,10 @@ impl PlanDialog {
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
 
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
         let own = match &mut self.subject {
-            PlanSubject::Resume(resume) => resume.on_command(&mut self.steps, world, command, now),
-            PlanSubject::Review(review) => review.on_command(&mut self.steps, world, command, now),
+            PlanSubject::Resume(resume) => resume.on_command(&mut self.steps, data, command, now),
+            PlanSubject::Review(review) => review.on_command(&mut self.steps, data, command, now),
             PlanSubject::One(one) => one.on_command(&mut self.steps, command, now),
         };
         if let Some(out) = own {
@@ -177,7 +177,7 @@ impl PlanDialog {
         let runs_batches = self.active_bulk_run_number().is_some();
         let steps = &mut self.steps;
         match (command, &steps.phase) {
-            (Command::Row(RowCommand::Enter), _) => return self.on_enter_key(world, now),
+            (Command::Row(RowCommand::Enter), _) => return self.on_enter_key(data, now),
             (Command::Row(RowCommand::Back), _)
                 if runs_batches && steps.wish == StopRequest::GoOn =>
             {
@@ -202,14 +202,14 @@ impl PlanDialog {
             (Command::Row(RowCommand::Move(motion)), _) => {
                 // In a narrow window a line may take two rows.
                 let last = self
-                    .current_page_lines(world, MAX_PAGE_WIDTH.into(), now)
+                    .current_page_lines(data, MAX_PAGE_WIDTH.into(), now)
                     .len()
                     * 2;
                 self.steps.from = position_after_motion(self.steps.from, motion, 10, last);
             }
             (Command::App(AppCommand::Copy), _) => {
                 return Effect::Copy(Line::join_as_plain_text(&self.current_page_lines(
-                    world,
+                    data,
                     MAX_PAGE_WIDTH.into(),
                     now,
                 )))
@@ -236,9 +236,9 @@ impl PlanDialog {
 
     /// Handles Enter. It never confirms a dialog page that was not shown yet, or a confirmation phrase that does not
     /// match.
-    fn on_enter_key(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+    fn on_enter_key(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
         let before = self.steps.phase.clone();
-        let expired = self.on_time_passed(world, now);
+        let expired = self.on_time_passed(data, now);
         if self.steps.phase != before {
             return expired;
         }
@@ -255,9 +255,9 @@ impl PlanDialog {
         };
         match &mut self.subject {
             _ if !goes_on => UiRequests::none(),
-            PlanSubject::Resume(resume) => resume.next(&mut self.steps, world, now),
-            PlanSubject::Review(review) => review.next(&mut self.steps, world, now),
-            PlanSubject::One(one) => one.next(&mut self.steps, world, now),
+            PlanSubject::Resume(resume) => resume.next(&mut self.steps, data, now),
+            PlanSubject::Review(review) => review.next(&mut self.steps, data, now),
+            PlanSubject::One(one) => one.next(&mut self.steps, data, now),
         }
     }
 
@@ -284,30 +284,30 @@ impl PlanDialog {
     /// ignored.
     pub fn on_response(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         msg: PlanDialogResponse,
         now: Now,
     ) -> UiRequests {
         let steps = &mut self.steps;
-        let off = world
+        let off = data
             .action_blocked_reason(steps.request, now)
             .map(|why| StepRefusal::new(why, "Nothing was sent."));
         let checked = |read| off.map_or_else(|| reread_record_or_refusal(read), Err);
         match (msg, &steps.phase, &mut self.subject) {
             (PlanDialogResponse::Prepared(read), DialogPhase::Preparing, PlanSubject::One(one)) => {
-                one.on_record_read(steps, world, reread_record_or_refusal(read), now)
+                one.on_record_read(steps, data, reread_record_or_refusal(read), now)
             }
             (PlanDialogResponse::Checked(read), DialogPhase::Checking, PlanSubject::One(one)) => {
-                one.on_final_record_reread(steps, world, checked(read), now)
+                one.on_final_record_reread(steps, data, checked(read), now)
             }
             (PlanDialogResponse::Acted(acted), DialogPhase::Acting, PlanSubject::One(one)) => {
                 one.on_action_result(steps, *acted)
             }
             (PlanDialogResponse::Group(msg), _, PlanSubject::Resume(resume)) => {
-                resume.on_response(steps, world, msg, now)
+                resume.on_response(steps, data, msg, now)
             }
             (PlanDialogResponse::Group(msg), _, PlanSubject::Review(review)) => {
-                review.on_response(steps, world, msg, now)
+                review.on_response(steps, data, msg, now)
             }
             (PlanDialogResponse::ReadBack(read), ..) => {
                 if let Some(finished) = self.result_with_unknown_outcome() {
@@ -326,15 +326,15 @@ impl PlanDialog {
     }
 
     /// Ends a plan or approval request as soon as it expires on screen, without waiting for Enter.
-    pub fn on_time_passed(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+    pub fn on_time_passed(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
         let is_expired = self
             .unconfirmed_plan()
             .is_some_and(|plan| now.0 > plan.expires_at());
         match &mut self.subject {
             PlanSubject::Resume(resume) => {
-                return resume.on_time_passed(&mut self.steps, world, now);
+                return resume.on_time_passed(&mut self.steps, data, now);
             }
-            PlanSubject::Review(review) => review.refuse_if_expired(&mut self.steps, world, now),
+            PlanSubject::Review(review) => review.refuse_if_expired(&mut self.steps, data, now),
             PlanSubject::One(_) if is_expired => {
                 self.steps
                     .show_refusal(refusal_needing_new_plan(guard::plan::PLAN_EXPIRED_MESSAGE));
@@ -346,7 +346,7 @@ impl PlanDialog {
 
     /// Updates the dialog after a database poll. An unconfirmed plan for one record is refused if that record has
     /// changed since the plan was made.
-    pub fn on_poll(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+    pub fn on_poll(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
         let planned = match self.resume_dialog() {
             Some(resume) => resume
                 .unconfirmed_step(&self.steps)
@@ -356,7 +356,7 @@ impl PlanDialog {
                 .map(|plan| (&plan.record().id, &plan.record().version)),
         };
         let changed = planned.and_then(|(id, version)| {
-            let seen = world
+            let seen = data
                 .latest_poll
                 .find_listed_record(id)
                 .filter(|seen| seen.version != *version)?;
@@ -371,18 +371,18 @@ impl PlanDialog {
                 self.steps.show_refusal(refusal_needing_new_plan(&why));
                 UiRequests::show_caution_notice(format!("{why} The plan is refused."), now)
             }
-            (None, PlanSubject::Resume(resume)) => resume.on_poll(&mut self.steps, world, now),
-            (None, PlanSubject::Review(review)) => review.on_poll(&mut self.steps, world, now),
+            (None, PlanSubject::Resume(resume)) => resume.on_poll(&mut self.steps, data, now),
+            (None, PlanSubject::Review(review)) => review.on_poll(&mut self.steps, data, now),
             (None, PlanSubject::One(_)) => UiRequests::none(),
         }
     }
 
     /// Returns the lines of the dialog's current page. This is also the text that is copied.
-    fn current_page_lines(&self, world: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
+    fn current_page_lines(&self, data: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
         let mut lines = match &self.subject {
-            PlanSubject::Resume(resume) => resume.page(&self.steps, world, width, now),
-            PlanSubject::Review(review) => review.page(&self.steps, world, now),
-            PlanSubject::One(one) => one.page(&self.steps, world, width, now),
+            PlanSubject::Resume(resume) => resume.page(&self.steps, data, width, now),
+            PlanSubject::Review(review) => review.page(&self.steps, data, now),
+            PlanSubject::One(one) => one.page(&self.steps, data, width, now),
         };
         if let DialogPhase::Refused(StepRefusal { why, way_out }) = &self.steps.phase {
             lines.extend([
@@ -397,7 +397,7 @@ impl PlanDialog {
         lines
     }
 
-    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (
             Outline {
                 title,
@@ -406,9 +406,9 @@ impl PlanDialog {
             },
             named,
         ) = match &self.subject {
-            PlanSubject::Resume(resume) => (resume.outline(world), resume.named()),
-            PlanSubject::Review(review) => (review.outline(world), None),
-            PlanSubject::One(one) => (one.outline(world, self.steps.request), Some(&one.id)),
+            PlanSubject::Resume(resume) => (resume.outline(data), resume.named()),
+            PlanSubject::Review(review) => (review.outline(data), None),
+            PlanSubject::One(one) => (one.outline(data, self.steps.request), Some(&one.id)),
         };
         let loud = if frame == StyleRole::Dialog {
             StyleRole::Heading
@@ -419,13 +419,13 @@ impl PlanDialog {
             loud,
             format!(
                 "{title} on {}",
-                world.setup.context.environment.banner_text()
+                data.setup.context.environment.banner_text()
             ),
         );
         let (head, rest) = split_top(area, 1);
         canvas.draw_line(head, &self.step_indicator_line(step_names));
         let width = usize::from(rest.width.min(MAX_PAGE_WIDTH).saturating_sub(4));
-        let mut lines = self.current_page_lines(world, width, now);
+        let mut lines = self.current_page_lines(data, width, now);
         if let Some(id) = named.filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
         {
             // The frame truncates the title, but the record's id must be readable in full.

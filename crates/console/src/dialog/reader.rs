@@ -2,18 +2,18 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::team::ConsoleUserRole;
+use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::effect::Effect;
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{
     AppCommand, Command, KEYMAP, KeyBindingScope, RowCommand, binding_key_labels,
 };
 use crate::list::position_after_motion;
-use crate::out::{DialogToOpen, UiRequests};
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::tab::ScreenInfo;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::team::ConsoleUserRole;
-use crate::world::{ApproverConsoleAvailability, ConsoleData};
 use payments::text::page::{ExportDocument, ExportLineKind};
 use payments::text::safe_truncated_text;
 use triage::candidates::PaymentSearchMatch;
@@ -83,10 +83,10 @@ impl ReadOnlyPage {
         }
     }
 
-    pub fn handle_key_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
+    pub fn handle_key_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
         match command {
             Command::Row(RowCommand::Move(motion)) => {
-                let page = usize::from(world.size.1.saturating_sub(6));
+                let page = usize::from(data.size.1.saturating_sub(6));
                 self.from = position_after_motion(
                     self.from,
                     motion,
@@ -168,7 +168,7 @@ const SUPPORT_STAFF_KEY_HELP: &[(&str, &str)] = &[
 
 /// Builds the help. Its first page has the main keys and fits one screen. The second has all keys, the active ones first.
 pub fn help_page(
-    world: &ConsoleData,
+    data: &ConsoleData,
     here: &[KeyBindingScope],
     screens: &[ScreenInfo],
     commands: &[(&str, &str)],
@@ -197,7 +197,7 @@ pub fn help_page(
             }));
         }
     };
-    let seat = world.setup.team.seat;
+    let seat = data.setup.team.seat;
     let main_keys = match seat {
         ConsoleUserRole::OnCall => ON_CALL_KEY_HELP,
         ConsoleUserRole::Support => SUPPORT_STAFF_KEY_HELP,
@@ -217,8 +217,7 @@ pub fn help_page(
         &mut lines,
         "Your own keys",
         "",
-        world
-            .setup
+        data.setup
             .team
             .keys
             .iter()
@@ -270,7 +269,7 @@ pub fn help_page(
 }
 
 /// Builds the page that shows the SQL queries of a screen.
-pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> ReadOnlyPage {
+pub fn sql_queries_page(data: &ConsoleData, screen: &str, queries: &[&str]) -> ReadOnlyPage {
     let mut lines = vec![
         Line::new(
             StyleRole::Dim,
@@ -279,7 +278,7 @@ pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> 
         Line::empty(),
     ];
     for query in queries {
-        let known = world.facts.iter().flat_map(|facts| facts.sql.iter());
+        let known = data.server.iter().flat_map(|server| server.sql.iter());
         let texts: Vec<_> = known.filter(|(name, _)| name.contains(query)).collect();
         if texts.is_empty() {
             lines.push(Line::new(
@@ -300,8 +299,8 @@ pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> 
 
 /// Builds the page that explains how to open a demo's approver console, or returns why there is
 /// none.
-pub fn approver_console_help_page(world: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
-    let command = match &world.setup.second {
+pub fn approver_console_help_page(data: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
+    let command = match &data.setup.second {
         ApproverConsoleAvailability::Free(command) => command,
         ApproverConsoleAvailability::None => {
             return Err(

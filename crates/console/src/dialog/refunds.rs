@@ -5,17 +5,17 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::effect::{Effect, RefundPurpose, RefundScope, SupportScreenRequest};
 use crate::keys::keymap::{Command, RowCommand, SupportCaseCommand};
 use crate::list::position_after_motion;
 use crate::msg::RefundList;
-use crate::out::{DialogToOpen, UiRequests};
-use crate::place::{ConsolePage, ScreenId};
+use crate::navigation::{ConsolePage, ScreenId};
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::{ApproverConsoleAvailability, ConsoleData};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use triage::page::charges::Advice;
@@ -85,7 +85,7 @@ impl RefundDialog {
         }
     }
 
-    pub fn on_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
+    pub fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
                 UiRequests::from(DialogToOpen::Nothing).with_effects([Effect::PollNow])
@@ -110,7 +110,7 @@ impl RefundDialog {
                 self.read(RefundPurpose::WriteSheet).into()
             }
             Command::Ticket(SupportCaseCommand::SimulateRefunds)
-                if let Some(sheet) = self.sheet().filter(|one| can_simulate(world, one)) =>
+                if let Some(sheet) = self.sheet().filter(|one| can_simulate(data, one)) =>
             {
                 let charges = sheet.rows().map(|row| row.back.charge.clone());
                 UiRequests::from(Effect::SimulateRefunds(charges.collect()))
@@ -120,7 +120,7 @@ impl RefundDialog {
         }
     }
 
-    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let lines = match &self.stage {
             Stage::Reading(RefundPurpose::Show) => {
                 vec![Line::plain("Asking the provider about each purchase.")]
@@ -131,11 +131,11 @@ impl RefundDialog {
                 )]
             }
             Stage::Failed(why) => vec![data_unavailable_line("the charges to refund", why)],
-            Stage::Read(purpose, list) => self.list_lines(world, *purpose, list),
+            Stage::Read(purpose, list) => self.list_lines(data, *purpose, list),
         };
         let title = format!(
             "Refund list on {}",
-            world.setup.context.environment.banner_text()
+            data.setup.context.environment.banner_text()
         );
         let title = Line::new(StyleRole::Heading, title);
         let from = self.cursor.saturating_sub(PURCHASES_ABOVE_CURSOR) * 2;
@@ -144,17 +144,17 @@ impl RefundDialog {
 
     fn list_lines(
         &self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         purpose: RefundPurpose,
         list: &RefundList,
     ) -> Vec<Line> {
         let sheet = &list.sheet;
         let mut lines = vec![
             Line::plain(&list.summary),
-            next_step(world, purpose, sheet),
+            next_step(data, purpose, sheet),
             Line::empty(),
         ];
-        let names: Vec<String> = sheet.rows().map(|row| name(world, row)).collect();
+        let names: Vec<String> = sheet.rows().map(|row| name(data, row)).collect();
         let width = names
             .iter()
             .map(|name| name.chars().count())
@@ -191,7 +191,7 @@ impl RefundDialog {
         for (place, id) in sheet.to_check().iter().enumerate() {
             lines.push(
                 selection_marker(sheet.rows().len() + place == self.cursor)
-                    .append_plain(format!("{}  ", world.payment_display_label(id)))
+                    .append_plain(format!("{}  ", data.payment_display_label(id)))
                     .append_styled(StyleRole::Unknown, "is not on the sheet: a person decides"),
             );
         }
@@ -199,9 +199,9 @@ impl RefundDialog {
     }
 }
 
-fn name(world: &ConsoleData, row: &RefundSheetRow) -> String {
+fn name(data: &ConsoleData, row: &RefundSheetRow) -> String {
     let number = (row.order_code.as_ref()).or(row.order.as_ref());
-    let of_record = || Some(world.payment_display_label(row.record.as_ref()?));
+    let of_record = || Some(data.payment_display_label(row.record.as_ref()?));
     let name = number
         .map(|number| format!("order {number}"))
         .or_else(of_record);
@@ -209,15 +209,15 @@ fn name(world: &ConsoleData, row: &RefundSheetRow) -> String {
 }
 
 /// Whether this console runs a demo, and has written each of these refunds to a sheet.
-fn can_simulate(world: &ConsoleData, sheet: &RefundSheet) -> bool {
+fn can_simulate(data: &ConsoleData, sheet: &RefundSheet) -> bool {
     let is_written =
-        |row: &RefundSheetRow| (row.record.as_ref()).is_some_and(|id| world.on_sheets.contains(id));
-    matches!(world.setup.second, ApproverConsoleAvailability::Free(_))
+        |row: &RefundSheetRow| (row.record.as_ref()).is_some_and(|id| data.on_sheets.contains(id));
+    matches!(data.setup.second, ApproverConsoleAvailability::Free(_))
         && sheet.rows().len() > 0
         && sheet.rows().all(is_written)
 }
 
-fn next_step(world: &ConsoleData, purpose: RefundPurpose, sheet: &RefundSheet) -> Line {
+fn next_step(data: &ConsoleData, purpose: RefundPurpose, sheet: &RefundSheet) -> Line {
     let line = Line::new(StyleRole::Heading, "NEXT  ");
     let press = |key: &str, does: &str| {
         (line
@@ -231,7 +231,7 @@ fn next_step(world: &ConsoleData, purpose: RefundPurpose, sheet: &RefundSheet) -
             press("Esc", "go back, because nothing is owed")
         }
         (None, _) => press("Enter", "open the purchase"),
-        (Some(row), _) if can_simulate(world, sheet) => press(
+        (Some(row), _) if can_simulate(data, sheet) => press(
             "r",
             &format!("make these refunds at {} (only in a demo)", row.provider),
         ),

@@ -5,11 +5,11 @@
 use super::batches::Batches;
 use super::form::FieldName;
 use super::steps::{DialogPhase, DialogWizardState, refusal_needing_new_plan};
+use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
-use crate::out::{DialogToOpen, UiRequests};
-use crate::world::ConsoleData;
+use crate::requests::{DialogToOpen, UiRequests};
 use guard::action::RequestedAction;
 use guard::approval::{self, ApprovalRequest, ApprovalState};
 use guard::plan::{ConfirmationPhrase, StepRefusal};
@@ -64,12 +64,12 @@ impl ReviewDialog {
         count.filter(|_| matches!(self.subject, ReviewSubject::Plan(_)))
     }
 
-    fn is_still_arriving(&self, world: &ConsoleData, now: Now) -> bool {
+    fn is_still_arriving(&self, data: &ConsoleData, now: Now) -> bool {
         let requests = self.review.iter().flat_map(|review| &review.requests);
         let newest = requests.map(|one| one.at).max();
         self.unsent().is_some()
             && newest
-                .is_some_and(|at| MAX_BATCH_DURATION.after(at) > world.database_time_for_ages(now))
+                .is_some_and(|at| MAX_BATCH_DURATION.after(at) > data.database_time_for_ages(now))
     }
 
     /// Checks that this operator may give the verdict. A single request is approved only after she has seen that her
@@ -77,10 +77,10 @@ impl ReviewDialog {
     fn check(
         &self,
         verdict: ApprovalVerdict,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> Result<(), StepRefusal> {
-        let context = &world.setup.context;
+        let context = &data.setup.context;
         let Some(first) = self.waiting().next() else {
             return Err(StepRefusal::new(
                 "No request is waiting for approval.",
@@ -90,9 +90,9 @@ impl ReviewDialog {
         if verdict == ApprovalVerdict::Withdraw {
             return approval::withdraw_approval_request(first, "", context).map(drop);
         }
-        approval::refuse_approval_request(first, "", context, world.database_time_for_ages(now))?;
-        match (verdict, self.only_request(), world.records.get(&first.id)) {
-            (ApprovalVerdict::Approve, Some(_), _) if world.look_up.is_some() => Err(
+        approval::refuse_approval_request(first, "", context, data.database_time_for_ages(now))?;
+        match (verdict, self.only_request(), data.records.get(&first.id)) {
+            (ApprovalVerdict::Approve, Some(_), _) if data.look_up.is_some() => Err(
                 StepRefusal::new("The provider has not answered yet.", "Wait a moment."),
             ),
             (ApprovalVerdict::Approve, Some(request), Some(record)) => {
@@ -110,7 +110,7 @@ impl ReviewDialog {
     pub(super) fn on_command(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: Command,
         now: Now,
     ) -> Option<UiRequests> {
@@ -140,7 +140,7 @@ impl ReviewDialog {
             }
             _ => return None,
         };
-        Some(self.choose(verdict, steps, world, now))
+        Some(self.choose(verdict, steps, data, now))
     }
 
     /// Opens the page for a verdict. This sends nothing.
@@ -148,18 +148,18 @@ impl ReviewDialog {
         &mut self,
         verdict: ApprovalVerdict,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        if self.is_still_arriving(world, now) {
+        if self.is_still_arriving(data, now) {
             return UiRequests::info_notice(
                 "Its author is still sending this plan. Wait a moment.",
                 now,
             );
         }
-        let blocked = world.action_blocked_reason(RequestedAction::Resume, now);
+        let blocked = data.action_blocked_reason(RequestedAction::Resume, now);
         if let Some(why) =
-            blocked.or_else(|| Some(self.check(verdict, world, now).err()?.to_string()))
+            blocked.or_else(|| Some(self.check(verdict, data, now).err()?.to_string()))
         {
             return UiRequests::show_caution_notice(why, now);
         }
@@ -188,7 +188,7 @@ impl ReviewDialog {
     pub(super) fn next(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let Some(review) = self
@@ -198,12 +198,12 @@ impl ReviewDialog {
         else {
             return UiRequests::none();
         };
-        let ruling = match world.action_blocked_reason(RequestedAction::Resume, now) {
+        let ruling = match data.action_blocked_reason(RequestedAction::Resume, now) {
             Some(why) => Err(StepRefusal::new(why, "Nothing was sent.")),
             None => review.approve_refuse_or_withdraw(
                 self.verdict,
                 &steps.form.operator_input(),
-                &world.setup.context,
+                &data.setup.context,
             ),
         };
         match ruling {
@@ -222,11 +222,11 @@ impl ReviewDialog {
     pub(super) fn refuse_if_expired(
         &self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) {
         // The database's clock keeps running while the snapshot is stale.
-        let at = world.latest_poll.estimated_database_time(now);
+        let at = data.latest_poll.estimated_database_time(now);
         let end = self.waiting().map(|one| one.expires_at).max();
         if let Some(end) = end.filter(|end| at > *end && steps.is_awaiting_confirmation()) {
             let why = format!(
@@ -241,15 +241,15 @@ impl ReviewDialog {
     pub(super) fn on_poll(
         &self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let decided = self
             .waiting()
             .next()
-            .and_then(|_| decided_request(&self.subject, world));
+            .and_then(|_| decided_request(&self.subject, data));
         match (&steps.phase, decided) {
-            (DialogPhase::Plan, _) if decided.is_some() || self.is_still_arriving(world, now) => {
+            (DialogPhase::Plan, _) if decided.is_some() || self.is_still_arriving(data, now) => {
                 self.read(steps)
             }
             (DialogPhase::Reason | DialogPhase::Phrase, Some(request)) => {
@@ -265,20 +265,20 @@ impl ReviewDialog {
     pub(super) fn on_response(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         msg: BulkTaskResponse,
         now: Now,
     ) -> UiRequests {
         match (msg, &steps.phase) {
             (BulkTaskResponse::Requests(read), DialogPhase::Preparing | DialogPhase::Plan) => {
                 let waits = read.waiting_requests().next().is_some();
-                self.phrase = waits.then(|| read.confirmation_phrase(&world.setup.context));
+                self.phrase = waits.then(|| read.confirmation_phrase(&data.setup.context));
                 let is_first = self.review.replace(read).is_none();
                 steps.go_to_phase(DialogPhase::Plan);
-                let may_decide = world
+                let may_decide = data
                     .action_blocked_reason(RequestedAction::Resume, now)
                     .is_none()
-                    && self.check(ApprovalVerdict::Refuse, world, now).is_ok();
+                    && self.check(ApprovalVerdict::Refuse, data, now).is_ok();
                 if let Some(request) = self.only_request().filter(|_| is_first && may_decide) {
                     return DialogToOpen::LookUp(vec![request.id.clone()]).into();
                 }
@@ -296,9 +296,9 @@ impl ReviewDialog {
 /// Returns a request of the subject if the latest poll shows that none of them waits any more.
 pub(super) fn decided_request<'w>(
     subject: &ReviewSubject,
-    world: &'w ConsoleData,
+    data: &'w ConsoleData,
 ) -> Option<&'w ApprovalRequest> {
-    let listed = world.snapshot()?.approvals.value()?.iter();
+    let listed = data.snapshot()?.approvals.value()?.iter();
     let mut own = listed.filter(|one| subject.includes(one));
     let first = own.clone().next();
     first.filter(|_| own.all(|one| one.state != ApprovalState::Waiting))

@@ -3,15 +3,15 @@
 use guard::server::unmapped_key_table_warning;
 
 use super::steps::labelled_row;
+use crate::data::ConsoleData;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 
-pub(super) fn configuration_caveat_lines(world: &ConsoleData) -> Vec<Line> {
-    let rehearsal = world.setup.team.rehearsal.iter();
-    let tables = world
-        .facts
+pub(super) fn configuration_caveat_lines(data: &ConsoleData) -> Vec<Line> {
+    let rehearsal = data.setup.team.rehearsal.iter();
+    let tables = data
+        .server
         .iter()
-        .flat_map(|facts| &facts.unmapped_key_stores);
+        .flat_map(|server| &server.unmapped_key_stores);
     let warnings = tables.map(|table| {
         Line::new(
             StyleRole::Caution,

@@ -1,13 +1,13 @@
 //! The coach: it repeats the Overview's next step, leads to the key of that step, and ends the drill with the report.
 
 use super::{Drill, IncidentProgress};
+use crate::data::ConsoleData;
+use crate::data::checklist::{Checklist, Exit, ResumeKind};
 use crate::model::Model;
 use crate::msg::ReportStatus;
-use crate::place::{ConsolePage, ScreenId};
+use crate::navigation::{ConsolePage, ScreenId};
 use crate::screen::overview::OverviewLinkTarget;
 use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
-use crate::world::ConsoleData;
-use crate::world::checklist::{Checklist, Exit, Mark};
 use monitor::plans::{OpenPlan, open_plans};
 use payments::ids::RecordId;
 use payments::recovery::RecoveryStep;
@@ -17,20 +17,20 @@ const OPEN_APPROVER_HINT: &str = "Type :second for the approver's console.";
 
 /// Returns the learner's next step, in a sentence that begins with its key if it has one.
 pub fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
-    let world = &model.world;
-    if world.look_up.is_some() || model.files_in_progress > 0 {
+    let data = &model.data;
+    if data.look_up.is_some() || model.files_in_progress > 0 {
         return "Wait for the provider's response.".to_owned();
     }
-    let list = world.checklist();
-    let step = suggest_next_action(world, &list);
+    let list = data.checklist();
+    let step = suggest_next_action(data, &list);
     let opens = step.as_ref().and_then(|step| step.item.as_ref());
     match &model.place {
-        ConsolePage::Screen(ScreenId::OVERVIEW) => on_overview(drill, world, &list, step.as_ref()),
+        ConsolePage::Screen(ScreenId::OVERVIEW) => on_overview(drill, data, &list, step.as_ref()),
         ConsolePage::Purchase(id, _) if opens == Some(&OverviewLinkTarget::Payment(id.clone())) => {
             if model.screens.purchase.is_asking() {
                 "Wait for the provider's response.".to_owned()
             } else {
-                decide(world, id, now)
+                decide(data, id, now)
             }
         }
         ConsolePage::Screen(screen) if has_unowned_charge_selected(model, *screen) => {
@@ -46,11 +46,11 @@ pub fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
 
 fn on_overview(
     drill: &Drill,
-    world: &ConsoleData,
+    data: &ConsoleData,
     list: &Checklist,
     step: Option<&SuggestedAction>,
 ) -> String {
-    let mut plans = world.snapshot().into_iter().flat_map(open_plans);
+    let mut plans = data.snapshot().into_iter().flat_map(open_plans);
     let opens_refunds = step.is_some_and(
         |step| matches!(step.item, Some(OverviewLinkTarget::Line(key)) if key.exit == Exit::Refund),
     );
@@ -75,23 +75,23 @@ fn on_overview(
             "Wait for the colleague to whom you have escalated the rest, or end the drill with q."
                 .to_owned()
         }
-        None => conclude(drill, world).to_owned(),
+        None => conclude(drill, data).to_owned(),
     }
 }
 
 /// Whether the next plan has a step that needs an approver. Corrections follow when no other step is left.
 fn needs_approver(list: &Checklist) -> bool {
-    list.count(|exit| exit == Exit::Resume(Mark::Reversed)) > 0
+    list.count(|exit| exit == Exit::Resume(ResumeKind::Reversed)) > 0
         || list.count(|exit| matches!(exit, Exit::Resume(_))) == 0
 }
 
 /// Returns the hint for an empty checklist.
-fn conclude(drill: &Drill, world: &ConsoleData) -> &'static str {
-    match (drill.progress, world.report) {
+fn conclude(drill: &Drill, data: &ConsoleData) -> &'static str {
+    match (drill.progress, data.report) {
         (IncidentProgress::Unfolding | IncidentProgress::Played(_), _) => {
             "Wait, and watch the Overview. The incident is still unfolding."
         }
-        _ if drill.is_closed(world) => "Press q for the debrief. The report says Closed.",
+        _ if drill.is_closed(data) => "Press q for the debrief. The report says Closed.",
         (_, Some((ReportStatus::Open | ReportStatus::Failed, _))) => {
             "Press e to write the report again. The last one did not close the incident."
         }
@@ -102,14 +102,14 @@ fn conclude(drill: &Drill, world: &ConsoleData) -> &'static str {
 }
 
 /// Returns the hint on the page of the payment that the Overview asks the learner to decide on.
-fn decide(world: &ConsoleData, id: &RecordId, now: Now) -> String {
-    match world.next_recovery_step(id, now) {
+fn decide(data: &ConsoleData, id: &RecordId, now: Now) -> String {
+    match data.next_recovery_step(id, now) {
         None => "Wait for the payment's details.".to_owned(),
         Some(RecoveryStep::LookUpFirst { .. } | RecoveryStep::NothingToDo) => {
             "Press l to ask the provider.".to_owned()
         }
         Some(RecoveryStep::Wait { look_again, .. }) => {
-            match time_until(look_again, world.database_time_for_ages(now)).0 {
+            match time_until(look_again, data.database_time_for_ages(now)).0 {
                 0 => "Press l to ask again. One look-up is no proof.".to_owned(),
                 seconds => format!("Wait {seconds} s before the next look-up."),
             }
@@ -124,8 +124,7 @@ fn decide(world: &ConsoleData, id: &RecordId, now: Now) -> String {
             | RecoveryStep::FinishAsReversed { .. },
         ) => format!("Press a, then r, to ask an approver. {OPEN_APPROVER_HINT}"),
         Some(RecoveryStep::Refuse(_))
-            if (world.newest_known_record(id))
-                .is_some_and(|one| world.is_leased_to_another(one)) =>
+            if (data.newest_known_record(id)).is_some_and(|one| data.is_leased_to_another(one)) =>
         {
             "Wait until the worker's lease has expired.".to_owned()
         }
@@ -137,9 +136,9 @@ fn decide(world: &ConsoleData, id: &RecordId, now: Now) -> String {
 
 /// Whether the cursor is on a finding about a charge that has no payment row.
 fn has_unowned_charge_selected(model: &Model, screen: ScreenId) -> bool {
-    let world = &model.world;
-    let selected = (model.screens.get(screen)).and_then(|screen| screen.finding(world));
-    let summaries = world.snapshot().into_iter().flat_map(|all| &all.live);
+    let data = &model.data;
+    let selected = (model.screens.get(screen)).and_then(|screen| screen.finding(data));
+    let summaries = data.snapshot().into_iter().flat_map(|all| &all.live);
     let mut unowned = (summaries.flat_map(|one| &one.findings)).filter(|one| one.record.is_none());
     selected.is_some_and(|selected| unowned.any(|one| one.acknowledgement_key() == selected.key))
 }

@@ -1,10 +1,10 @@
 //! The debrief of a drill: what the report said, the logged actions, the checklist and the lessons.
 
 use super::Drill;
+use crate::data::ConsoleData;
+use crate::data::checklist::{Exit, LineKey, Purchases};
+use crate::data::lesson::IncidentDetectionRule;
 use crate::msg::ReportStatus;
-use crate::world::ConsoleData;
-use crate::world::checklist::{Exit, LineKey, Purchases};
-use crate::world::lesson::IncidentDetectionRule;
 use guard::action::recovery_step_label;
 use guard::log::LogEntry;
 use payments::text::page::ExportDocument;
@@ -14,15 +14,15 @@ use payments::time::Now;
 /// to delete a record.
 pub fn debrief_page(
     drill: &Drill,
-    world: &ConsoleData,
+    data: &ConsoleData,
     deletes: u32,
     now: Now,
 ) -> Option<ExportDocument> {
-    let lesson = world.setup.practice.lesson.as_ref()?;
+    let lesson = data.setup.practice.lesson.as_ref()?;
     let mut page = ExportDocument::new(format!("Debrief: {}", lesson.name));
     page.add_paragraph(&lesson.sentence);
     let (operator, at) = (
-        &world.setup.context.operator,
+        &data.setup.context.operator,
         now.0.format("%Y-%m-%d %H:%MZ"),
     );
     let took = drill.visible.map_or_else(
@@ -30,15 +30,15 @@ pub fn debrief_page(
         |_| format!("Time since the first alarm: {}.", drill.timer_text(now)),
     );
     page.add_paragraph(format!("By {operator}, {at}. {took}"));
-    page.add_paragraph(match world.report {
-        Some((ReportStatus::Closed, _)) if drill.is_closed(world) => "The report said: Closed.",
+    page.add_paragraph(match data.report {
+        Some((ReportStatus::Closed, _)) if drill.is_closed(data) => "The report said: Closed.",
         Some((ReportStatus::Closed, _)) => {
             "The report said Closed, but it was written before the whole incident had shown."
         }
         Some((ReportStatus::Open, _)) => "The report said: NOT CLOSED.",
         Some((ReportStatus::Failed, _)) | None => "No report was written.",
     });
-    let log = world.snapshot().and_then(|snapshot| snapshot.log.value());
+    let log = data.snapshot().and_then(|snapshot| snapshot.log.value());
     page.add_list(
         "The audit log",
         &items_or_placeholder(
@@ -46,15 +46,15 @@ pub fn debrief_page(
             "nothing was done",
         ),
     );
-    let left = world.snapshot().map(|_| {
-        let lines = world.checklist().lines;
+    let left = data.snapshot().map(|_| {
+        let lines = data.checklist().lines;
         lines.iter().map(checklist_line).collect()
     });
     page.add_list("Left undone", &items_or_placeholder(left, "nothing"));
     let rules = lesson
         .caught_by
         .iter()
-        .map(|caught| describe_rule_detecting_incident(world, caught))
+        .map(|caught| describe_rule_detecting_incident(data, caught))
         .collect();
     page.add_list(
         "What would have caught it",
@@ -129,8 +129,8 @@ fn checklist_line((key, all): (&LineKey, &Purchases)) -> String {
     format!("{} {}{money}; next: {next}", all.count, key.subject.label())
 }
 
-fn describe_rule_detecting_incident(world: &ConsoleData, caught: &IncidentDetectionRule) -> String {
-    let report = world.snapshot().and_then(|snapshot| {
+fn describe_rule_detecting_incident(data: &ConsoleData, caught: &IncidentDetectionRule) -> String {
+    let report = data.snapshot().and_then(|snapshot| {
         snapshot
             .rules
             .iter()

@@ -1,19 +1,19 @@
 //! The `:learn` page, which lists the drills and explains how to start one.
 
+use crate::data::ApproverConsoleAvailability;
+use crate::data::ConsoleData;
 use crate::dialog::reader::ReadOnlyPage;
 use crate::ui::{Line, StyleRole};
-use crate::world::ApproverConsoleAvailability;
-use crate::world::ConsoleData;
 
 /// Builds the `:learn` page. It starts no drill, because a drill runs in its own temporary database.
-pub fn drill_list_page(world: &ConsoleData) -> ReadOnlyPage {
-    let practice = &world.setup.practice;
+pub fn drill_list_page(data: &ConsoleData) -> ReadOnlyPage {
+    let practice = &data.setup.practice;
     let program = if practice.program.is_empty() {
         "unstuck"
     } else {
         practice.program.as_str()
     };
-    let here = match (&practice.lesson, &world.setup.second) {
+    let here = match (&practice.lesson, &data.setup.second) {
         (Some(lesson), _) => format!(
             "This is the drill {}. Press q to end it with a debrief.",
             lesson.name

@@ -9,7 +9,7 @@ use crate::model::Model;
 use crate::msg::{BulkTaskResponse, PlanDialogResponse};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{PlanId, PlanStepStatus};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
@@ -31,8 +31,8 @@ pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
 }
 
 /// Masks the free text in a record.
-pub(super) fn mask_record_free_text(facts: &mut RecordWithHistory) {
-    for line in query_rows_or_empty_mut(&mut facts.timeline)
+pub(super) fn mask_record_free_text(record: &mut RecordWithHistory) {
+    for line in query_rows_or_empty_mut(&mut record.timeline)
         .iter_mut()
         .filter(|line| line.lane == "operator")
     {
@@ -50,20 +50,20 @@ pub(super) fn mask_record_free_text(facts: &mut RecordWithHistory) {
         };
         *detail = format!("{who}{}", masked_text(words));
     }
-    facts.approvals.iter_mut().for_each(mask_approval_request);
-    facts.resumes.iter_mut().for_each(mask_resume_request);
+    record.approvals.iter_mut().for_each(mask_approval_request);
+    record.resumes.iter_mut().for_each(mask_resume_request);
 }
 
 /// Masks the free text in a response for the plan dialog.
 pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
     match response {
-        PlanDialogResponse::Prepared(Ok(Some(facts)))
-        | PlanDialogResponse::Checked(Ok(Some(facts))) => {
-            mask_record_free_text(facts);
+        PlanDialogResponse::Prepared(Ok(Some(record)))
+        | PlanDialogResponse::Checked(Ok(Some(record))) => {
+            mask_record_free_text(record);
         }
         PlanDialogResponse::Acted(acted) => {
-            if let Ok(Some(facts)) = &mut acted.after {
-                mask_record_free_text(facts);
+            if let Ok(Some(record)) = &mut acted.after {
+                mask_record_free_text(record);
             }
         }
         PlanDialogResponse::ReadBack(Ok(Some(entry))) => mask_log_entry(entry),
@@ -71,8 +71,8 @@ pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
             review.requests.iter_mut().for_each(mask_approval_request);
         }
         PlanDialogResponse::Group(BulkTaskResponse::LookedUp(_, reports)) => {
-            for (facts, _) in reports.iter_mut().flat_map(|report| &mut report.result) {
-                mask_record_free_text(facts);
+            for (record, _) in reports.iter_mut().flat_map(|report| &mut report.result) {
+                mask_record_free_text(record);
             }
         }
         PlanDialogResponse::Group(BulkTaskResponse::Planned(draft)) => {

@@ -7,7 +7,7 @@ use crate::keys::key::{Chord, Key};
 use crate::keys::keymap;
 use crate::model::{LineInputPurpose, Model};
 use crate::msg::Msg;
-use crate::place::ScreenId;
+use crate::navigation::ScreenId;
 use crate::screen::records::filter_ends_in_keyword_prefix;
 use crate::update::command;
 use crate::update::pending_tab::PendingTabSwitch;
@@ -69,7 +69,7 @@ pub(super) fn mask_key_press(real: &Model, masked: &Model, chord: Chord, now: No
         InputTarget::Rows(screen, mut filter) => {
             filter.handle_key(chord);
             kept(
-                filter_ends_in_keyword_prefix(&real.world, filter.text())
+                filter_ends_in_keyword_prefix(&real.data, filter.text())
                     || filter_matches_any_row(real, screen, filter.text()),
                 PLACEHOLDER_CHAR,
             )
@@ -100,7 +100,7 @@ pub(super) fn mask_pasted_text(real: &Model, text: &str) -> String {
 fn filter_matches_any_row(real: &Model, screen: ScreenId, filter: &str) -> bool {
     real.screens
         .record_list(screen)
-        .is_some_and(|list| list.filter_matches_any_row(&real.world, filter))
+        .is_some_and(|list| list.filter_matches_any_row(&real.data, filter))
 }
 
 /// Returns a placeholder text of the same length.

@@ -9,12 +9,13 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::keys::keymap::Motion;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
-use crate::out::{DialogToOpen, UiRequests};
-use crate::place::{ScreenFocusTarget, ScreenId};
+use crate::navigation::{ScreenFocusTarget, ScreenId};
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::retry_text;
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
@@ -23,7 +24,6 @@ use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::TableLayout;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use monitor::approvals::requests_awaiting_approval;
 use monitor::snapshot::Snapshot;
 use payments::ids::{ApprovalId, LogId, RecordId};
@@ -75,12 +75,11 @@ impl Screen for AuditScreenState {
         self.list.go(Motion::First, 1);
     }
 
-    fn sheet(&self, world: &ConsoleData, _: Now) -> Option<ExportSheet> {
+    fn sheet(&self, data: &ConsoleData, _: Now) -> Option<ExportSheet> {
         Some(ExportSheet::from_table(
             "log",
             entries::LOG_ENTRY_COLUMNS,
-            world
-                .snapshot()?
+            data.snapshot()?
                 .log
                 .value()?
                 .iter()
@@ -88,18 +87,16 @@ impl Screen for AuditScreenState {
         ))
     }
 
-    fn target(&self, world: &ConsoleData) -> Option<RecordId> {
+    fn target(&self, data: &ConsoleData) -> Option<RecordId> {
         match *self.list.cursor()? {
-            AuditRow::Asked(number) => {
-                Some(asked::find_approval_request(world, number)?.id.clone())
-            }
-            AuditRow::Logged(id) => entries::find_log_entry(world, id)?.target.clone(),
+            AuditRow::Asked(number) => Some(asked::find_approval_request(data, number)?.id.clone()),
+            AuditRow::Logged(id) => entries::find_log_entry(data, id)?.target.clone(),
         }
     }
 
     /// Returns the number of plans that wait for approval.
-    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
-        let waits = world
+    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
+        let waits = data
             .snapshot()
             .and_then(requests_awaiting_approval)
             .map_or(0, |waiting| waiting.len());
@@ -110,8 +107,8 @@ impl Screen for AuditScreenState {
         }
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
-        let Some(snapshot) = world.snapshot() else {
+    fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
+        let Some(snapshot) = data.snapshot() else {
             return;
         };
         let requests = asked::sorted_approval_request_ids(snapshot)
@@ -122,7 +119,7 @@ impl Screen for AuditScreenState {
         // them.
         let own = log
             .clone()
-            .filter(|entry| entry.operator.as_ref() == Some(&world.setup.context.operator));
+            .filter(|entry| entry.operator.as_ref() == Some(&data.setup.context.operator));
         let mut awaited = requests
             .clone()
             .chain(own.map(|entry| AuditRow::Logged(entry.id)));
@@ -141,18 +138,18 @@ impl Screen for AuditScreenState {
 
     fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: RowCommand,
         _: Now,
     ) -> Option<UiRequests> {
         let (RowCommand::Enter, AuditRow::Asked(number)) = (command, self.list.cursor()?) else {
             return None;
         };
-        Some(DialogToOpen::Approval(self.target(world)?, *number).into())
+        Some(DialogToOpen::Approval(self.target(data)?, *number).into())
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let Some(snapshot) = world.snapshot() else {
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(snapshot) = data.snapshot() else {
             canvas.draw_line(
                 area,
                 &data_unavailable_line("the audit log", "no data from the database yet"),
@@ -164,9 +161,9 @@ impl Screen for AuditScreenState {
             Line::plain(
                 " Audit log: append-only, newest first. Times are from the database's clock.",
             ),
-            escalations_summary_line(world, snapshot, now),
+            escalations_summary_line(data, snapshot, now),
         ];
-        lines.extend(retry_text::retry_request_list_lines(world, now));
+        lines.extend(retry_text::retry_request_list_lines(data, now));
         if let Some(why) = snapshot.approvals.not_known_reason() {
             lines.push(data_unavailable_line("pending approval requests", why));
         }
@@ -199,8 +196,8 @@ impl Screen for AuditScreenState {
         );
         let at = state.cursor_index();
         let request = |row: &AuditRow| match row {
-            AuditRow::Asked(number) => asked::find_approval_request(world, *number)
-                .map(|one| asked::approval_request_cells(world, one, now)),
+            AuditRow::Asked(number) => asked::find_approval_request(data, *number)
+                .map(|one| asked::approval_request_cells(data, one, now)),
             AuditRow::Logged(_) => None,
         };
         if !requests.is_empty() {
@@ -227,8 +224,8 @@ impl Screen for AuditScreenState {
             );
         } else {
             let entry = |row: &AuditRow| match row {
-                AuditRow::Logged(id) => entries::find_log_entry(world, *id)
-                    .map(|one| entries::log_entry_screen_cells(world, one)),
+                AuditRow::Logged(id) => entries::find_log_entry(data, *id)
+                    .map(|one| entries::log_entry_screen_cells(data, one)),
                 AuditRow::Asked(_) => None,
             };
             let selected = at.and_then(|at| at.checked_sub(requests.len()));
@@ -236,10 +233,10 @@ impl Screen for AuditScreenState {
             rows::draw_list_rows(canvas, second, columns, (&log, selected), entry);
         }
         let message = match state.cursor() {
-            Some(AuditRow::Asked(number)) => asked::find_approval_request(world, *number)
+            Some(AuditRow::Asked(number)) => asked::find_approval_request(data, *number)
                 .map(asked::approval_request_detail_lines),
             Some(AuditRow::Logged(id)) => {
-                entries::find_log_entry(world, *id).map(entries::log_entry_detail_lines)
+                entries::find_log_entry(data, *id).map(entries::log_entry_detail_lines)
             }
             None => None,
         };
@@ -264,7 +261,7 @@ fn approval_table_height(requests: usize, height: u16, form: TableLayout) -> u16
     wanted.min((height / 2).max(4))
 }
 
-fn escalations_summary_line(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Line {
+fn escalations_summary_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Line {
     match snapshot.escalated.value() {
         None => data_unavailable_line(
             "what was escalated",
@@ -279,7 +276,7 @@ fn escalations_summary_line(world: &ConsoleData, snapshot: &Snapshot, now: Now) 
             let oldest = oldest.map_or_else(String::new, |at| {
                 format!(
                     ", oldest {}",
-                    format_duration(age(at, world.database_time_for_ages(now)))
+                    format_duration(age(at, data.database_time_for_ages(now)))
                 )
             });
             let first = list.first().map_or_else(String::new, |h| {
@@ -289,7 +286,7 @@ fn escalations_summary_line(world: &ConsoleData, snapshot: &Snapshot, now: Now) 
                     .map_or_else(|| "anyone".into(), ToString::to_string);
                 format!(
                     " {} from {} to {owner}: {}",
-                    world.payment_display_label(&h.id),
+                    data.payment_display_label(&h.id),
                     h.by,
                     h.note
                 )

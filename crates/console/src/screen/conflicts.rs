@@ -7,15 +7,15 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
-use crate::place::{ScreenId, TimeDisplayMode};
+use crate::navigation::{ScreenId, TimeDisplayMode};
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use crate::world::ConsoleData;
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
@@ -69,8 +69,8 @@ impl Screen for ConflictsScreenState {
         Some(&mut self.list)
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
-        let is_off = world
+    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
+        let is_off = data
             .snapshot()
             .is_some_and(|snapshot| matches!(snapshot.offenders, DatabaseQueryOutcome::Off { .. }));
         (if is_off { "-" } else { "" }.to_owned(), StyleRole::Dim)
@@ -84,8 +84,8 @@ impl Screen for ConflictsScreenState {
         })
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
-        let Some(offenders) = world
+    fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
+        let Some(offenders) = data
             .snapshot()
             .and_then(|snapshot| snapshot.offenders.value())
         else {
@@ -100,17 +100,17 @@ impl Screen for ConflictsScreenState {
             .sync_rows(sorted.into_iter().map(conflict_row_id).collect(), reading);
     }
 
-    fn sheet(&self, world: &ConsoleData, now: Now) -> Option<ExportSheet> {
-        let all = world.snapshot()?.offenders.value()?.iter();
+    fn sheet(&self, data: &ConsoleData, now: Now) -> Option<ExportSheet> {
+        let all = data.snapshot()?.offenders.value()?.iter();
         Some(ExportSheet::from_table(
             "conflicts",
             CONFLICT_COLUMNS,
-            all.map(|one| conflict_row_cells(world, one, now)),
+            all.map(|one| conflict_row_cells(data, one, now)),
         ))
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let Some(snapshot) = world.snapshot() else {
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(snapshot) = data.snapshot() else {
             canvas.draw_line(
                 area,
                 &data_unavailable_line("conflicts", "no data from the database yet"),
@@ -121,7 +121,7 @@ impl Screen for ConflictsScreenState {
             draw_screen_summary(canvas, area, &response_counts_setup_hint(why));
             return;
         }
-        let at = world.database_time_for_ages(now);
+        let at = data.database_time_for_ages(now);
         let mut lines = vec![match snapshot.rates.value() {
             None => data_unavailable_line(
                 "the rates",
@@ -184,7 +184,7 @@ impl Screen for ConflictsScreenState {
             offenders
                 .iter()
                 .find(|o| &conflict_row_id(o) == id)
-                .map(|o| conflict_row_cells(world, o, now))
+                .map(|o| conflict_row_cells(data, o, now))
         };
         rows::draw_list_rows(
             canvas,
@@ -242,15 +242,15 @@ fn refused_identical_retries(snapshot: &Snapshot) -> impl Iterator<Item = &RuleV
         .flat_map(RuleReport::violations)
 }
 
-fn conflict_row_cells(world: &ConsoleData, offender: &RejectedClient, now: Now) -> Vec<Span> {
+fn conflict_row_cells(data: &ConsoleData, offender: &RejectedClient, now: Now) -> Vec<Span> {
     let record = offender.key.clone().map(|key| RecordId {
         scope: offender.scope.clone(),
         key,
     });
     let stuck = record
         .as_ref()
-        .is_some_and(|id| world.latest_poll.find_listed_record(id).is_some());
-    let ours = world.snapshot().is_some_and(|snapshot| {
+        .is_some_and(|id| data.latest_poll.find_listed_record(id).is_some());
+    let ours = data.snapshot().is_some_and(|snapshot| {
         refused_identical_retries(snapshot).any(|breach| {
             let named = breach.scope.as_ref() == Some(&offender.scope);
             named && (offender.key.is_none() || breach.key == offender.key)
@@ -258,7 +258,7 @@ fn conflict_row_cells(world: &ConsoleData, offender: &RejectedClient, now: Now) 
     });
     // Without a key, a retry cannot be matched to a stuck record, so it cannot be called normal.
     let lacks_key =
-        offender.key.is_none() && world.snapshot().and_then(response_counts_source).is_some();
+        offender.key.is_none() && data.snapshot().and_then(response_counts_source).is_some();
     let (sign, role, likely) = match (offender.mismatches, ours, stuck) {
         (1.., true, _) => (" !", StyleRole::Caution, "OUR bug (I15): identical retry"),
         (1.., false, _) => (" !", StyleRole::Caution, "client bug: key reused"),
@@ -266,12 +266,12 @@ fn conflict_row_cells(world: &ConsoleData, offender: &RejectedClient, now: Now) 
         (0, _, false) if lacks_key => ("  ", StyleRole::Dim, "not known: no key in the data"),
         (0, _, false) => ("  ", StyleRole::Normal, "normal retries"),
     };
-    let last = match world.zone {
+    let last = match data.zone {
         TimeDisplayMode::Ages => {
-            format_duration(age(offender.last_at, world.database_time_for_ages(now)))
+            format_duration(age(offender.last_at, data.database_time_for_ages(now)))
         }
         TimeDisplayMode::Utc => {
-            format_hh_mm_dated_unless_today(offender.last_at, world.database_time_for_ages(now))
+            format_hh_mm_dated_unless_today(offender.last_at, data.database_time_for_ages(now))
         }
     };
     vec![

@@ -13,21 +13,21 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
+use crate::data::checklist::{Exit, LineKey, Subject};
+use crate::data::latest_poll::DataFreshness;
+use crate::data::open_payments::OverviewPaymentGroup;
 use crate::effect::{Effect, RefundScope};
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
-use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
-use crate::place::ScreenId;
-use crate::place::{ConsolePage, ScreenFocusTarget};
+use crate::navigation::ScreenId;
+use crate::navigation::{ConsolePage, ScreenFocusTarget};
+use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{inset_horizontally, split_left, split_top};
 use crate::ui::widgets::table;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::checklist::{Exit, LineKey, Subject};
-use crate::world::latest_poll::DataFreshness;
-use crate::world::open_payments::OverviewPaymentGroup;
 use axis::TimeAxis;
 use monitor::alarm::Level;
 use payments::ids::{ApprovalId, RecordId};
@@ -39,7 +39,7 @@ mod charts;
 mod lost;
 pub mod next_step;
 mod signals;
-mod story;
+mod summary;
 
 const OVERVIEW_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::OVERVIEW,
@@ -97,12 +97,12 @@ impl Screen for OverviewScreenState {
         Some(&mut self.list)
     }
 
-    fn sync(&mut self, world: &ConsoleData, _: KeepRowsInPlace) {
+    fn sync(&mut self, data: &ConsoleData, _: KeepRowsInPlace) {
         // A cursor that was never moved follows the next step, or else stays on the worst item.
         let was_moved = self.list.cursor() != self.suggested.as_ref();
-        let items = story::overview_link_targets(world);
+        let items = summary::overview_link_targets(data);
         let next =
-            next_step::suggest_next_action(world, &world.checklist()).and_then(|step| step.item);
+            next_step::suggest_next_action(data, &data.checklist()).and_then(|step| step.item);
         self.suggested = next.or_else(|| items.first().cloned());
         let is_kept = was_moved && self.list.cursor().is_some_and(|one| items.contains(one));
         self.list.sync_rows(items, KeepRowsInPlace::No);
@@ -111,21 +111,21 @@ impl Screen for OverviewScreenState {
         }
     }
 
-    fn focus(&mut self, world: &ConsoleData, _: ScreenFocusTarget) {
+    fn focus(&mut self, data: &ConsoleData, _: ScreenFocusTarget) {
         *self = Self::default();
-        self.sync(world, KeepRowsInPlace::No);
+        self.sync(data, KeepRowsInPlace::No);
     }
 
     fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: RowCommand,
         now: Now,
     ) -> Option<UiRequests> {
         Some(match (command, self.list.cursor().cloned()) {
-            (RowCommand::Enter, Some(OverviewLinkTarget::Line(key))) => open_line(world, key),
+            (RowCommand::Enter, Some(OverviewLinkTarget::Line(key))) => open_line(data, key),
             (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => {
-                list_payments(world, selection)
+                list_payments(data, selection)
             }
             (RowCommand::Enter, Some(OverviewLinkTarget::Payment(id))) => {
                 UiRequests::navigate_to(ConsolePage::Purchase(id, ScreenId::OVERVIEW))
@@ -144,35 +144,35 @@ impl Screen for OverviewScreenState {
                 now,
             ),
             (RowCommand::LookUpAll, _) => {
-                match world.snapshot().map(|_| world.unresolved_records())? {
+                match data.snapshot().map(|_| data.unresolved_records())? {
                     waiting if waiting.is_empty() => {
                         UiRequests::info_notice("No payment needs a look-up.", now)
                     }
                     waiting => {
-                        DialogToOpen::LookUp(world.ids_by_least_recent_look_up(waiting.into_iter()))
+                        DialogToOpen::LookUp(data.ids_by_least_recent_look_up(waiting.into_iter()))
                             .into()
                     }
                 }
             }
-            (RowCommand::FinishAll, _) => DialogToOpen::Group(world.ids_for_bulk_resume()).into(),
+            (RowCommand::FinishAll, _) => DialogToOpen::Group(data.ids_for_bulk_resume()).into(),
             _ => return None,
         })
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let rows = story::overview_summary_rows(world, usize::from(area.width), now);
-        let is_lost = matches!(world.data_freshness(now), DataFreshness::Lost(_));
-        let Some((snapshot, assessment)) = world.snapshot_with_alarms().filter(|_| !is_lost) else {
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let rows = summary::overview_summary_rows(data, usize::from(area.width), now);
+        let is_lost = matches!(data.data_freshness(now), DataFreshness::Lost(_));
+        let Some((snapshot, assessment)) = data.snapshot_with_alarms().filter(|_| !is_lost) else {
             let taken = self.draw_summary(
                 rows,
                 canvas,
                 split_top(area, area.height.saturating_sub(6).max(area.height / 2)).0,
             );
-            return lost::draw_connection_details(world, canvas, split_top(area, taken + 1).1, now);
+            return lost::draw_connection_details(data, canvas, split_top(area, taken + 1).1, now);
         };
         let (rest, at) = (
             split_top(area, self.draw_summary(rows, canvas, area)).1,
-            world.database_time_for_ages(now),
+            data.database_time_for_ages(now),
         );
         let axis = TimeAxis::for_incident(
             assessment
@@ -183,7 +183,7 @@ impl Screen for OverviewScreenState {
         );
         let rest = inset_horizontally(split_top(rest, u16::from(rest.height > 8)).1);
         // Without records or responses, the signals would only repeat the summary.
-        let has_signals = world.has_idempotency_table() || snapshot.rates.value().is_some();
+        let has_signals = data.has_idempotency_table() || snapshot.rates.value().is_some();
         if area.width >= MIN_WIDTH_FOR_SIDE_CHARTS && rest.height > 8 {
             let signals = if has_signals { METRICS_TABLE_WIDTH } else { 0 };
             let (left, right) = split_left(rest, rest.width.saturating_sub(signals));
@@ -192,14 +192,14 @@ impl Screen for OverviewScreenState {
             } else {
                 StyleRole::Caution
             };
-            if charts::has_chart_data(world, snapshot) {
-                charts::draw_charts(world, snapshot, (axis, role), canvas, left);
-                signals::draw_metrics_table(world, snapshot, axis, canvas, right);
+            if charts::has_chart_data(data, snapshot) {
+                charts::draw_charts(data, snapshot, (axis, role), canvas, left);
+                signals::draw_metrics_table(data, snapshot, axis, canvas, right);
             } else if has_signals {
-                signals::draw_metrics_table(world, snapshot, axis, canvas, rest);
+                signals::draw_metrics_table(data, snapshot, axis, canvas, rest);
             }
         } else if rest.height > 2 && has_signals {
-            signals::draw_metrics_table(world, snapshot, axis, canvas, rest);
+            signals::draw_metrics_table(data, snapshot, axis, canvas, rest);
         }
     }
 }
@@ -243,8 +243,8 @@ impl OverviewScreenState {
 }
 
 /// Opens the purchases of a line of the checklist: their refund list, the page of the only one, or the tab that lists them.
-fn open_line(world: &ConsoleData, key: LineKey) -> UiRequests {
-    let all = world.checklist().lines.remove(&key).unwrap_or_default();
+fn open_line(data: &ConsoleData, key: LineKey) -> UiRequests {
+    let all = data.checklist().lines.remove(&key).unwrap_or_default();
     match (all.ids.as_slice(), all.rule, key.subject) {
         _ if key.exit == Exit::Refund => DialogToOpen::Refunds(RefundScope {
             ids: all.ids,
@@ -259,16 +259,16 @@ fn open_line(world: &ConsoleData, key: LineKey) -> UiRequests {
                 .into()
         }
         (_, None, Subject::Payment(state)) => {
-            list_payments(world, OverviewPaymentGroup::State(state))
+            list_payments(data, OverviewPaymentGroup::State(state))
         }
-        (_, None, _) => list_payments(world, OverviewPaymentGroup::Unasked),
+        (_, None, _) => list_payments(data, OverviewPaymentGroup::Unasked),
     }
 }
 
 /// Opens the tab, Stuck or Unknown, that lists these payments.
-fn list_payments(world: &ConsoleData, selection: OverviewPaymentGroup) -> UiRequests {
-    let selected = world.records_in_overview_group(&selection);
-    let stuck = world.snapshot().and_then(|snapshot| snapshot.stuck.value());
+fn list_payments(data: &ConsoleData, selection: OverviewPaymentGroup) -> UiRequests {
+    let selected = data.records_in_overview_group(&selection);
+    let stuck = data.snapshot().and_then(|snapshot| snapshot.stuck.value());
     let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| selected.contains(&record)));
     let screen = if is_stuck {
         ScreenId::STUCK_PAYMENTS
@@ -279,8 +279,8 @@ fn list_payments(world: &ConsoleData, selection: OverviewPaymentGroup) -> UiRequ
 }
 
 /// Returns the Overview's summary as text, for copying.
-pub fn summary_clipboard_text(world: &ConsoleData, now: Now) -> String {
-    let rows = story::overview_summary_rows(world, usize::MAX, now);
+pub fn summary_clipboard_text(data: &ConsoleData, now: Now) -> String {
+    let rows = summary::overview_summary_rows(data, usize::MAX, now);
     let words: Vec<String> = rows
         .iter()
         .map(|row| row.line.plain_text().trim().to_owned())
@@ -290,12 +290,12 @@ pub fn summary_clipboard_text(world: &ConsoleData, now: Now) -> String {
 }
 
 /// Requests the incident report for the last day, or from the oldest payment that still waits.
-pub fn request_incident_report(world: &ConsoleData, now: Now) -> UiRequests {
-    let Some(snapshot) = world.snapshot() else {
+pub fn request_incident_report(data: &ConsoleData, now: Now) -> UiRequests {
+    let Some(snapshot) = data.snapshot() else {
         return UiRequests::info_notice("There is no data to report on yet.", now);
     };
-    let to = world.database_time_for_ages(now);
-    let waiting = world
+    let to = data.database_time_for_ages(now);
+    let waiting = data
         .unresolved_records()
         .into_iter()
         .map(|record| record.created_at);

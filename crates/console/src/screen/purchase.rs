@@ -13,15 +13,15 @@
 use ratatui::layout::Rect;
 
 use super::ticket::SearchMatchDetails;
+use crate::data::team::ConsoleUserRole;
+use crate::data::{ConsoleData, WriteMode};
 use crate::effect::{Effect, RefundScope, SupportScreenRequest};
 use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::list::{Cursor as _, position_after_motion};
-use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
-use crate::place::{ConsolePage, ScreenId};
+use crate::navigation::{ConsolePage, ScreenId};
+use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::ui::Canvas;
 use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
-use crate::world::team::ConsoleUserRole;
-use crate::world::{ConsoleData, WriteMode};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
@@ -107,9 +107,9 @@ impl PurchasePage {
     }
 
     /// Starts the provider look-up for a newly opened page, and also the search for that customer's payments.
-    pub fn start_provider_lookup(&mut self, world: &ConsoleData, id: RecordId) -> [Effect; 2] {
+    pub fn start_provider_lookup(&mut self, data: &ConsoleData, id: RecordId) -> [Effect; 2] {
         self.look_up = SupportLookUpState::Running;
-        self.recompute_verdict(world);
+        self.recompute_verdict(data);
         [
             SupportScreenRequest::LookUp(id.clone()),
             SupportScreenRequest::Customer(id),
@@ -119,14 +119,14 @@ impl PurchasePage {
 
     pub fn on_look_up_result(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         result: Result<TicketProviderLookups, StoreError>,
     ) {
         self.look_up = result.map_or_else(
             |why| SupportLookUpState::Failed(why.to_string()),
             SupportLookUpState::Done,
         );
-        self.recompute_verdict(world);
+        self.recompute_verdict(data);
     }
 
     pub fn on_customer_payments(&mut self, payments: Result<Vec<PaymentSearchMatch>, StoreError>) {
@@ -152,13 +152,13 @@ impl PurchasePage {
     }
 
     /// Whether the footer of the page shows the key for `command`.
-    pub fn shows_command_in_footer(&self, world: &ConsoleData, command: Command) -> bool {
+    pub fn shows_command_in_footer(&self, data: &ConsoleData, command: Command) -> bool {
         if command == Command::App(AppCommand::Actions) {
-            return world.setup.team.seat == ConsoleUserRole::OnCall
-                || world.setup.acting == WriteMode::On;
+            return data.setup.team.seat == ConsoleUserRole::OnCall
+                || data.setup.acting == WriteMode::On;
         }
         if command == Command::Ticket(SupportCaseCommand::Facts) {
-            return world.setup.team.seat == ConsoleUserRole::Support;
+            return data.setup.team.seat == ConsoleUserRole::Support;
         }
         if command == Command::Ticket(SupportCaseCommand::Others) {
             return self.case_verdict().is_some_and(|one| one.cause.is_some());
@@ -169,14 +169,14 @@ impl PurchasePage {
     }
 
     /// Returns the page's title, which is the order number if there is one, and otherwise the idempotency record's id.
-    pub fn title(&self, world: &ConsoleData, id: &RecordId) -> String {
+    pub fn title(&self, data: &ConsoleData, id: &RecordId) -> String {
         let mut orders = self
             .case_verdict()
             .into_iter()
             .flat_map(|triage| &triage.orders);
         let code = orders.find_map(|order| order.order_code.as_ref());
         code.map_or_else(
-            || world.payment_display_label(id),
+            || data.payment_display_label(id),
             |code| format!("order {code}"),
         )
     }
@@ -198,11 +198,11 @@ impl PurchasePage {
     }
 
     /// Recomputes the support case's verdict from the newest database reads and provider look-ups.
-    pub fn recompute_verdict(&mut self, world: &ConsoleData) {
+    pub fn recompute_verdict(&mut self, data: &ConsoleData) {
         let look_up = self.look_up.result();
         self.answered = self.answered.take().map(|old| {
             Box::new(SupportCaseWithVerdict::new(
-                world,
+                data,
                 old.id,
                 old.read,
                 old.read_at,
@@ -213,7 +213,7 @@ impl PurchasePage {
 
     pub fn on_support_case_loaded(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         id: RecordId,
         read: Result<Option<Box<SupportCase>>, StoreError>,
         now: Now,
@@ -229,12 +229,10 @@ impl PurchasePage {
         let unread = read
             .keys_to_look_up()
             .into_iter()
-            .filter(|other| *other != id && !world.records.contains_key(other));
+            .filter(|other| *other != id && !data.records.contains_key(other));
         let out = UiRequests::none()
             .with_effects(unread.take(MAX_RECORDS_PER_SUPPORT_CASE).map(Effect::Open));
-        let read_at = read
-            .now
-            .unwrap_or_else(|| world.database_time_for_ages(now));
+        let read_at = read.now.unwrap_or_else(|| data.database_time_for_ages(now));
         let read = SupportCase {
             found: vec![id.clone()],
             asked: self.search.text.clone().or(read.asked),
@@ -242,7 +240,7 @@ impl PurchasePage {
         };
         (self.answered, self.trouble) = (
             Some(Box::new(SupportCaseWithVerdict::new(
-                world,
+                data,
                 id,
                 read,
                 read_at,
@@ -265,7 +263,7 @@ impl PurchasePage {
     }
 
     /// Returns the ids of the support case's records that have been read, if there are several.
-    pub fn record_ids_if_case_has_several(&self, world: &ConsoleData) -> Option<Vec<RecordId>> {
+    pub fn record_ids_if_case_has_several(&self, data: &ConsoleData) -> Option<Vec<RecordId>> {
         let case = &self
             .answered
             .as_ref()
@@ -276,21 +274,20 @@ impl PurchasePage {
             .iter()
             .filter(|id| !case.are_all_payments_of_key_offline(id));
         let read = keys
-            .filter_map(|id| world.records.get(id))
+            .filter_map(|id| data.records.get(id))
             .take(MAX_RECORDS_PER_SUPPORT_CASE);
         Some(
-            read.map(|facts| facts.detail.record.id.clone())
+            read.map(|record| record.detail.record.id.clone())
                 .collect::<Vec<_>>(),
         )
         .filter(|all| all.len() > 1)
     }
 
     /// Returns the text that `y` copies: the reply for the customer, or the list of other cases.
-    pub fn clipboard_text(&self, world: &ConsoleData) -> Option<String> {
+    pub fn clipboard_text(&self, data: &ConsoleData) -> Option<String> {
         let (answered, language) = (
             self.answered.as_ref()?,
-            world
-                .setup
+            data.setup
                 .team
                 .languages
                 .language_at_wrapped_index(self.language),
@@ -310,7 +307,7 @@ impl PurchasePage {
 
     pub fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         (id, from): (&RecordId, ScreenId),
         command: RowCommand,
         now: Now,
@@ -321,12 +318,12 @@ impl PurchasePage {
             &mut self.others,
         ) {
             (RowCommand::Move(motion), _, Some(others)) => {
-                others.list.go(motion, world.rows_per_page());
+                others.list.go(motion, data.rows_per_page());
             }
             (RowCommand::Move(motion), _, None) => {
-                let lines = view::page_lines(world, self, id, world.size.0.into(), now);
-                let last = max_scroll_offset(&lines, world.size);
-                self.from = position_after_motion(self.from, motion, world.rows_per_page(), last);
+                let lines = view::page_lines(data, self, id, data.size.0.into(), now);
+                let last = max_scroll_offset(&lines, data.size);
+                self.from = position_after_motion(self.from, motion, data.rows_per_page(), last);
             }
             (RowCommand::Enter, None, _) => {
                 return Some(UiRequests::info_notice(
@@ -335,7 +332,7 @@ impl PurchasePage {
                 ));
             }
             (RowCommand::Enter | RowCommand::Raw, _, None) => {
-                let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
+                let is_on_call = data.setup.team.seat == ConsoleUserRole::OnCall;
                 self.from = 0;
                 self.view = match self.view {
                     View::Summary => View::Details,
@@ -351,7 +348,7 @@ impl PurchasePage {
                 return Some(NavigationRequest::Neighbour(-1).into());
             }
             (RowCommand::FinishAll, _, None) => {
-                let ids = self.record_ids_if_case_has_several(world);
+                let ids = self.record_ids_if_case_has_several(data);
                 return Some(DialogToOpen::Group(ids.unwrap_or_else(|| vec![id.clone()])).into());
             }
             (RowCommand::Enter, Some(other), _) if other != *id => {
@@ -365,14 +362,14 @@ impl PurchasePage {
 
     pub fn on_ticket_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: SupportCaseCommand,
         now: Now,
     ) -> UiRequests {
         let Some(answered) = &self.answered else {
             return UiRequests::show_caution_notice("There is no verdict yet.", now);
         };
-        let language = world
+        let language = data
             .setup
             .team
             .languages
@@ -404,7 +401,7 @@ impl PurchasePage {
                 let others = SimilarCaseList::with_next_time_window(
                     before.as_ref(),
                     cause,
-                    world.database_time_for_ages(now),
+                    data.database_time_for_ages(now),
                 );
                 self.others
                     .insert(others)
@@ -427,16 +424,16 @@ impl PurchasePage {
 
     pub fn draw(
         &self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         id: &RecordId,
         canvas: &mut Canvas<'_>,
         area: Rect,
         now: Now,
     ) {
         if let Some(others) = &self.others {
-            return others.draw_case_list(world, canvas, area);
+            return others.draw_case_list(data, canvas, area);
         }
-        let lines = view::page_lines(world, self, id, area.width.into(), now);
+        let lines = view::page_lines(data, self, id, area.width.into(), now);
         draw_scrolled_lines(canvas, area, &lines, self.from);
     }
 }

@@ -16,12 +16,14 @@ use std::collections::HashSet;
 use ratatui::layout::Rect;
 
 use super::record;
+use crate::data::ConsoleData;
+use crate::data::open_payments::OverviewPaymentGroup;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
-use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
-use crate::place::ScreenFocusTarget;
-use crate::place::ScreenId;
+use crate::navigation::ScreenFocusTarget;
+use crate::navigation::ScreenId;
+use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{LayoutSize, split_bottom, split_left, split_top};
@@ -29,8 +31,6 @@ use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::open_payments::OverviewPaymentGroup;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
@@ -110,44 +110,43 @@ impl RecordsScreenState {
         }
     }
 
-    fn records<'w>(&self, world: &'w ConsoleData) -> &'w [Record] {
-        world
-            .snapshot()
+    fn records<'w>(&self, data: &'w ConsoleData) -> &'w [Record] {
+        data.snapshot()
             .and_then(|snapshot| self.records_query_result(snapshot).value())
             .map_or(&[], Vec::as_slice)
     }
 
     /// Whether any row matches a filter.
-    pub fn filter_matches_any_row(&self, world: &ConsoleData, filter: &str) -> bool {
-        self.records(world)
+    pub fn filter_matches_any_row(&self, data: &ConsoleData, filter: &str) -> bool {
+        self.records(data)
             .iter()
-            .any(|record| record_matches_filter(world, record, filter))
+            .any(|record| record_matches_filter(data, record, filter))
     }
 
     /// Returns the records to show before the text filter is applied. If a group was selected on the Overview, they may
     /// include payments that put no money at risk, which the Stuck and Unknown tabs otherwise leave out.
-    fn records_before_filter<'w>(&self, world: &'w ConsoleData) -> Vec<&'w Record> {
+    fn records_before_filter<'w>(&self, data: &'w ConsoleData) -> Vec<&'w Record> {
         match &self.selection {
-            Some(selection) => world.records_in_overview_group(selection),
-            None => self.records(world).iter().collect(),
+            Some(selection) => data.records_in_overview_group(selection),
+            None => self.records(data).iter().collect(),
         }
     }
 
     /// Counts the records of this list by payment state. While no record has a known state, it counts them by the cause
     /// of being stuck instead.
-    fn counts_by_state_or_cause(&self, world: &ConsoleData) -> Vec<(OverviewPaymentGroup, usize)> {
-        let here: HashSet<&RecordId> = self.records(world).iter().map(|one| &one.id).collect();
-        let states = world.states_of_open_payments().into_iter();
+    fn counts_by_state_or_cause(&self, data: &ConsoleData) -> Vec<(OverviewPaymentGroup, usize)> {
+        let here: HashSet<&RecordId> = self.records(data).iter().map(|one| &one.id).collect();
+        let states = data.states_of_open_payments().into_iter();
         let mut all: Vec<OverviewPaymentGroup> = states.map(OverviewPaymentGroup::State).collect();
         if all.is_empty() {
-            let causes = world.payments_grouped_by_cause().iter();
+            let causes = data.payments_grouped_by_cause().iter();
             all.extend(causes.map(|group| OverviewPaymentGroup::Cause(group.why.clone())));
         } else {
             all.push(OverviewPaymentGroup::Unasked);
         }
         all.extend(self.selection.clone().filter(|own| !all.contains(own)));
         let count = |selection: OverviewPaymentGroup| {
-            let selected = world.records_in_overview_group(&selection);
+            let selected = data.records_in_overview_group(&selection);
             let is_shown = self.selection.as_ref() == Some(&selection)
                 || selected.iter().any(|record| here.contains(&record.id));
             is_shown.then_some((selection, selected.len()))
@@ -167,17 +166,17 @@ impl Screen for RecordsScreenState {
 
     /// Returns the titles of this tab. If no idempotency table is mapped, the tab of payments with an unknown outcome
     /// takes the titles of the Stuck tab.
-    fn titles(&self, world: &ConsoleData) -> [&'static str; 2] {
+    fn titles(&self, data: &ConsoleData) -> [&'static str; 2] {
         match self.which {
-            _ if world.has_idempotency_table() => self.name().titles,
+            _ if data.has_idempotency_table() => self.name().titles,
             RecordListKind::Stuck => ["Records"; 2],
             RecordListKind::Unknown => STUCK_TAB_INFO.titles,
         }
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
+    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
         tab_count_label(
-            world,
+            data,
             if self.which == RecordListKind::Stuck {
                 Signal::Stuck
             } else {
@@ -194,22 +193,22 @@ impl Screen for RecordsScreenState {
         self.list.cursor().cloned()
     }
 
-    fn sheet(&self, world: &ConsoleData, now: Now) -> Option<ExportSheet> {
+    fn sheet(&self, data: &ConsoleData, now: Now) -> Option<ExportSheet> {
         Some(columns::records_export_sheet(
             self.name().word,
-            world,
+            data,
             self.list.row_order(),
             now,
         ))
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
+    fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
         let is_read = |snapshot| self.records_query_result(snapshot).value().is_some();
-        if !world.snapshot().is_some_and(is_read) {
+        if !data.snapshot().is_some_and(is_read) {
             return;
         }
-        let mut kept = self.records_before_filter(world);
-        kept.retain(|record| record_matches_filter(world, record, &self.filter));
+        let mut kept = self.records_before_filter(data);
+        kept.retain(|record| record_matches_filter(data, record, &self.filter));
         kept.sort_by(|a, b| compare_records_by_urgency(self.sort, a, b));
         if self.order == SortDirection::Reversed {
             kept.reverse();
@@ -218,7 +217,7 @@ impl Screen for RecordsScreenState {
             .sync_rows(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
     }
 
-    fn focus(&mut self, world: &ConsoleData, focus: ScreenFocusTarget) {
+    fn focus(&mut self, data: &ConsoleData, focus: ScreenFocusTarget) {
         match focus {
             ScreenFocusTarget::Whole if self.selection.is_some() => self.selection = None,
             ScreenFocusTarget::Payments(selection) => self.selection = Some(selection),
@@ -226,14 +225,14 @@ impl Screen for RecordsScreenState {
             ScreenFocusTarget::Record(id) => return self.list.select(&id),
             ScreenFocusTarget::Whole | ScreenFocusTarget::Rule(_) => return,
         }
-        self.sync(world, KeepRowsInPlace::No);
+        self.sync(data, KeepRowsInPlace::No);
         // The operator hid the row, so no notice is needed.
         self.list.take_gone();
     }
 
     fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: RowCommand,
         _: Now,
     ) -> Option<UiRequests> {
@@ -241,7 +240,7 @@ impl Screen for RecordsScreenState {
             RowCommand::Sort => self.sort = self.sort.next(),
             RowCommand::Reverse => self.order = self.order.reversed(),
             RowCommand::Only => {
-                let groups = self.counts_by_state_or_cause(world);
+                let groups = self.counts_by_state_or_cause(data);
                 let here = groups
                     .iter()
                     .position(|(one, _)| Some(one) == self.selection.as_ref());
@@ -253,7 +252,7 @@ impl Screen for RecordsScreenState {
             RowCommand::Back if self.selection.is_some() => self.selection = None,
             RowCommand::Mark => {
                 return Some(UiRequests {
-                    mark: self.target(world).map(RecordSelectionChange::Toggle),
+                    mark: self.target(data).map(RecordSelectionChange::Toggle),
                     ..UiRequests::none()
                 });
             }
@@ -271,18 +270,18 @@ impl Screen for RecordsScreenState {
                     .list
                     .row_order()
                     .iter()
-                    .filter_map(|id| world.newest_known_record(id));
-                return Some(DialogToOpen::LookUp(world.ids_by_least_recent_look_up(shown)).into());
+                    .filter_map(|id| data.newest_known_record(id));
+                return Some(DialogToOpen::LookUp(data.ids_by_least_recent_look_up(shown)).into());
             }
             _ => return None,
         }
-        self.sync(world, KeepRowsInPlace::No);
+        self.sync(data, KeepRowsInPlace::No);
         self.list.take_gone();
         Some(UiRequests::none())
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let Some(snapshot) = world.snapshot() else {
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(snapshot) = data.snapshot() else {
             canvas.draw_line(
                 area,
                 &data_unavailable_line("this list", "no data from the database yet"),
@@ -290,12 +289,12 @@ impl Screen for RecordsScreenState {
             return;
         };
         let answer = self.records_query_result(snapshot);
-        let mut lines = vec![self.headline(world, snapshot)];
+        let mut lines = vec![self.headline(data, snapshot)];
         if answer.value().is_some() {
-            lines.extend(self.state_or_cause_count_lines(world));
-            lines.push(self.filter_and_sort_line(world, snapshot));
+            lines.extend(self.state_or_cause_count_lines(data));
+            lines.push(self.filter_and_sort_line(data, snapshot));
         }
-        lines.extend(marking::marked_records_summary_line(world, self));
+        lines.extend(marking::marked_records_summary_line(data, self));
         lines.extend(rows::new_rows_notice(
             self.list.hidden_new_row_count(),
             "record",
@@ -312,7 +311,7 @@ impl Screen for RecordsScreenState {
             return;
         }
         if self.list.row_order().is_empty() {
-            let text = match self.records_before_filter(world).len() {
+            let text = match self.records_before_filter(data).len() {
                 0 if self.selection.is_some() => {
                     " No payment is left in this group. Press Esc for all."
                 }
@@ -328,7 +327,7 @@ impl Screen for RecordsScreenState {
             canvas.draw_line(rest, &Line::plain(text));
             return;
         }
-        self.draw_rows_and_preview(world, canvas, rest, now);
+        self.draw_rows_and_preview(data, canvas, rest, now);
     }
 }
 
@@ -336,7 +335,7 @@ impl RecordsScreenState {
     /// Draws the rows, with a preview of the selected record beside or below them.
     fn draw_rows_and_preview(
         &self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         canvas: &mut Canvas<'_>,
         area: Rect,
         now: Now,
@@ -356,7 +355,7 @@ impl RecordsScreenState {
             },
         );
         let ids = self.list.row_order();
-        let (columns, cells) = columns::record_list_columns(world, ids);
+        let (columns, cells) = columns::record_list_columns(data, ids);
         let what = Table {
             columns: &columns,
             rows: ids.len(),
@@ -364,7 +363,7 @@ impl RecordsScreenState {
         };
         let row = |index: usize| {
             ids.get(index)
-                .map(|id| columns::record_row_cells(world, id, &cells, now))
+                .map(|id| columns::record_row_cells(data, id, &cells, now))
                 .unwrap_or_default()
         };
         let hidden = if rows.width < 76 {
@@ -376,24 +375,24 @@ impl RecordsScreenState {
         if room.has_preview() {
             let (_, inside) = split_left(preview, 1);
             let lines = wrap_lines(
-                &record::record_preview_lines(world, id, now),
+                &record::record_preview_lines(data, id, now),
                 usize::from(inside.width),
                 canvas,
             );
             canvas.draw_lines(inside, &lines);
         } else {
-            draw_lines_below_list(world, id, hidden, canvas, below, now);
+            draw_lines_below_list(data, id, hidden, canvas, below, now);
         }
     }
 
-    fn headline(&self, world: &ConsoleData, snapshot: &Snapshot) -> Line {
+    fn headline(&self, data: &ConsoleData, snapshot: &Snapshot) -> Line {
         let pulse = |signal| snapshot.signal_count(signal);
         let (signal, state) = match self.which {
             RecordListKind::Stuck => (Signal::Stuck, "STUCK"),
-            RecordListKind::Unknown if !world.has_idempotency_table() => (Signal::Unknown, "STUCK"),
+            RecordListKind::Unknown if !data.has_idempotency_table() => (Signal::Unknown, "STUCK"),
             RecordListKind::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
         };
-        let limit = format_duration_for_prose(world.setup.context.policy.stuck_after);
+        let limit = format_duration_for_prose(data.setup.context.policy.stuck_after);
         let more = match self.which {
             RecordListKind::Stuck => format!("their lease expired more than {limit} ago"),
             RecordListKind::Unknown => {
@@ -402,7 +401,7 @@ impl RecordsScreenState {
                         "money may have moved; {} more are pending too long",
                         pending.count
                     ),
-                    None if !world.has_idempotency_table() => format!("open for more than {limit}"),
+                    None if !data.has_idempotency_table() => format!("open for more than {limit}"),
                     None => "money may have moved".to_owned(),
                 }
             }
@@ -437,8 +436,8 @@ impl RecordsScreenState {
 
     /// Returns one line for each group of payments with the same state or cause, or only the line of the selected
     /// group.
-    fn state_or_cause_count_lines(&self, world: &ConsoleData) -> Vec<Line> {
-        let groups = self.counts_by_state_or_cause(world).into_iter();
+    fn state_or_cause_count_lines(&self, data: &ConsoleData) -> Vec<Line> {
+        let groups = self.counts_by_state_or_cause(data).into_iter();
         let shown = groups.filter(|(one, _)| self.selection.as_ref().is_none_or(|own| own == one));
         let role = self
             .selection
@@ -466,8 +465,8 @@ impl RecordsScreenState {
     }
 
     /// Describes the filter, the sort order and the number of rows.
-    fn filter_and_sort_line(&self, world: &ConsoleData, snapshot: &Snapshot) -> Line {
-        let glyphs = world.setup.look.glyphs;
+    fn filter_and_sort_line(&self, data: &ConsoleData, snapshot: &Snapshot) -> Line {
+        let glyphs = data.setup.look.glyphs;
         let arrow = if self.order == SortDirection::Pressing {
             glyphs.order.0
         } else {
@@ -478,7 +477,7 @@ impl RecordsScreenState {
         } else {
             &self.filter
         };
-        let total = self.records_before_filter(world).len();
+        let total = self.records_before_filter(data).len();
         // A poll returns one page of records, so say if there are more.
         let page = match self
             .total_record_count(snapshot)
@@ -489,7 +488,7 @@ impl RecordsScreenState {
             }
             Some(_) | None => String::new(),
         };
-        if let Some(term) = filter::first_invalid_filter_term(world, &self.filter) {
+        if let Some(term) = filter::first_invalid_filter_term(data, &self.filter) {
             return Line::new(
                 StyleRole::Caution,
                 format!(" ! Invalid filter term {term}. Examples: amount>1000.50 age>1h try>2"),
@@ -533,7 +532,7 @@ const MAX_RECORD_NAME_WIDTH: usize = 48;
 /// Draws the lines below the list at 80x24: the selected record's state and the note about
 /// deleting.
 fn draw_lines_below_list(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     hidden: usize,
     canvas: &mut Canvas<'_>,
@@ -542,10 +541,10 @@ fn draw_lines_below_list(
 ) {
     let (_, area) = split_top(area, 1);
     let mut lines = Vec::new();
-    if let Some(record) = world.newest_known_record(id) {
-        let (sentence, _) = record::describe_record_state(world, record, now);
+    if let Some(record) = data.newest_known_record(id) {
+        let (sentence, _) = record::describe_record_state(data, record, now);
         let name = truncate_to_width(
-            &world.payment_display_label(id),
+            &data.payment_display_label(id),
             MAX_RECORD_NAME_WIDTH,
             EndKeptOnTruncation::End,
             canvas.charset(),
@@ -568,8 +567,8 @@ fn draw_lines_below_list(
 }
 
 /// Returns the count that is shown in a tab's title, with its style. It is `?` when the count is not known.
-fn tab_count_label(world: &ConsoleData, signal: Signal) -> (String, StyleRole) {
-    let Some(snapshot) = world.snapshot() else {
+fn tab_count_label(data: &ConsoleData, signal: Signal) -> (String, StyleRole) {
+    let Some(snapshot) = data.snapshot() else {
         return ("?".into(), StyleRole::Unknown);
     };
     match snapshot.signal_count(signal) {
@@ -581,7 +580,7 @@ fn tab_count_label(world: &ConsoleData, signal: Signal) -> (String, StyleRole) {
         }
         Some(pulse) if pulse.count.lower_bound() == 0 => ("0".into(), StyleRole::Normal),
         Some(pulse) => {
-            let level = monitor::alarm::signal_alarm_level(pulse, &world.setup.normals);
+            let level = monitor::alarm::signal_alarm_level(pulse, &data.setup.normals);
             (
                 pulse.count.format_compact(),
                 super::overview::style_for_alarm_level(level),

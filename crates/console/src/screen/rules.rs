@@ -8,11 +8,12 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
-use crate::out::UiRequests;
-use crate::place::{ScreenFocusTarget, ScreenId};
+use crate::navigation::{ScreenFocusTarget, ScreenId};
+use crate::requests::UiRequests;
 use crate::sheet::{ExportSheet, cell_text_or_empty};
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{LayoutSize, split_bottom, split_top};
@@ -22,7 +23,6 @@ use crate::ui::widgets::rows::{
 };
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use crate::world::ConsoleData;
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
@@ -47,11 +47,11 @@ pub struct RulesScreenState {
 }
 
 fn selected_rule_report<'a>(
-    world: &'a ConsoleData,
+    data: &'a ConsoleData,
     state: &RulesScreenState,
 ) -> Option<&'a RuleReport> {
     let id = state.list.cursor()?;
-    world.snapshot()?.rules.iter().find(|r| &r.rule.id == id)
+    data.snapshot()?.rules.iter().find(|r| &r.rule.id == id)
 }
 
 fn rule_urgency_rank(report: &RuleReport) -> u8 {
@@ -73,8 +73,8 @@ impl Screen for RulesScreenState {
         Some(&mut self.list)
     }
 
-    fn target(&self, world: &ConsoleData) -> Option<RecordId> {
-        let breach = selected_rule_report(world, self)?
+    fn target(&self, data: &ConsoleData) -> Option<RecordId> {
+        let breach = selected_rule_report(data, self)?
             .violations()
             .get(self.row?)?;
         Some(RecordId {
@@ -83,10 +83,10 @@ impl Screen for RulesScreenState {
         })
     }
 
-    fn finding(&self, world: &ConsoleData) -> Option<FindingToAcknowledge> {
-        let report = selected_rule_report(world, self)?;
+    fn finding(&self, data: &ConsoleData) -> Option<FindingToAcknowledge> {
+        let report = selected_rule_report(data, self)?;
         let breach = report.violations().get(self.row?)?;
-        finding_for_violation(world, report, breach).map(FindingToAcknowledge::from)
+        finding_for_violation(data, report, breach).map(FindingToAcknowledge::from)
     }
 
     fn focus(&mut self, _: &ConsoleData, focus: ScreenFocusTarget) {
@@ -97,18 +97,17 @@ impl Screen for RulesScreenState {
     }
 
     /// Exports the violations of the rule under the cursor, or the list of rules if it has none.
-    fn sheet(&self, world: &ConsoleData, now: Now) -> Option<ExportSheet> {
+    fn sheet(&self, data: &ConsoleData, now: Now) -> Option<ExportSheet> {
         let Some(broken) =
-            selected_rule_report(world, self).filter(|report| !report.violations().is_empty())
+            selected_rule_report(data, self).filter(|report| !report.violations().is_empty())
         else {
             return Some(ExportSheet::from_table(
                 "rules",
                 RULE_COLUMNS,
-                world
-                    .snapshot()?
+                data.snapshot()?
                     .rules
                     .iter()
-                    .map(|one| rule_row_cells(world, one, now)),
+                    .map(|one| rule_row_cells(data, one, now)),
             ));
         };
         let row = |RuleViolation {
@@ -141,15 +140,15 @@ impl Screen for RulesScreenState {
         ))
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
-        let Some(snapshot) = world.snapshot() else {
+    fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
+        let Some(snapshot) = data.snapshot() else {
             return;
         };
         let mut reports: Vec<&RuleReport> = snapshot.rules.iter().collect();
         reports.sort_by_key(|r| rule_urgency_rank(r));
         self.list
             .sync_rows(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
-        let under = selected_rule_report(world, self);
+        let under = selected_rule_report(data, self);
         self.row = self
             .row
             .filter(|row| under.is_some_and(|report| *row < report.violations().len()));
@@ -165,8 +164,8 @@ impl Screen for RulesScreenState {
         }
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
-        let Some(snapshot) = world.snapshot() else {
+    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
+        let Some(snapshot) = data.snapshot() else {
             return ("?".into(), StyleRole::Unknown);
         };
         let ranks: Vec<u8> = snapshot.rules.iter().map(rule_urgency_rank).collect();
@@ -185,11 +184,11 @@ impl Screen for RulesScreenState {
 
     fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: RowCommand,
         now: Now,
     ) -> Option<UiRequests> {
-        let rows = selected_rule_report(world, self).map_or(0, |report| report.violations().len());
+        let rows = selected_rule_report(data, self).map_or(0, |report| report.violations().len());
         self.row = match (command, self.row) {
             (RowCommand::Move(motion), Some(row)) => Some(position_after_motion(
                 row,
@@ -210,15 +209,15 @@ impl Screen for RulesScreenState {
         Some(UiRequests::none())
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let Some(snapshot) = world.snapshot() else {
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(snapshot) = data.snapshot() else {
             return canvas.draw_line(
                 area,
                 &data_unavailable_line("the rules", "no data from the database yet"),
             );
         };
-        let rest = draw_screen_summary(canvas, area, &rules_header_lines(world, snapshot, now));
-        let rows_below = selected_rule_report(world, self)
+        let rest = draw_screen_summary(canvas, area, &rules_header_lines(data, snapshot, now));
+        let rows_below = selected_rule_report(data, self)
             .map_or(0, |r| r.violations().len())
             .max(1);
         let wanted = u16::try_from(rows_below)
@@ -235,7 +234,7 @@ impl Screen for RulesScreenState {
                 .rules
                 .iter()
                 .find(|r| r.rule.id == *id)
-                .map(|r| rule_row_cells(world, r, now))
+                .map(|r| rule_row_cells(data, r, now))
         };
         rows::draw_list_rows(
             canvas,
@@ -244,8 +243,8 @@ impl Screen for RulesScreenState {
             (self.list.row_order(), self.list.cursor_index()),
             row,
         );
-        if let Some(report) = selected_rule_report(world, self) {
-            draw_violations(world, report, self.row, canvas, detail, now);
+        if let Some(report) = selected_rule_report(data, self) {
+            draw_violations(data, report, self.row, canvas, detail, now);
         }
     }
 }
@@ -275,7 +274,7 @@ const PAYMENT_VIOLATION_COLUMNS: &[Column] = &[
     Column::for_text("WHAT", 20, 1).with_max_width(80),
 ];
 
-fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<Line> {
+fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<Line> {
     let all = snapshot
         .rules
         .iter()
@@ -313,7 +312,7 @@ fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec
                 RuleState::Violated { since: when, .. } => {
                     format!(
                         "since {}",
-                        format_hh_mm_dated_unless_today(*when, world.database_time_for_ages(now))
+                        format_hh_mm_dated_unless_today(*when, data.database_time_for_ages(now))
                     )
                 }
                 RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => {
@@ -332,7 +331,7 @@ fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec
                 "   {money}{when} · Do next: {}",
                 first.rule.next
             )));
-            let runbook = world.setup.team.runbooks.get(&first.rule.id);
+            let runbook = data.setup.team.runbooks.get(&first.rule.id);
             lines.extend(
                 runbook.map(|text| Line::new(StyleRole::Dim, "   runbook ").append_plain(text)),
             );
@@ -384,9 +383,9 @@ fn count_partly_checked_rules(snapshot: &Snapshot) -> usize {
         .count()
 }
 
-fn rule_row_cells(world: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span> {
+fn rule_row_cells(data: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span> {
     let span = |role: StyleRole, text: String| Span { role, text };
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let ago = |when| format!("{} ago", format_duration(age(when, at)));
     let (sign, role, word, rows, checked) = match &report.state {
         RuleState::Holds {
@@ -444,7 +443,7 @@ fn rule_row_cells(world: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Spa
 
 /// Draws the violations of the rule under the cursor, or explains why there are none.
 fn draw_violations(
-    world: &ConsoleData,
+    data: &ConsoleData,
     report: &RuleReport,
     selected: Option<usize>,
     canvas: &mut Canvas<'_>,
@@ -467,7 +466,7 @@ fn draw_violations(
     let height = u16::try_from(full.len()).unwrap_or(1);
     let (head, area) = split_top(area, height);
     canvas.draw_lines(head, &full);
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     match &report.state {
         RuleState::NotKnown { why } => {
             let lines = [
@@ -498,7 +497,7 @@ fn draw_violations(
                     )
                 }
                 RuleCheckCoverage::All(_) if is_live_reconciliation_rule(&report.rule.id) => {
-                    let summaries = world.snapshot().into_iter().flat_map(|seen| &seen.live);
+                    let summaries = data.snapshot().into_iter().flat_map(|seen| &seen.live);
                     let sentences = summaries.filter_map(|summary| summary.summary_sentence(at));
                     sentences.map(|one| one + ". ").collect()
                 }
@@ -527,7 +526,7 @@ fn draw_violations(
                     key.map(|key| key.to_string()).or(reference),
                     b.at.map(|when| format_hh_mm_dated_unless_today(when, at)),
                 );
-                let ids = if world.has_idempotency_table() {
+                let ids = if data.has_idempotency_table() {
                     vec![
                         span_or_placeholder(scope, "-"),
                         span_or_placeholder(key, "-"),
@@ -535,7 +534,7 @@ fn draw_violations(
                     ]
                 } else {
                     vec![span_or_placeholder(
-                        world.order_number(b.order.as_ref()).or(key),
+                        data.order_number(b.order.as_ref()).or(key),
                         "-",
                     )]
                 };
@@ -551,12 +550,12 @@ fn draw_violations(
                 )
             };
             let chosen = selected.and_then(|row| breaches.get(row));
-            let finding = chosen.and_then(|breach| finding_for_violation(world, report, breach));
+            let finding = chosen.and_then(|breach| finding_for_violation(data, report, breach));
             let link = finding.and_then(|one| one.dashboard.as_deref());
             let link = crate::dashboard::dashboard_link_lines(link.as_slice());
             let (head, area) = split_top(area, u16::from(!link.is_empty()));
             canvas.draw_lines(head, &link);
-            let columns = if world.has_idempotency_table() {
+            let columns = if data.has_idempotency_table() {
                 RECORD_VIOLATION_COLUMNS
             } else {
                 PAYMENT_VIOLATION_COLUMNS
@@ -568,10 +567,10 @@ fn draw_violations(
 
 /// Returns the live reconciliation finding that corresponds to a rule violation.
 fn finding_for_violation<'w>(
-    world: &'w ConsoleData,
+    data: &'w ConsoleData,
     report: &RuleReport,
     breach: &RuleViolation,
 ) -> Option<&'w ReconciliationFinding> {
-    let mut findings = world.snapshot()?.live.iter().flat_map(|one| &one.findings);
+    let mut findings = data.snapshot()?.live.iter().flat_map(|one| &one.findings);
     findings.find(|one| one.kind.rule_id() == report.rule.id && one.to_rule_violation() == *breach)
 }

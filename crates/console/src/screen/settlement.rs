@@ -15,11 +15,12 @@ use std::collections::BTreeMap;
 use ratatui::layout::Rect;
 
 use super::records::SortDirection;
+use crate::data::ConsoleData;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
-use crate::out::UiRequests;
-use crate::place::{ScreenId, TimeDisplayMode};
+use crate::navigation::{ScreenId, TimeDisplayMode};
+use crate::requests::UiRequests;
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{split_bottom, split_left, split_top};
@@ -27,7 +28,6 @@ use crate::ui::widgets::panel::{draw_panel, wrap_lines};
 use crate::ui::widgets::rows::{self, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::{Column, TableLayout};
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use crate::world::ConsoleData;
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
@@ -71,27 +71,27 @@ impl Screen for SettlementScreenState {
         Some(&mut self.list)
     }
 
-    fn target(&self, world: &ConsoleData) -> Option<RecordId> {
-        selected_settlement_break(world, self)?.record.clone()
+    fn target(&self, data: &ConsoleData) -> Option<RecordId> {
+        selected_settlement_break(data, self)?.record.clone()
     }
 
-    fn finding(&self, world: &ConsoleData) -> Option<FindingToAcknowledge> {
-        selected_settlement_break(world, self).map(FindingToAcknowledge::from)
+    fn finding(&self, data: &ConsoleData) -> Option<FindingToAcknowledge> {
+        selected_settlement_break(data, self).map(FindingToAcknowledge::from)
     }
 
-    fn copied(&self, world: &ConsoleData) -> Option<String> {
-        let one = selected_settlement_break(world, self)?;
+    fn copied(&self, data: &ConsoleData) -> Option<String> {
+        let one = selected_settlement_break(data, self)?;
         Some(
             safe_truncated_text(&summary::break_clipboard_text(
                 one,
-                settlement_report_of_break(loaded_settlement_results(world)?, one),
+                settlement_report_of_break(loaded_settlement_results(data)?, one),
             ))
             .into_owned(),
         )
     }
 
-    fn sheet(&self, world: &ConsoleData, _: Now) -> Option<ExportSheet> {
-        let all = loaded_settlement_results(world)?;
+    fn sheet(&self, data: &ConsoleData, _: Now) -> Option<ExportSheet> {
+        let all = loaded_settlement_results(data)?;
         let by_number: BTreeMap<i64, &SettlementBreak> =
             all.breaks.iter().map(|one| (one.number, one)).collect();
         Some(files::breaks_export_sheet(
@@ -103,8 +103,8 @@ impl Screen for SettlementScreenState {
         ))
     }
 
-    fn count(&self, world: &ConsoleData) -> (String, StyleRole) {
-        match world
+    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
+        match data
             .snapshot()
             .map(|snapshot| (&snapshot.reconciliation, count_overdue_breaks(snapshot)))
         {
@@ -126,7 +126,7 @@ impl Screen for SettlementScreenState {
 
     fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: RowCommand,
         now: Now,
     ) -> Option<UiRequests> {
@@ -135,7 +135,7 @@ impl Screen for SettlementScreenState {
                 let none = "No record is known for this break. Press y to copy its details, so that you \
                  can ask the provider.";
                 return Some(UiRequests::open_record_or_explain(
-                    self.target(world),
+                    self.target(data),
                     SETTLEMENT_TAB_INFO.id,
                     none,
                     now,
@@ -144,18 +144,18 @@ impl Screen for SettlementScreenState {
             RowCommand::Sort => self.sort = self.sort.next(),
             RowCommand::Reverse => self.order = self.order.reversed(),
             RowCommand::Only => {
-                self.kind = loaded_settlement_results(world)
+                self.kind = loaded_settlement_results(data)
                     .and_then(|all| weigh::next_break_kind_filter(self.kind, &all.breaks));
             }
             _ => return None,
         }
-        self.sync(world, KeepRowsInPlace::No);
+        self.sync(data, KeepRowsInPlace::No);
         Some(UiRequests::none())
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let Some(all) = loaded_settlement_results(world) else {
-            let why = world
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(all) = loaded_settlement_results(data) else {
+            let why = data
                 .snapshot()
                 .map_or(Some("no data from the database yet"), |seen| {
                     seen.reconciliation.missing_value_reason()
@@ -169,21 +169,21 @@ impl Screen for SettlementScreenState {
         let rest = draw_screen_summary(
             canvas,
             area,
-            &head::settlement_summary_lines(world, all, self, canvas.charset(), now),
+            &head::settlement_summary_lines(data, all, self, canvas.charset(), now),
         );
         let (rest, dictum) = split_bottom(rest, u16::from(rest.height > 4));
         canvas.draw_line(dictum, &Line::new(StyleRole::Dim, READ_ONLY_REMINDER));
         if canvas.layout_size().has_preview() {
             let (list, beside) = split_left(rest, rest.width.saturating_sub(46));
-            draw_settlement_breaks(world, self, all, canvas, list, now);
-            draw_break_details_and_reports(world, self, all, canvas, beside, now);
+            draw_settlement_breaks(data, self, all, canvas, list, now);
+            draw_break_details_and_reports(data, self, all, canvas, beside, now);
         } else {
-            draw_settlement_breaks(world, self, all, canvas, rest, now);
+            draw_settlement_breaks(data, self, all, canvas, rest, now);
         }
     }
 
-    fn sync(&mut self, world: &ConsoleData, reading: KeepRowsInPlace) {
-        let Some(all) = loaded_settlement_results(world) else {
+    fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
+        let Some(all) = loaded_settlement_results(data) else {
             return;
         };
         // Reset the filter when its last break is settled, or an empty list would hide the other
@@ -205,16 +205,16 @@ impl Screen for SettlementScreenState {
     }
 }
 
-fn loaded_settlement_results(world: &ConsoleData) -> Option<&Reconciliation> {
-    world.snapshot()?.reconciliation.value()
+fn loaded_settlement_results(data: &ConsoleData) -> Option<&Reconciliation> {
+    data.snapshot()?.reconciliation.value()
 }
 
 fn selected_settlement_break<'a>(
-    world: &'a ConsoleData,
+    data: &'a ConsoleData,
     state: &SettlementScreenState,
 ) -> Option<&'a SettlementBreak> {
     let number = state.list.cursor()?;
-    loaded_settlement_results(world)?
+    loaded_settlement_results(data)?
         .breaks
         .iter()
         .find(|one| one.number == *number)
@@ -249,11 +249,11 @@ const BREAK_COLUMNS: &[Column] = &[
     Column::for_ids("PROVIDER ID", 12, 4).with_max_width(28),
 ];
 
-fn break_row_cells(world: &ConsoleData, one: &SettlementBreak, now: Now) -> Vec<Span> {
-    let at = world.database_time_for_ages(now);
+fn break_row_cells(data: &ConsoleData, one: &SettlementBreak, now: Now) -> Vec<Span> {
+    let at = data.database_time_for_ages(now);
     let (sign, role) = summary::break_severity_marker(one.kind);
     let when = weigh::break_start_time(one);
-    let when = match world.zone {
+    let when = match data.zone {
         TimeDisplayMode::Ages => format_duration(age(when, at)),
         TimeDisplayMode::Utc => format_hh_mm_dated_unless_today(when, at),
     };
@@ -292,14 +292,14 @@ const READ_ONLY_REMINDER: &str =
 /// Draws the counts of settlement breaks by kind and by age, and the list of breaks. A small window also gets a line
 /// about the break under the cursor.
 fn draw_settlement_breaks(
-    world: &ConsoleData,
+    data: &ConsoleData,
     state: &SettlementScreenState,
     all: &Reconciliation,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let rest = if area.height >= 13 && rows::table_layout_for_area(area) == TableLayout::Rows {
         let (kinds, rest) = split_top(area, 6);
         head::draw_break_kinds_table(canvas, kinds, all, state.kind, at);
@@ -324,7 +324,7 @@ fn draw_settlement_breaks(
         all.breaks
             .iter()
             .find(|one| one.number == *number)
-            .map(|one| break_row_cells(world, one, now))
+            .map(|one| break_row_cells(data, one, now))
     };
     rows::draw_list_rows(
         canvas,
@@ -333,7 +333,7 @@ fn draw_settlement_breaks(
         (state.list.row_order(), state.list.cursor_index()),
         row,
     );
-    if let Some(one) = selected_settlement_break(world, state) {
+    if let Some(one) = selected_settlement_break(data, state) {
         canvas.draw_line(under, &summary::break_summary_line(one));
     }
 }
@@ -343,16 +343,16 @@ const REPORT_LIST_HEIGHT: u16 = 9;
 
 /// Draws the selected break's details and the list of settlement reports, in windows of 120 columns or more.
 fn draw_break_details_and_reports(
-    world: &ConsoleData,
+    data: &ConsoleData,
     state: &SettlementScreenState,
     all: &Reconciliation,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let mut below = area;
-    if let Some(one) = selected_settlement_break(world, state) {
+    if let Some(one) = selected_settlement_break(data, state) {
         let lines =
             summary::settlement_break_detail_lines(one, settlement_report_of_break(all, one), at);
         let lines = wrap_lines(&lines, usize::from(area.width.saturating_sub(4)), canvas);

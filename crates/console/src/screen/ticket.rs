@@ -5,17 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use monitor::store_error::StoreError;
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::effect::{Effect, SearchSequenceNumber, SupportScreenRequest};
 use crate::keys::keymap::RowCommand;
 use crate::list::{Cursor, KeepRowsInPlace, ListState};
-use crate::out::{DialogToOpen, UiRequests};
-use crate::place::{ConsolePage, ScreenId};
+use crate::navigation::{ConsolePage, ScreenId};
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use payments::ids::RecordId;
 use payments::text::wide::wrap_to_width;
 use payments::time::Instant;
@@ -247,18 +247,18 @@ impl Screen for TicketScreenState {
 
     fn on_command(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: RowCommand,
         _: Now,
     ) -> Option<UiRequests> {
-        let opened = self.target(world).map_or_else(
+        let opened = self.target(data).map_or_else(
             || DialogToOpen::FindBox.into(),
             |id| UiRequests::navigate_to(ConsolePage::Purchase(id, TICKET_SCREEN_INFO.id)),
         );
         (command == RowCommand::Enter).then_some(opened)
     }
 
-    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
+    fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
         let mut lines = vec![
             Line::new(
                 StyleRole::Heading,
@@ -287,7 +287,7 @@ impl Screen for TicketScreenState {
                 lines.push(Line::plain(
                     "   The customer may still have been charged, so do not promise anything.",
                 ));
-                let warnings = world
+                let warnings = data
                     .snapshot()
                     .into_iter()
                     .flat_map(|snapshot| &snapshot.warnings);

@@ -1,26 +1,26 @@
 //! Applies the requests of screens and dialogs: navigation with its history, and opening dialogs.
 
-use super::look_up;
+use super::lookup;
+use crate::data::ConsoleData;
+use crate::data::team::ConsoleUserRole;
 use crate::dialog::Dialog;
 use crate::dialog::form::FieldName;
-use crate::dialog::group::{ResumeDialog, Selection};
 use crate::dialog::menu::ActionMenu;
 use crate::dialog::no_delete::DeleteRefusalDialog;
-use crate::dialog::one::SingleRecordDialog;
 use crate::dialog::plan::{PlanDialog, PlanSubject};
 use crate::dialog::reader::ReadOnlyPage;
 use crate::dialog::refunds::RefundDialog;
+use crate::dialog::resume::{ResumeDialog, Selection};
 use crate::dialog::review::ReviewDialog;
+use crate::dialog::simple_action::SingleRecordDialog;
 use crate::dialog::steps::DialogWizardState;
 use crate::effect::{Effect, ReviewSubject, SupportScreenRequest};
 use crate::keys::field::TextInputField;
 use crate::list::KeepRowsInPlace;
 use crate::model::{LineInput, LineInputPurpose, Model};
-use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
-use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
+use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
+use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::screen::{overview, records};
-use crate::world::ConsoleData;
-use crate::world::team::ConsoleUserRole;
 use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -42,7 +42,7 @@ impl Model {
             mark,
         } = out;
         let marked =
-            mark.and_then(|change| records::mark_or_unmark_records(&mut self.world, change, now));
+            mark.and_then(|change| records::mark_or_unmark_records(&mut self.data, change, now));
         // A notice belongs to the page on which it was given.
         let earlier = self.notice.take().filter(|_| go.is_none());
         self.notice = say.or(marked).or(earlier);
@@ -64,7 +64,7 @@ impl Model {
         with: impl FnOnce(&mut PlanDialog, &ConsoleData) -> T,
     ) -> T {
         if let Some(Dialog::Plan(plan)) = &mut self.dialog {
-            with(plan, &self.world)
+            with(plan, &self.data)
         } else {
             T::default()
         }
@@ -84,7 +84,7 @@ impl Model {
 
     pub(super) fn set_screen_focus(&mut self, id: ScreenId, focus: ScreenFocusTarget) {
         if let Some(screen) = self.screens.get_mut(id) {
-            screen.focus(&self.world, focus);
+            screen.focus(&self.data, focus);
         }
     }
 
@@ -95,7 +95,7 @@ impl Model {
         reading: KeepRowsInPlace,
     ) -> Option<&'static str> {
         let screen = self.screens.get_mut(self.place.underlying_screen_id())?;
-        screen.sync(&self.world, reading);
+        screen.sync(&self.data, reading);
         let is_gone = screen.cursor()?.take_gone()
             && self.place.id_of_open_record().is_none()
             && self.selected_record_id().is_some();
@@ -111,7 +111,7 @@ impl Model {
                 UiRequests::none()
             }
             NavigationRequest::To(place)
-                if self.world.setup.team.seat == ConsoleUserRole::Support
+                if self.data.setup.team.seat == ConsoleUserRole::Support
                     && !place.has_support_search_box() =>
             {
                 UiRequests::none()
@@ -156,7 +156,7 @@ impl Model {
         // are sorted.
         let returns = self.place.id_of_open_record().is_some()
             && self.place.underlying_screen_id() == place.underlying_screen_id();
-        (self.place, self.dialog, self.world.trouble) = (place, None, None);
+        (self.place, self.dialog, self.data.trouble) = (place, None, None);
         let Some(id) = self.place.id_of_open_record().cloned() else {
             self.refresh_visible_screen(if returns {
                 KeepRowsInPlace::Yes
@@ -175,7 +175,7 @@ impl Model {
             .reset_for_record(&id, search.unwrap_or_default());
         let out = UiRequests::none().with_effects(self.load_support_case_effect());
         let out = out.with_effects([Effect::Open(id.clone())]);
-        out.with_effects(self.screens.purchase.start_provider_lookup(&self.world, id))
+        out.with_effects(self.screens.purchase.start_provider_lookup(&self.data, id))
     }
 
     fn open_requested_dialog(&mut self, open: DialogToOpen, now: Now) -> UiRequests {
@@ -195,12 +195,12 @@ impl Model {
                 let of_order = self
                     .screens
                     .purchase
-                    .record_ids_if_case_has_several(&self.world)
+                    .record_ids_if_case_has_several(&self.data)
                     .filter(|_| is_open);
                 return DialogToOpen::LookUp(of_order.unwrap_or_else(|| vec![id])).into();
             }
             DialogToOpen::Plan(request, ..)
-                if let Some(why) = self.world.action_planning_blocked_reason(request, now) =>
+                if let Some(why) = self.data.action_planning_blocked_reason(request, now) =>
             {
                 return UiRequests::show_caution_notice(why, now);
             }
@@ -216,7 +216,7 @@ impl Model {
             }
             DialogToOpen::Escalate(_)
                 if let Some(why) = self
-                    .world
+                    .data
                     .action_planning_blocked_reason(RequestedAction::Escalate, now) =>
             {
                 return UiRequests::show_caution_notice(why, now);
@@ -237,7 +237,7 @@ impl Model {
                 return read.into();
             }
             DialogToOpen::Report => {
-                return overview::request_incident_report(&self.world, now)
+                return overview::request_incident_report(&self.data, now)
                     .with_close_dialog_request();
             }
             DialogToOpen::Group(ids) => return self.open_resume(Selection::Many(ids), now),
@@ -246,7 +246,7 @@ impl Model {
                 return self.open_plan_dialog(RequestedAction::Resume, review);
             }
             DialogToOpen::Approval(id, number) => {
-                let plan = self.world.bulk_plan_id_of_approval(number);
+                let plan = self.data.bulk_plan_id_of_approval(number);
                 let subject = plan.map_or(ReviewSubject::Request(id, number), ReviewSubject::Plan);
                 return DialogToOpen::Review(subject).into();
             }
@@ -278,13 +278,13 @@ impl Model {
                 .plan_dialog_if_open()
                 .is_none()
                 .then_some(DialogToOpen::Nothing),
-            ..look_up::queue_provider_look_up(self, ids, now)
+            ..lookup::queue_provider_look_up(self, ids, now)
         }
     }
 
     fn open_resume(&mut self, selection: Selection, now: Now) -> UiRequests {
         if let Some(why) = self
-            .world
+            .data
             .action_planning_blocked_reason(RequestedAction::Resume, now)
         {
             return UiRequests::show_caution_notice(why, now);

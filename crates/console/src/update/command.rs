@@ -1,14 +1,14 @@
 //! The command line, which opens screens and records by name. It never runs a shell or changes a
 //! payment.
 
+use crate::data::ConsoleData;
 use crate::dialog::acknowledge::{self, AcknowledgeDialog};
 use crate::dialog::{Dialog, no_delete, reader};
 use crate::drill;
 use crate::effect::Effect;
 use crate::model::Model;
-use crate::out::{DialogToOpen, UiRequests};
-use crate::place::ConsolePage;
-use crate::world::ConsoleData;
+use crate::navigation::ConsolePage;
+use crate::requests::{DialogToOpen, UiRequests};
 use guard::approval::ApprovalState;
 use guard::log::RefusedActionEvent;
 use payments::ids::RecordId;
@@ -84,21 +84,21 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
             now,
         ),
         ("open" | "find", what) => Effect::Find(what.to_owned()).into(),
-        ("approve", hash) => find_approval_by_hash(&model.world, hash)
+        ("approve", hash) => find_approval_by_hash(&model.data, hash)
             .map_or_else(|why| UiRequests::info_notice(why, now), UiRequests::from),
         ("acknowledge", _) => open_acknowledge_dialog(model, now),
         ("help", _) => model.open_text_dialog(reader::help_page(
-            &model.world,
+            &model.data,
             &model.active_key_scopes(now),
             &screens,
             COMMANDS,
         )),
         ("q" | "quit", _) => Effect::Quit.into(),
-        ("second", _) => reader::approver_console_help_page(&model.world).map_or_else(
+        ("second", _) => reader::approver_console_help_page(&model.data).map_or_else(
             |why| UiRequests::info_notice(why, now),
             |page| model.open_text_dialog(page),
         ),
-        ("learn", _) => model.open_text_dialog(drill::learn::drill_list_page(&model.world)),
+        ("learn", _) => model.open_text_dialog(drill::learn::drill_list_page(&model.data)),
         ("retention", _) => UiRequests::info_notice(
             "Only your service's retention job removes old records, after the key's \
              retention period. This console never does.",
@@ -106,7 +106,7 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
         ),
         _ if no_delete::DELETE_COMMANDS.contains(&word.to_lowercase().as_str()) => {
             model.show_delete_refused_dialog();
-            let context = &model.world.setup.context;
+            let context = &model.data.setup.context;
             let (operator, environment) =
                 (context.operator.clone(), context.environment.name.clone());
             let what = format!(":{text} (deleting does not exist; nothing sent)");
@@ -129,12 +129,12 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
 fn open_acknowledge_dialog(model: &mut Model, now: Now) -> UiRequests {
     let screen = model.screens.get(model.place.underlying_screen_id());
     let screen = screen.filter(|_| model.place.id_of_open_record().is_none());
-    let Some(subject) = screen.and_then(|screen| screen.finding(&model.world)) else {
+    let Some(subject) = screen.and_then(|screen| screen.finding(&model.data)) else {
         let how = "First select a finding: a row of rules P1 to P5 (press 5, then Enter) or a \
              break on tab 6.";
         return UiRequests::info_notice(how, now);
     };
-    if let Some(why) = acknowledge::why_cannot_acknowledge(&model.world, now) {
+    if let Some(why) = acknowledge::why_cannot_acknowledge(&model.data, now) {
         return UiRequests::show_caution_notice(why, now);
     }
     let dialog = AcknowledgeDialog::new(subject);
@@ -143,8 +143,8 @@ fn open_acknowledge_dialog(model: &mut Model, now: Now) -> UiRequests {
 }
 
 /// Finds the approval request whose plan hash starts with `start`. Pending requests take precedence over closed ones.
-fn find_approval_by_hash(world: &ConsoleData, start: &str) -> Result<DialogToOpen, String> {
-    let all = world
+fn find_approval_by_hash(data: &ConsoleData, start: &str) -> Result<DialogToOpen, String> {
+    let all = data
         .snapshot()
         .and_then(|snapshot| snapshot.approvals.value());
     let all = all

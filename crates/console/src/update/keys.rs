@@ -2,7 +2,7 @@
 //! console.
 
 use super::pending_tab::PendingTabSwitch;
-use super::{command, line, look_up};
+use super::{command, line, lookup};
 use crate::dialog::menu::ActionMenu;
 use crate::dialog::{Dialog, reader};
 use crate::effect::Effect;
@@ -13,8 +13,8 @@ use crate::keys::keymap::{
 };
 use crate::list::KeepRowsInPlace;
 use crate::model::{LineInputPurpose, Model, QuitState};
-use crate::out::{DialogToOpen, NavigationRequest, UiRequests};
-use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
+use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
+use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::screen::{overview, record};
 use crate::texts::TYPED_TOO_FAST_NOTICE;
 use guard::action::RequestedAction;
@@ -50,13 +50,13 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
                 now,
             );
             // Cancel a look-up that the first keys of the burst started by accident.
-            model.world.look_up.take_if(|one| one.unsent.is_some());
+            model.data.look_up.take_if(|one| one.unsent.is_some());
             return out;
         }
         KeyPressFilterResult::Counts | KeyPressFilterResult::Burst(_) => {}
     }
     let Some(asked) = keymap::command_for_key(&scopes, chord)
-        .filter(|asked| model.world.setup.team.seat.allows_command(*asked))
+        .filter(|asked| model.data.setup.team.seat.allows_command(*asked))
     else {
         line::edit_focused_field(model, |field| _ = field.handle_key(chord));
         return UiRequests::none();
@@ -66,7 +66,7 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
     }
     match (asked, &mut model.dialog) {
         _ if model.line.is_some() => line::handle_input_line_command(model, asked, now),
-        (_, Some(dialog)) => dialog.on_command(&model.world, asked, now),
+        (_, Some(dialog)) => dialog.on_command(&model.data, asked, now),
         (Command::Go, None) => NavigationRequest::Into(
             ScreenId(chord.typed_char().unwrap_or_default()),
             ScreenFocusTarget::Whole,
@@ -86,25 +86,25 @@ fn dispatch_command_to_screen(
     now: Now,
 ) -> Option<UiRequests> {
     let Model {
-        world,
+        data,
         screens,
         place,
         ..
     } = model;
     match place {
         ConsolePage::Purchase(id, from) => {
-            screens.purchase.on_command(world, (id, *from), asked, now)
+            screens.purchase.on_command(data, (id, *from), asked, now)
         }
         ConsolePage::Screen(id) => {
             let screen = screens.get_mut(*id)?;
-            let own = screen.on_command(world, asked, now);
+            let own = screen.on_command(data, asked, now);
             match (own, asked) {
                 (None, RowCommand::Move(motion)) => screen
                     .cursor()
-                    .map(|list| list.go(motion, world.rows_per_page()))
+                    .map(|list| list.go(motion, data.rows_per_page()))
                     .map(|()| UiRequests::none()),
                 (None, RowCommand::Enter) => Some(UiRequests::open_record_or_explain(
-                    screen.target(world),
+                    screen.target(data),
                     *id,
                     "No single record is under the cursor.",
                     now,
@@ -123,7 +123,7 @@ fn handle_row_command_ignored_by_screen(
 ) -> UiRequests {
     let message = match asked {
         RowCommand::Back => {
-            return look_up::stop_bulk_look_up(model)
+            return lookup::stop_bulk_look_up(model)
                 .unwrap_or_else(|| close_record_page(model, now));
         }
         RowCommand::LookUp if let Some(id) = model.selected_record_id() => {
@@ -205,13 +205,13 @@ fn handle_support_ticket_command(
             ),
         },
         (SupportCaseCommand::Export, ConsolePage::Screen(ScreenId::OVERVIEW)) => {
-            overview::request_incident_report(&model.world, now)
+            overview::request_incident_report(&model.data, now)
         }
         (SupportCaseCommand::Export, ConsolePage::Screen(id)) => {
             match model
                 .screens
                 .get(*id)
-                .and_then(|screen| screen.sheet(&model.world, now))
+                .and_then(|screen| screen.sheet(&model.data, now))
             {
                 Some(sheet) if !sheet.rows.is_empty() => {
                     Effect::Export(sheet.export_files(now)).into()
@@ -222,7 +222,7 @@ fn handle_support_ticket_command(
         _ => model
             .screens
             .purchase
-            .on_ticket_command(&model.world, asked, now),
+            .on_ticket_command(&model.data, asked, now),
     }
 }
 
@@ -258,8 +258,8 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
             UiRequests::from(Effect::PollNow).with_effects(model.load_support_case_effect())
         }
         AppCommand::Pause => {
-            model.world.latest_poll.toggle_pause(now);
-            let paused = model.world.latest_poll.is_paused().then_some(
+            model.data.latest_poll.toggle_pause(now);
+            let paused = model.data.latest_poll.is_paused().then_some(
                 "The display is paused and actions are off. Press p to return to live data.",
             );
             model
@@ -293,10 +293,10 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
                     &["get_case", "get_record", "get_evidence", "get_timeline"],
                 ),
             };
-            model.open_text_dialog(reader::sql_queries_page(&model.world, title, queries))
+            model.open_text_dialog(reader::sql_queries_page(&model.data, title, queries))
         }
         AppCommand::TimeFormat => {
-            model.world.zone = model.world.zone.toggled();
+            model.data.zone = model.data.zone.toggled();
             UiRequests::none()
         }
         AppCommand::HistoryBack | AppCommand::HistoryForward | AppCommand::LastView => {
@@ -321,12 +321,12 @@ fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
             .is_some();
     match (
         model
-            .world
+            .data
             .action_blocked_reason(RequestedAction::LookUp, now),
         model.selected_record_id(),
     ) {
         (Some(why), _) => UiRequests::show_caution_notice(why, now),
-        (None, _) if is_list && !model.world.marks.is_empty() => {
+        (None, _) if is_list && !model.data.marks.is_empty() => {
             model.dialog = Some(Dialog::Menu(ActionMenu { id: None, at: 0 }));
             UiRequests::none()
         }
@@ -338,7 +338,7 @@ fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
 }
 
 fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
-    let of_record = |id| crate::dashboard::record_dashboard_links(&model.world, &id);
+    let of_record = |id| crate::dashboard::record_dashboard_links(&model.data, &id);
     let links = match &model.place {
         ConsolePage::Purchase(..) => model.screens.purchase.dashboard_links(),
         ConsolePage::Screen(_) => model
@@ -347,7 +347,7 @@ fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
             .unwrap_or_default(),
     };
     let own: Vec<String> = (model.place.id_of_open_record().into_iter())
-        .flat_map(|id| record::configured_links_for_record(&model.world, id))
+        .flat_map(|id| record::configured_links_for_record(&model.data, id))
         .map(|(name, link)| format!("{name} {link}"))
         .collect();
     let links: Vec<&str> = links
@@ -366,7 +366,7 @@ fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
 /// Overview screen.
 fn text_to_copy(
     Model {
-        world,
+        data,
         screens,
         place,
         ..
@@ -376,15 +376,15 @@ fn text_to_copy(
     let sentence = || {
         format!(
             "{}\n{}",
-            world.setup.context.environment,
-            overview::summary_clipboard_text(world, now)
+            data.setup.context.environment,
+            overview::summary_clipboard_text(data, now)
         )
     };
     match place {
-        ConsolePage::Purchase(..) => screens.purchase.clipboard_text(world),
+        ConsolePage::Purchase(..) => screens.purchase.clipboard_text(data),
         ConsolePage::Screen(id) => screens
             .get(*id)?
-            .copied(world)
+            .copied(data)
             .or_else(|| (!place.has_support_search_box()).then(sentence)),
     }
 }

@@ -5,8 +5,8 @@ use crate::dialog::Dialog;
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand};
 use crate::model::{LineInput, LineInputPurpose, Model};
-use crate::out::{DialogToOpen, UiRequests};
-use crate::place::ScreenFocusTarget;
+use crate::navigation::ScreenFocusTarget;
+use crate::requests::{DialogToOpen, UiRequests};
 use crate::texts::PASTE_DISABLED_NOTICE;
 use payments::time::Now;
 
@@ -66,7 +66,7 @@ pub fn input_line_completions(model: &Model, line: &LineInput) -> Vec<String> {
     let mut all: Vec<String> = match line.typing {
         LineInputPurpose::Command(_) => command::command_names(model).map(str::to_owned).collect(),
         LineInputPurpose::Filter(_) => model
-            .world
+            .data
             .setup
             .team
             .filters
@@ -97,7 +97,7 @@ pub(super) fn handle_input_line_command(model: &mut Model, asked: Command, now: 
             return model
                 .screens
                 .ticket_screen_mut()
-                .map(|find| find.start_search(text, model.world.database_time_for_ages(now)))
+                .map(|find| find.start_search(text, model.data.database_time_for_ages(now)))
                 .unwrap_or_default();
         }
         (Command::Row(RowCommand::Back), LineInputPurpose::Filter(before)) => {

@@ -3,11 +3,11 @@
 //! Many order numbers begin with a digit, and digits also switch tabs. The digit therefore goes into
 //! the search box, and opens its tab only if no other key follows.
 
+use crate::data::team::ConsoleUserRole;
 use crate::keys::key::Chord;
 use crate::model::Model;
-use crate::out::{NavigationRequest, UiRequests};
-use crate::place::{ScreenFocusTarget, ScreenId};
-use crate::world::team::ConsoleUserRole;
+use crate::navigation::{ScreenFocusTarget, ScreenId};
+use crate::requests::{NavigationRequest, UiRequests};
 use payments::time::{Instant, Now, Seconds};
 
 /// How long a typed digit waits before it switches tabs. A second key within this time makes the digit the start of a
@@ -25,7 +25,7 @@ impl PendingTabSwitch {
     /// selects that tab.
     pub(crate) fn from_digit_key(model: &Model, chord: Chord, now: Now) -> Option<Self> {
         let id = ScreenId(chord.typed_char()?);
-        let is_reachable = model.world.setup.team.seat == ConsoleUserRole::OnCall
+        let is_reachable = model.data.setup.team.seat == ConsoleUserRole::OnCall
             && id != ScreenId::SUPPORT_TICKET
             && model.screens.get(id).is_some();
         is_reachable.then(|| Self {

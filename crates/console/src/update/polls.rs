@@ -1,15 +1,15 @@
 //! Handles a poll: stores the snapshot, reports what changed, and rereads what is out of date.
 
+use crate::data::latest_poll::{DataFreshness, PollResultHandling};
+use crate::data::team::ConsoleUserRole;
 use crate::dialog::Dialog;
 use crate::effect::Effect;
 use crate::list::KeepRowsInPlace;
 use crate::model::Model;
 use crate::msg::SnapshotPollResult;
 use crate::notice::Notice;
-use crate::out::UiRequests;
+use crate::requests::UiRequests;
 use crate::ui::StyleRole;
-use crate::world::latest_poll::{DataFreshness, PollResultHandling};
-use crate::world::team::ConsoleUserRole;
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
@@ -30,18 +30,17 @@ pub fn apply_poll_result(
     }: SnapshotPollResult,
     now: Now,
 ) -> UiRequests {
-    let world = &mut model.world;
+    let data = &mut model.data;
     let snapshot = match result {
         Ok(snapshot) => snapshot,
         Err(error) => {
-            world
-                .latest_poll
+            data.latest_poll
                 .record_failure(generation, error, next_try, now);
-            return model.update_plan_dialog(|plan, world| plan.on_time_passed(world, now));
+            return model.update_plan_dialog(|plan, data| plan.on_time_passed(data, now));
         }
     };
-    let before = world.snapshot().map_or(0, count_risk_free_payments);
-    if let Some(history) = world.histories.get_mut(&Signal::Unknown) {
+    let before = data.snapshot().map_or(0, count_risk_free_payments);
+    if let Some(history) = data.histories.get_mut(&Signal::Unknown) {
         history.subtract_payments_not_at_risk(
             count_risk_free_payments(&snapshot).saturating_sub(before),
         );
@@ -50,34 +49,32 @@ pub fn apply_poll_result(
         .into_iter()
         .filter_map(|signal| snapshot.signal_count(signal))
     {
-        world
-            .histories
+        data.histories
             .entry(pulse.signal)
             .or_default()
             .push(snapshot.db_now, pulse.count.lower_bound());
     }
-    let is_back = matches!(world.data_freshness(now), DataFreshness::Lost(_));
+    let is_back = matches!(data.data_freshness(now), DataFreshness::Lost(_));
     // The dialogs of a resume and of its review follow the approval themselves.
     let has_group = matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.batches().is_some());
-    let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
-    let answered = world
+    let is_on_call = data.setup.team.seat == ConsoleUserRole::OnCall;
+    let answered = data
         .snapshot()
         .filter(|_| !has_group && is_on_call)
         .and_then(|before| {
-            approvals::approval_change_notice(before, &snapshot, &world.setup.context)
+            approvals::approval_change_notice(before, &snapshot, &data.setup.context)
         });
     let retry_requests = snapshot.resumes.clone();
-    if world.latest_poll.record_success(generation, snapshot, now) != PollResultHandling::Shown {
+    if data.latest_poll.record_success(generation, snapshot, now) != PollResultHandling::Shown {
         return UiRequests::none();
     }
-    world
-        .retry_requests
-        .update_from_poll(&retry_requests, &world.setup.context.operator);
+    data.retry_requests
+        .update_from_poll(&retry_requests, &data.setup.context.operator);
     if let Some(drill) = &mut model.drill {
-        drill.on_poll(world, now);
+        drill.on_poll(data, now);
     }
     if model.dialog.is_none() && model.place.id_of_open_record().is_none() {
-        model.world.evict_unlisted_records(now);
+        model.data.evict_unlisted_records(now);
     }
     let message = model
         .refresh_visible_screen(KeepRowsInPlace::Yes)
@@ -86,11 +83,11 @@ pub fn apply_poll_result(
         .map(|news| Notice::caution(news, now))
         .or(message.map(|message| Notice::info(message, now)));
     let (plan, news) = (
-        model.update_plan_dialog(|plan, world| plan.on_poll(world, now)),
+        model.update_plan_dialog(|plan, data| plan.on_poll(data, now)),
         report_retry_progress(model, now),
     );
     let is_old = model.screens.purchase.case_read_time().is_some_and(|at| {
-        age(at, model.world.database_time_for_ages(now)) > SUPPORT_CASE_REFRESH_INTERVAL
+        age(at, model.data.database_time_for_ages(now)) > SUPPORT_CASE_REFRESH_INTERVAL
     });
     let mut behind = stale_visible_records(model, now);
     behind.retain(|id| {
@@ -124,7 +121,7 @@ fn retry_record_in_open_dialog(model: &Model) -> Option<&RecordId> {
 
 /// Returns the visible records that changed or were read too long ago.
 fn stale_visible_records(model: &Model, now: Now) -> Vec<RecordId> {
-    let world = &model.world;
+    let data = &model.data;
     let mut on_view: Vec<RecordId> = model
         .place
         .id_of_open_record()
@@ -134,15 +131,15 @@ fn stale_visible_records(model: &Model, now: Now) -> Vec<RecordId> {
         .collect();
     on_view.dedup();
     on_view.retain(|id| {
-        let Some(kept) = world.records.get(id) else {
+        let Some(kept) = data.records.get(id) else {
             return true;
         };
-        let changed = world
+        let changed = data
             .latest_poll
             .find_listed_record(id)
             .is_some_and(|record| record.version != kept.detail.record.version);
         // A record with an open retry request is reread on every poll.
-        let requested_retry = world
+        let requested_retry = data
             .retry_requests
             .newest_for_record(id)
             .is_some_and(|seen| seen.request.state.is_open());
@@ -151,7 +148,7 @@ fn stale_visible_records(model: &Model, now: Now) -> Vec<RecordId> {
         changed
             || requested_retry
             || was_open
-            || age(kept.at, world.database_time_for_ages(now)) > RECORD_REFRESH_INTERVAL
+            || age(kept.at, data.database_time_for_ages(now)) > RECORD_REFRESH_INTERVAL
     });
     on_view
 }
@@ -161,17 +158,17 @@ fn stale_visible_records(model: &Model, now: Now) -> Vec<RecordId> {
 pub fn report_retry_progress(model: &mut Model, now: Now) -> UiRequests {
     let (mut out, mut message) = (UiRequests::none(), Vec::new());
     for (request, words) in model
-        .world
+        .data
         .retry_requests
-        .take_unreported_changes(&model.world.setup.context.operator, now)
+        .take_unreported_changes(&model.data.setup.context.operator, now)
     {
         // No notice is needed if the result page already shows it.
         message.extend(words.filter(|_| retry_record_in_open_dialog(model) != Some(&request.id)));
         let read_since = model
-            .world
+            .data
             .records
             .get(&request.id)
-            .is_some_and(|facts| facts.at >= request.state_at);
+            .is_some_and(|record| record.at >= request.state_at);
         out.effects
             .extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
     }

@@ -8,7 +8,7 @@ use console::effect::{BulkPaymentTask, DialogRunNumber};
 use console::keys::key::{Chord, Key};
 use console::model::QuitState;
 use console::msg::{BulkTaskResponse, PlanDialogResponse};
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use console::texts::{PASTE_DISABLED_NOTICE, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE};
 use console::{Effect, Msg, WriteMode, update};
 use guard::plan::PLAN_EXPIRED_MESSAGE;
@@ -188,7 +188,7 @@ fn only_payments_that_were_resumed_lose_their_marks() {
                 PlanStepStatus::WaitingForService,
             ],
         );
-        assert_eq!(console.model.world.marks.ids(), [nth(1)]);
+        assert_eq!(console.model.data.marks.ids(), [nth(1)]);
         console.keys("n");
         assert_eq!(console.acts, 1, "n sends nothing");
     }
@@ -309,10 +309,10 @@ fn a_reason_of_dots_and_a_missing_ticket_are_not_accepted() {
 fn a_look_up_gives_each_marked_payment_its_next_step_and_changes_nothing() {
     let console = looked_up("dark");
     for id in [0, 1, 2].map(nth) {
-        let step = console.model.world.next_recovery_step(&id, console.now);
+        let step = console.model.data.next_recovery_step(&id, console.now);
         assert!(matches!(step, Some(RecoveryStep::Adopt { .. })), "{step:?}");
     }
-    assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));
+    assert_eq!((console.acts, console.model.data.marks.len()), (0, 3));
 }
 
 #[test]
@@ -336,7 +336,7 @@ fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
     console.keys("l");
     shows(&console, "Looked up 2 of 2");
     assert_eq!((console.lookups, console.acts), (1, 0));
-    assert_eq!(console.model.world.session_evidence.len(), 2);
+    assert_eq!(console.model.data.session_evidence.len(), 2);
 }
 
 #[test]
@@ -347,7 +347,7 @@ fn two_currencies_are_typed_side_by_side() {
     record_facts.detail.record.money = Some(yen.clone());
     console
         .model
-        .world
+        .data
         .setup
         .context
         .policy
@@ -366,7 +366,7 @@ fn enter_closes_a_plan_without_steps() {
     let mut console = nothing_to_plan("dark");
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
-    assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));
+    assert_eq!((console.acts, console.model.data.marks.len()), (0, 3));
 }
 
 #[test]

@@ -212,7 +212,7 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
     let before = snapshot_with(vec![held_by("pod-b", "a", 100)], &[]);
     let mut console = Console::showing(before.clone());
     assert_eq!(
-        console.model.world.payments_grouped_by_cause()[0].why,
+        console.model.data.payments_grouped_by_cause()[0].why,
         cause::NO_COMMON_CAUSE_TEXT
     );
     console.poll(Snapshot {
@@ -220,7 +220,7 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
         ..before
     });
     assert!(
-        console.model.world.payments_grouped_by_cause()[0]
+        console.model.data.payments_grouped_by_cause()[0]
             .why
             .starts_with("pod-b was killed")
     );

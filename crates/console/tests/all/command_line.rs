@@ -1,6 +1,6 @@
 //! The command line that `:` opens.
 
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 
 use crate::support::assertions::shows;
 use crate::support::console::Console;

@@ -1,9 +1,9 @@
 //! Several databases in one terminal, from the models alone.
 
-use console::fleet::MultiDatabaseConsole;
 use console::keys::key::{Chord, Key};
 use console::msg::SnapshotPollResult;
-use console::place::{ConsolePage, ScreenId};
+use console::multi_database::MultiDatabaseConsole;
+use console::navigation::{ConsolePage, ScreenId};
 use console::{Effect, Msg, WriteMode};
 use monitor::snapshot::{DataWarning, OperatorAttentionLevel, Snapshot};
 use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk};
@@ -38,7 +38,7 @@ fn databases(look: &str, screenshots: [Option<Snapshot>; 3]) -> MultiDatabaseCon
                 look,
                 WriteMode::On,
             );
-            name.clone_into(&mut console.model.world.setup.context.environment.name);
+            name.clone_into(&mut console.model.data.setup.context.environment.name);
             if rendered.is_none() {
                 console.fail();
                 console.fail();
@@ -226,7 +226,7 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
     };
     let close = |databases: &MultiDatabaseConsole| -> Vec<usize> {
         (0..databases.consoles.len())
-            .filter(|nth| databases.consoles[*nth].world.attention == OperatorAttentionLevel::Close)
+            .filter(|nth| databases.consoles[*nth].data.attention == OperatorAttentionLevel::Close)
             .collect()
     };
     assert_eq!(close(&some(4)), [0, 1, 2, 3]);
@@ -255,12 +255,12 @@ fn an_idle_console_is_redrawn_every_five_seconds() {
     });
     assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[5; 7][..]));
     assert_eq!(
-        one.consoles[0].world.attention,
+        one.consoles[0].data.attention,
         OperatorAttentionLevel::Unattended
     );
     one.update(0, Msg::Key(Chord::from_char('j')), Now(now));
     assert_eq!(
-        one.consoles[0].world.attention,
+        one.consoles[0].data.attention,
         OperatorAttentionLevel::Close
     );
 }

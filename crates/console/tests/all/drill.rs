@@ -1,12 +1,12 @@
 //! Drills: what the coach says, what the clock counts, and what the debrief tells, from the model alone.
 
+use console::data::ApproverConsoleAvailability;
+use console::data::lesson::{
+    DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
+};
 use console::drill::{Drill, debrief};
 use console::msg::{Msg, ReportStatus};
 use console::screen::overview::next_step::suggest_next_action;
-use console::world::ApproverConsoleAvailability;
-use console::world::lesson::{
-    DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
-};
 use console::{Model, WriteMode};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
@@ -76,7 +76,7 @@ pub fn finishing() -> Console {
 
 /// Polls a database without an alarm, late enough to show all that the demo has played.
 fn poll_after_the_incident(console: &mut Console) {
-    let stuck_after = console.model.world.setup.context.policy.stuck_after;
+    let stuck_after = console.model.data.setup.context.policy.stuck_after;
     console.wait(stuck_after.0);
     console.poll(Snapshot {
         db_now: stuck_after.after(console.now.0),
@@ -132,7 +132,7 @@ fn says(console: &Console, text: &str) {
 fn page(console: &Console) -> String {
     debrief::debrief_page(
         drill(console),
-        &console.model.world,
+        &console.model.data,
         console.model.delete_presses,
         console.now,
     )
@@ -208,8 +208,8 @@ fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
         ),
     ] {
         let mut console = Console::showing(incident());
-        console.model.world.setup.practice = practice(drilled);
-        console.model.world.setup.second = second;
+        console.model.data.setup.practice = practice(drilled);
+        console.model.data.setup.second = second;
         let before = console.effects.len();
         console.keys(":learn<Enter>");
         let rendered = words(&draw(&console.model, 80, 24, console.now));
@@ -255,8 +255,8 @@ fn on_the_overview_the_coach_repeats_its_next_step() {
     let mut console = finishing();
     console.each = Some(crate::bulk::captured);
     console.keys("L");
-    let step = suggest_next_action(&console.model.world, &console.model.world.checklist())
-        .expect("a step");
+    let step =
+        suggest_next_action(&console.model.data, &console.model.data.checklist()).expect("a step");
     assert_eq!(step.key, Some("F"));
     says(&console, &format!("Press F to {}.", step.what));
 }

@@ -1,6 +1,6 @@
 //! Filtering and sorting lists.
 
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use console::screen::records::record_matches_filter;
 
 use crate::support::assertions::shows;
@@ -22,7 +22,7 @@ fn a_filter_keeps_rows_that_have_every_word() {
     ] {
         assert!(
             record_matches_filter(
-                &crate::support::console::Console::at("").model.world,
+                &crate::support::console::Console::at("").model.data,
                 &record,
                 kept
             ),
@@ -39,7 +39,7 @@ fn a_filter_keeps_rows_that_have_every_word() {
     ] {
         assert!(
             !record_matches_filter(
-                &crate::support::console::Console::at("").model.world,
+                &crate::support::console::Console::at("").model.data,
                 &record,
                 hidden
             ),

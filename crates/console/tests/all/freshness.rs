@@ -1,8 +1,8 @@
 //! How old the data on screen is, and what stale, paused or lost data turns off.
 
+use console::data::latest_poll::{DataFreshness, LatestPoll};
 use console::msg::Msg;
 use console::texts::DATABASE_LOST_BANNER;
-use console::world::latest_poll::{DataFreshness, LatestPoll};
 use monitor::store_error::StoreError;
 use payments::time::{Now, Seconds};
 
@@ -105,7 +105,7 @@ fn a_lost_database_keeps_the_snapshot_and_says_how_old_it_is() {
     console.fail();
     assert!(
         !matches!(
-            console.model.world.data_freshness(console.now),
+            console.model.data.data_freshness(console.now),
             DataFreshness::Lost(_)
         ),
         "one failed poll is not lost yet"

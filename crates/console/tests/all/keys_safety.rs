@@ -113,7 +113,7 @@ fn d_twice_describes_and_backspace_does_nothing_in_lists() {
     assert!(console.model.dialog.is_none());
     assert!(matches!(
         console.model.place,
-        console::place::ConsolePage::Purchase(..)
+        console::navigation::ConsolePage::Purchase(..)
     ));
     let mut console = Console::at("2");
     let before = console.model.place.clone();

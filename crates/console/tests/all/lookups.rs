@@ -51,8 +51,8 @@ fn a_look_up_that_fails_stops_no_other() {
 fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
     let mut console = Console::with(incident(), "dark", WriteMode::Off);
     console.keys("2<enter>l").settle();
-    let world = &mut console.model.world;
-    let (id, first) = world
+    let data = &mut console.model.data;
+    let (id, first) = data
         .session_evidence
         .pop_first()
         .map(|(id, mut own)| (id, own.remove(0)))
@@ -61,13 +61,13 @@ fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
         started_at: Seconds(second).after(noon()),
         ..first.clone()
     };
-    (0..60).for_each(|second| world.keep_look_up_in_memory(id.clone(), at(second)));
+    (0..60).for_each(|second| data.keep_look_up_in_memory(id.clone(), at(second)));
     assert_eq!(
-        world.session_evidence[&id],
+        data.session_evidence[&id],
         (10..60).map(at).collect::<Vec<_>>()
     );
     (100..1_100).for_each(|second| {
-        world.keep_look_up_in_memory(RecordId::new("shop", second.to_string()), at(second));
+        data.keep_look_up_in_memory(RecordId::new("shop", second.to_string()), at(second));
     });
-    assert!(world.session_evidence.len() == 1_000 && !world.session_evidence.contains_key(&id));
+    assert!(data.session_evidence.len() == 1_000 && !data.session_evidence.contains_key(&id));
 }

@@ -1,7 +1,7 @@
 //! Moving between screens and records.
 
 use console::ConsoleData;
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use console::tab::{Screen, ScreenInfo};
 use console::ui::{Canvas, Line};
 use payments::answer::DatabaseQueryOutcome;
@@ -57,7 +57,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
         console
             .model
             .screens
-            .record_list(console::place::ScreenId::STUCK_PAYMENTS)
+            .record_list(console::navigation::ScreenId::STUCK_PAYMENTS)
             .unwrap()
             .list
             .hidden_new_row_count(),

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use console::WriteMode;
 use guard::log::LogEntry;
 use guard::payment_state::PaymentState;
+use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
-use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
@@ -186,7 +186,7 @@ fn a_line_of_the_checklist_opens_its_payments_or_the_page_of_the_only_one() {
 
 #[test]
 fn the_plan_includes_a_final_decline_and_no_payment_that_can_still_be_paid() {
-    let planned = console().model.world.ids_for_bulk_resume();
+    let planned = console().model.data.ids_for_bulk_resume();
     assert_eq!(planned, [1, 2, 3, 4, 5].map(|number| payment(number).id));
 }
 
@@ -252,8 +252,8 @@ fn the_checklist_stays_until_the_last_purchase_has_left_it() {
     );
     console
         .model
-        .world
-        .facts
+        .data
+        .server
         .as_mut()
         .unwrap()
         .allows_corrections = true;

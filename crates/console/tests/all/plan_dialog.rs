@@ -261,7 +261,7 @@ fn the_marked_payments_are_escalated_with_one_form() {
         .take(3)
         .map(|one| format!("hand_over {}", one.id));
     assert_eq!(console.changes(), escalated.collect::<Vec<_>>());
-    assert!(console.model.world.marks.is_empty());
+    assert!(console.model.data.marks.is_empty());
 }
 
 #[test]
@@ -274,7 +274,7 @@ fn escalating_stops_at_the_first_payment_that_fails_and_keeps_the_marks() {
     console
         .shows("0 of 3 are escalated")
         .shows("Somebody else was first.");
-    assert_eq!((console.acts, console.model.world.marks.len()), (1, 3));
+    assert_eq!((console.acts, console.model.data.marks.len()), (1, 3));
 }
 
 #[test]
@@ -475,7 +475,7 @@ fn the_main_job_takes_nine_keys_besides_reason_ticket_and_phrase() {
 #[test]
 fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
     let mut console = Console::unconfigured();
-    console.model.world.setup.context.policy.mode = None;
+    console.model.data.setup.context.policy.mode = None;
     let LookupOutcome::Found { observed, .. } = &mut console.provider else {
         panic!("a charge")
     };

@@ -1,7 +1,7 @@
 //! Recordings show what was shown, without customers and without words that people wrote.
 
 use chrono::TimeDelta;
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use console::{Msg, WriteMode};
 use guard::saved_plan::PlanStepStatus;
 use monitor::snapshot::Snapshot;

@@ -1,6 +1,6 @@
 //! The cursor of the rules screen.
 
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use payments::rule::{RuleState, Severity};
 
 use crate::support::assertions::{shows, shows_not};

@@ -3,7 +3,7 @@
 //! A file for each example: 80x24 with its styles, then wide. The main ones also in the other looks.
 //! After a wanted change: `INSTA_UPDATE=always cargo test -p unstuck-console`.
 
-use console::world::team::{ConsoleUserRole, TeamSettings};
+use console::data::team::{ConsoleUserRole, TeamSettings};
 use console::{Msg, WriteMode};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
@@ -428,7 +428,7 @@ const EXAMPLES: &[Example] = &[
     ("request: hostile text", approval::hostile_request),
     ("request: a retry", |look| {
         let mut console = approval::asked_to_retry();
-        console.model.world.setup.look = samples::look(look);
+        console.model.data.setup.look = samples::look(look);
         approval::log_in_as(&mut console, "lee");
         console.keys("8<Enter>");
         console
@@ -436,7 +436,7 @@ const EXAMPLES: &[Example] = &[
     ("resume: a retry is approved", |look| {
         let mut console = approval::asked_to_retry();
         approval::meanwhile_lee(&mut console, approval::APPROVE);
-        console.model.world.setup.look = samples::look(look);
+        console.model.data.setup.look = samples::look(look);
         console
     }),
     ("resume: approved", |look| {
@@ -550,7 +550,7 @@ const EXAMPLES: &[Example] = &[
     }),
     ("drill", |look| {
         let mut console = drill::finishing();
-        console.model.world.setup.look = samples::look(look);
+        console.model.data.setup.look = samples::look(look);
         console
     }),
     ("sql", |look| at(look, "2s")),

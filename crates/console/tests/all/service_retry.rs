@@ -3,10 +3,10 @@
 //! Pictures of every state are in `service_retry/screenshots.rs`.
 
 use console::Msg;
+use console::data::ApproverConsoleAvailability;
 use console::keys::key::all_key_chords;
 use console::msg::SnapshotPollResult;
 use console::retry_text;
-use console::world::ApproverConsoleAvailability;
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::log::Outcome;
 use monitor::snapshot::Snapshot;
@@ -430,7 +430,7 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
     let mut console = Console::showing(incident());
     console
         .model
-        .world
+        .data
         .retry_requests
         .track_own_retry_request(id(), Some(ResumeId(6)));
     let older = ResumeRequest {
@@ -751,7 +751,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
         notice(&console),
         "The :second command works only in a demo. On a real database, the approver starts their own console."
     );
-    console.model.world.setup.second = ApproverConsoleAvailability::Here;
+    console.model.data.setup.second = ApproverConsoleAvailability::Here;
     console.keys(":second<Enter>");
     assert!(
         notice(&console).starts_with("This is already the approver's console."),
@@ -759,7 +759,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
         notice(&console)
     );
     let command = "/opt/unstuck demo --join /tmp/unstuck-lab-a1B2c3";
-    console.model.world.setup.second = ApproverConsoleAvailability::Free(command.into());
+    console.model.data.setup.second = ApproverConsoleAvailability::Free(command.into());
     console.keys(":second<Enter>");
     shows(&console, command);
     console.keys("y");
@@ -788,7 +788,5 @@ fn hostile_words_of_a_recoverer_stay_words() {
             );
         }
     }
-    assert!(
-        retry_text::open_retry_status_label(&console.model.world, &id(), console.now).is_none()
-    );
+    assert!(retry_text::open_retry_status_label(&console.model.data, &id(), console.now).is_none());
 }

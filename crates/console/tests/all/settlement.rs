@@ -1,7 +1,7 @@
 //! Screen 6: what it says of reports and breaks, and what its keys do. It never changes anything.
 
 use console::WriteMode;
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;

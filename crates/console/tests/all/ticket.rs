@@ -1,5 +1,5 @@
 //! The ticket screen: from what a customer gave to what may be said, following only the words on the screen.
-use console::place::{ConsolePage, ScreenId};
+use console::navigation::{ConsolePage, ScreenId};
 use console::{Msg, WriteMode};
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LiveOrTestMode, LookupOutcome,
@@ -659,7 +659,7 @@ fn the_answer_lists_the_customers_other_payments() {
 fn a_plan_shows_the_result_of_the_rehearsal() {
     let result = "47 of 48 agreed, 3 days ago";
     let mut console = Console::showing(incident());
-    console.model.world.setup.team.rehearsal = Some(result.to_owned());
+    console.model.data.setup.team.rehearsal = Some(result.to_owned());
     console.keys("2F");
     let screen = rendered(&console, 140, 80);
     assert!(
@@ -726,7 +726,7 @@ fn the_page_asks_the_provider_when_it_opens_from_a_list() {
 
 #[test]
 fn only_a_demo_offers_to_make_the_refunds_and_only_of_a_written_sheet() {
-    use console::world::ApproverConsoleAvailability as Second;
+    use console::data::ApproverConsoleAvailability as Second;
     let refunds = |console: &Console| {
         let effects = console.effects.iter();
         effects
@@ -745,7 +745,7 @@ fn only_a_demo_offers_to_make_the_refunds_and_only_of_a_written_sheet() {
             payment.provider = Some(payments::ids::ProviderName::new("acme-psp"));
         }
         console.store.cases.insert(oldest(), certain);
-        console.model.world.setup.second = second;
+        console.model.data.setup.second = second;
         shows(console.keys("Er"), "Press e to write the refund sheet.");
         assert_eq!(refunds(&console), 0);
         assert_eq!(refunds(console.keys("er")), made);

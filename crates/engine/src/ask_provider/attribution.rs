@@ -3,21 +3,21 @@
 use payments::evidence::{LookupOutcome, ObservedCharge};
 use payments::links::ChargeLinkColumn;
 
-use super::{BatchLookUp, PartialLookUpResult};
+use super::{BatchLookup, PartialLookup};
 
 /// The number of provider look-ups whose charges are matched to payment rows in one database query.
 const CHARGE_MATCHING_BATCH_SIZE: usize = 500;
 
-impl BatchLookUp<'_> {
-    pub(super) async fn attribute_charges_to_payments(&self, all: &mut [PartialLookUpResult<'_>]) {
+impl BatchLookup<'_> {
+    pub(super) async fn attribute_charges_to_payments(&self, all: &mut [PartialLookup<'_>]) {
         let is_translated = self.links.has_link_for_column(ChargeLinkColumn::OrderCode)
             || self.links.has_link_for_column(ChargeLinkColumn::Reference);
-        let is_doubtful = |found: &&mut PartialLookUpResult<'_>| {
+        let is_doubtful = |found: &&mut PartialLookup<'_>| {
             let stored = found.subject.own.provider_ref.as_ref();
             let mut charges = found.evidence.charges().iter();
             charges.any(|hit| is_translated || !stored.is_some_and(|id| hit.is_known_by_id(id)))
         };
-        let mut doubtful: Vec<&mut PartialLookUpResult<'_>> =
+        let mut doubtful: Vec<&mut PartialLookup<'_>> =
             all.iter_mut().filter(is_doubtful).collect();
         for some in doubtful.chunks_mut(CHARGE_MATCHING_BATCH_SIZE) {
             self.match_charges_to_payments(some).await;
@@ -26,7 +26,7 @@ impl BatchLookUp<'_> {
 
     /// Maps the order codes and references on the provider's charges to our own ids, and drops the
     /// charges of other payments.
-    async fn match_charges_to_payments(&self, all: &mut [&mut PartialLookUpResult<'_>]) {
+    async fn match_charges_to_payments(&self, all: &mut [&mut PartialLookup<'_>]) {
         let mut charges: Vec<ObservedCharge> = Vec::new();
         for found in &*all {
             charges.extend_from_slice(found.evidence.charges());
@@ -37,7 +37,7 @@ impl BatchLookUp<'_> {
             .await;
         let mut charges = charges.into_iter();
         let mut first = 0;
-        for PartialLookUpResult {
+        for PartialLookup {
             subject, evidence, ..
         } in all.iter_mut().map(|found| &mut **found)
         {

@@ -35,10 +35,14 @@ pub(crate) type ChargeReadings = BTreeMap<ProviderRef, ChargeReading>;
 
 /// Reads the charges that the next batch of a plan will ask about. The batch uses a reading only after the lists of
 /// refunds and disputes have shown that it still holds.
-pub async fn read_charges_ahead(account: &ProviderAccountContext, ids: &[&ProviderRef]) {
+pub async fn read_charges_ahead(
+    account: &ProviderAccountContext,
+    ids: &[&ProviderRef],
+) -> ChargeReadings {
     if account.provider().lists_every_change_at_once() {
-        let readings = read_from_list(account.provider(), account.saved_charges(ids)).await;
-        account.keep_readings(readings);
+        read_from_list(account.provider(), account.saved_charges(ids)).await
+    } else {
+        ChargeReadings::new()
     }
 }
 

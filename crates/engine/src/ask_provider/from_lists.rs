@@ -18,7 +18,7 @@ use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, age, format_timestamp};
 
 use super::fresh_list::{ChargeReading, ChargeReadings, read_from_list};
-use super::{BatchLookUp, EvidenceFreshness, PaymentBeingLookedUp};
+use super::{BatchLookup, EvidenceFreshness, PaymentBeingLookedUp};
 use crate::account::ProviderAccountContext;
 
 /// Fewer payments than this are always looked up one by one.
@@ -36,7 +36,7 @@ const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 50;
 /// disputes.
 const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
 
-impl BatchLookUp<'_> {
+impl BatchLookup<'_> {
     /// Returns a look-up result for each payment that the provider's charge lists cover, so that it needs no request of
     /// its own.
     pub(super) async fn look_up_in_charge_lists(
@@ -44,7 +44,7 @@ impl BatchLookUp<'_> {
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> Vec<Option<Evidence>> {
         let list = self.account.scope.capabilities.list;
-        let is_possible = self.basis != EvidenceFreshness::Fresh
+        let is_possible = self.freshness != EvidenceFreshness::Fresh
             && subjects.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
             && self.calibration == LookUpCalibrationResult::Confirmed
             && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
@@ -53,13 +53,12 @@ impl BatchLookUp<'_> {
         if !is_possible {
             return vec![None; subjects.len()];
         }
-        let read_ahead = current_readings(self.account, self.basis, self.asked_at);
-        let (is_listed, readings) =
-            join(self.list_charges_in_uncovered_periods(subjects), read_ahead).await;
+        let read_ahead = current_readings(self.account, self.freshness, self.asked_at);
+        let (is_listed, readings) = join(self.list_uncovered_periods(subjects), read_ahead).await;
         if !is_listed {
             vec![None; subjects.len()]
-        } else if self.basis == EvidenceFreshness::Saved {
-            self.look_up_payments_in_charge_cache(subjects).await
+        } else if self.freshness == EvidenceFreshness::Saved {
+            self.look_up_in_saved_charges(subjects).await
         } else {
             self.look_up_in_fresh_charge_list(subjects, readings).await
         }
@@ -67,10 +66,7 @@ impl BatchLookUp<'_> {
 
     /// Lists the provider's charges in those periods of the orders' lifetimes that have not been listed yet. Returns
     /// false if looking the payments up one by one is faster.
-    async fn list_charges_in_uncovered_periods(
-        &mut self,
-        subjects: &[PaymentBeingLookedUp<'_>],
-    ) -> bool {
+    async fn list_uncovered_periods(&mut self, subjects: &[PaymentBeingLookedUp<'_>]) -> bool {
         let gaps_of = |subject: &PaymentBeingLookedUp<'_>| {
             let request =
                 self.inputs_for_no_charge_proof(subject, None, ChargeListingOrigin::Saved);
@@ -107,7 +103,7 @@ impl BatchLookUp<'_> {
         true
     }
 
-    async fn look_up_payments_in_charge_cache(
+    async fn look_up_in_saved_charges(
         &self,
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> Vec<Option<Evidence>> {
@@ -130,7 +126,7 @@ impl BatchLookUp<'_> {
                 Some(changed) => !changed.iter().any(|id| charge.is_known_by_id(id)),
                 None => MAX_SAVED_CHARGE_AGE.after(read_at) >= self.asked_at,
             };
-            let mut evidence = self.look_up_result_for_single_charge(subject, charge);
+            let mut evidence = self.evidence_of_charge(subject, charge);
             evidence.mark_as_from_saved_evidence();
             is_current.then_some(evidence)
         };
@@ -178,7 +174,7 @@ impl BatchLookUp<'_> {
             let reading = readings.get(&saved?.provider_ref);
             let ChargeReading { charge, read_at } =
                 reading.filter(|one| is_own_paid_charge(&one.charge, subject))?;
-            let mut evidence = self.look_up_result_for_single_charge(subject, charge.clone());
+            let mut evidence = self.evidence_of_charge(subject, charge.clone());
             evidence.steps.push(LookupTraceEntry {
                 asked: "the list of charges around the time of this one".to_owned(),
                 answered: format!("200, read at {}", format_timestamp(*read_at)),
@@ -189,7 +185,7 @@ impl BatchLookUp<'_> {
         subjects.iter().zip(saved).map(answer).collect()
     }
 
-    fn look_up_result_for_single_charge(
+    fn evidence_of_charge(
         &self,
         subject: &PaymentBeingLookedUp<'_>,
         charge: ObservedCharge,
@@ -236,10 +232,10 @@ impl BatchLookUp<'_> {
 /// Returns the charges that were read ahead for this batch of a plan, and have had no refund or dispute since.
 async fn current_readings(
     account: &ProviderAccountContext,
-    basis: EvidenceFreshness,
+    freshness: EvidenceFreshness,
     now: Instant,
 ) -> ChargeReadings {
-    if basis != EvidenceFreshness::FreshInBulk {
+    if freshness != EvidenceFreshness::FreshInBulk {
         return ChargeReadings::new();
     }
     let mut readings = account.take_readings();

@@ -8,15 +8,15 @@ use payments::evidence::{
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::live::{CandidateCharge, CandidateMatchStrength};
 
-use super::{BatchLookUp, PartialLookUpResult};
+use super::{BatchLookup, PartialLookup};
 
 /// The maximum number of open charges that are fetched from the provider during the look-up of one payment.
 const MAX_OPEN_CHARGES_READ: usize = 25;
 
-type LookUpResultsByChargeId = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
+type ReadingsById = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
 
-impl BatchLookUp<'_> {
-    pub(super) async fn add_unmatched_charges(&mut self, all: &mut [PartialLookUpResult<'_>]) {
+impl BatchLookup<'_> {
+    pub(super) async fn add_unmatched_charges(&mut self, all: &mut [PartialLookup<'_>]) {
         let mut candidates: Vec<Vec<CandidateCharge>> = all
             .iter()
             .map(|found| self.unmatched_charge_candidates(found))
@@ -52,7 +52,7 @@ impl BatchLookUp<'_> {
                 .fetch_current_charge_states(&queries),
         )
         .await;
-        let readings: LookUpResultsByChargeId = keys.into_iter().zip(read).collect();
+        let readings: ReadingsById = keys.into_iter().zip(read).collect();
         for (found, candidates) in all.iter_mut().zip(candidates) {
             refresh_charges_from_search_index(found, &readings);
             for candidate in candidates {
@@ -61,7 +61,7 @@ impl BatchLookUp<'_> {
         }
     }
 
-    fn unmatched_charge_candidates(&self, found: &PartialLookUpResult<'_>) -> Vec<CandidateCharge> {
+    fn unmatched_charge_candidates(&self, found: &PartialLookup<'_>) -> Vec<CandidateCharge> {
         if found.order_search.is_none() || self.account.scope.capabilities.list.is_none() {
             return Vec::new();
         }
@@ -86,7 +86,7 @@ impl BatchLookUp<'_> {
     /// listed. If the database does not answer, all candidates stay.
     async fn drop_charges_of_other_payments(
         &self,
-        all: &[PartialLookUpResult<'_>],
+        all: &[PartialLookup<'_>],
         candidates: &mut [Vec<CandidateCharge>],
     ) {
         let unowned = candidates.iter().flatten();
@@ -117,9 +117,9 @@ impl BatchLookUp<'_> {
 
     fn add_candidate_charge(
         &mut self,
-        found: &mut PartialLookUpResult<'_>,
+        found: &mut PartialLookup<'_>,
         candidate: CandidateCharge,
-        readings: &LookUpResultsByChargeId,
+        readings: &ReadingsById,
     ) {
         let mut charge = match current_charge_state(found, &candidate.charge, readings) {
             Ok(mut charge) => {
@@ -158,17 +158,14 @@ impl BatchLookUp<'_> {
 }
 
 fn unconfirmed_charges<'f>(
-    found: &'f PartialLookUpResult<'_>,
+    found: &'f PartialLookup<'_>,
 ) -> impl Iterator<Item = &'f ObservedCharge> {
     let charges = found.evidence.charges().iter();
     charges.filter(|hit| found.unconfirmed.contains(&hit.provider_ref))
 }
 
 /// Replaces each charge that came from a search index with the same charge as it was just read by its id.
-fn refresh_charges_from_search_index(
-    found: &mut PartialLookUpResult<'_>,
-    readings: &LookUpResultsByChargeId,
-) {
+fn refresh_charges_from_search_index(found: &mut PartialLookup<'_>, readings: &ReadingsById) {
     let indexed: Vec<ObservedCharge> = unconfirmed_charges(found).cloned().collect();
     for charge in indexed {
         match current_charge_state(found, &charge, readings) {
@@ -183,9 +180,9 @@ fn refresh_charges_from_search_index(
 
 /// Returns a charge as the provider has it now, and adds the requests that read it to the look-up result.
 fn current_charge_state(
-    found: &mut PartialLookUpResult<'_>,
+    found: &mut PartialLookup<'_>,
     charge: &ObservedCharge,
-    readings: &LookUpResultsByChargeId,
+    readings: &ReadingsById,
 ) -> Result<ObservedCharge, String> {
     let key = (
         found.subject.sent.account.clone(),

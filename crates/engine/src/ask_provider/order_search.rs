@@ -16,8 +16,8 @@ use payments::query::TimeWindow;
 use payments::time::{Seconds, format_timestamp};
 use provider::AttemptPeriodListing;
 
-use super::{BatchLookUp, EvidenceFreshness, PartialLookUpResult, PaymentBeingLookedUp};
-use crate::live::list_charges_for_look_up;
+use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
+use crate::live::list_charges_for_lookup;
 
 /// The longest time that a provider look-up for a support ticket spends listing charges from periods that were not
 /// listed before. The next look-up continues where this one stopped.
@@ -33,7 +33,7 @@ const CALIBRATION_SAMPLE_COUNT: usize = 2;
 /// How long before and after a sampled payment row's times its charge is looked for.
 const CALIBRATION_WINDOW_MARGIN: Seconds = Seconds(900);
 
-impl BatchLookUp<'_> {
+impl BatchLookup<'_> {
     pub(super) fn inputs_for_no_charge_proof<'s>(
         &self,
         subject: &'s PaymentBeingLookedUp<'_>,
@@ -50,13 +50,13 @@ impl BatchLookUp<'_> {
         }
     }
 
-    fn absence_proof_request_after_look_up<'s>(
+    fn proof_request_after_lookup<'s>(
         &self,
-        found: &'s PartialLookUpResult<'_>,
+        found: &'s PartialLookup<'_>,
     ) -> AbsenceProofRequest<'s> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
-        let accepts = if self.basis != EvidenceFreshness::Saved
+        let accepts = if self.freshness != EvidenceFreshness::Saved
             && !found.evidence.has_charge_that_moved_money()
         {
             ChargeListingOrigin::ThisProcess
@@ -68,8 +68,8 @@ impl BatchLookUp<'_> {
 
     /// Searches for the other charges of each payment's order, where the provider responded, and records how complete
     /// that search was.
-    pub(super) async fn search_order_charges(&mut self, all: &mut [PartialLookUpResult<'_>]) {
-        let answered: Vec<&PartialLookUpResult<'_>> =
+    pub(super) async fn search_order_charges(&mut self, all: &mut [PartialLookup<'_>]) {
+        let answered: Vec<&PartialLookup<'_>> =
             all.iter().filter(|one| one.provider_responded()).collect();
         self.calibrate_charge_search(&answered).await;
         self.forget_periods_with_changed_rows(&answered).await;
@@ -83,7 +83,7 @@ impl BatchLookUp<'_> {
                 .or_default();
             periods.extend(
                 self.known
-                    .periods_to_list(&self.absence_proof_request_after_look_up(found)),
+                    .periods_to_list(&self.proof_request_after_lookup(found)),
             );
             let own = found.evidence.charges().iter();
             charges.extend(own.filter(|hit| hit.has_any_id_from_query(&found.subject.sent)));
@@ -92,10 +92,10 @@ impl BatchLookUp<'_> {
             self.list_charges_in_periods(account, periods, &charges)
                 .await;
         }
-        let lacks_calibration = |found: &&PartialLookUpResult<'_>| {
+        let lacks_calibration = |found: &&PartialLookup<'_>| {
             let proof = self
                 .known
-                .prove_all_charges_seen(&self.absence_proof_request_after_look_up(found));
+                .prove_all_charges_seen(&self.proof_request_after_lookup(found));
             proof == Err(AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List))
         };
         if answered.iter().any(lacks_calibration) {
@@ -105,7 +105,7 @@ impl BatchLookUp<'_> {
             found.order_search = Some(
                 match self
                     .known
-                    .prove_all_charges_seen(&self.absence_proof_request_after_look_up(found))
+                    .prove_all_charges_seen(&self.proof_request_after_lookup(found))
                 {
                     Ok(proof) => OrderChargeSearchCoverage::Complete(proof),
                     Err(missing) => self.coverage_of_incomplete_order_search(&missing),
@@ -116,7 +116,7 @@ impl BatchLookUp<'_> {
 
     /// Where only lists rule out a further charge, checks that the paid rows of the saved periods are still those that
     /// were compared. After a restore, a charge that one of them recorded may belong to nobody.
-    async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookUpResult<'_>]) {
+    async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookup<'_>]) {
         let unsearched = all
             .iter()
             .filter(|one| one.search.is_none() && !one.evidence.steps.is_empty());
@@ -151,12 +151,12 @@ impl BatchLookUp<'_> {
         if periods.is_empty() || self.list_failure.is_some() {
             return;
         }
-        let budget = match self.basis {
+        let budget = match self.freshness {
             EvidenceFreshness::Saved => TICKET_CHARGE_LISTING_TIME_LIMIT,
             EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => FRESH_LOOK_UP_TIME_LIMIT,
         };
         let listing =
-            list_charges_for_look_up(self.account, &self.state, account, periods, found, budget);
+            list_charges_for_lookup(self.account, &self.state, account, periods, found, budget);
         match Box::pin(listing).await {
             Ok(listed) => {
                 self.known.merge_all(&listed);
@@ -192,15 +192,15 @@ impl BatchLookUp<'_> {
         rows
     }
 
-    async fn calibrate_charge_search(&mut self, all: &[&PartialLookUpResult<'_>]) {
-        let is_paid = |found: &&PartialLookUpResult<'_>| {
+    async fn calibrate_charge_search(&mut self, all: &[&PartialLookup<'_>]) {
+        let is_paid = |found: &&PartialLookup<'_>| {
             matches!(found.search, Some(OrderSearchResult::Paid { .. }))
         };
-        let is_needed = |found: &&PartialLookUpResult<'_>| {
+        let is_needed = |found: &&PartialLookup<'_>| {
             found.search.is_some()
                 && !self.known.has_query_method_passed_test(
                     ChargeQueryMethod::Search,
-                    &self.absence_proof_request_after_look_up(found),
+                    &self.proof_request_after_lookup(found),
                 )
         };
         if !all.iter().any(is_needed) {

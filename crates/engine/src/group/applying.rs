@@ -12,7 +12,7 @@ use futures_util::future::{BoxFuture, FutureExt as _, OptionFuture, Shared, join
 use guard::log::Outcome;
 use guard::plan::{Armed, planned_external_command};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
     ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction, PlanStepReport, PlanStepResult,
     PlanStepStatus, SavedPlanStep, VerifiedPlanStepOutcome,
@@ -23,16 +23,14 @@ use payments::recovery::Correction;
 use store::WriteSessionKeeper;
 use store::contradictions::ContradictedChange;
 
-use super::canary::{
-    FirstChangeRuleCheckResult, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs,
-};
+use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs};
 use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
-use crate::ask_provider::{EvidenceFreshness, read_charges_ahead};
+use super::{BATCH_SIZE, freshness_for_plan_size};
+use crate::ask_provider::{ChargeReadings, EvidenceFreshness, read_charges_ahead};
 use crate::clock;
-use crate::executor::{FinalProviderCheck, LookUpResultStorage};
+use crate::executor::{FinalProviderCheck, LookupStorage};
 use crate::session::{
-    OperatorSession, RecordLookUpResult, RecordProcessingError, is_provider_unreachable,
+    OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
@@ -74,7 +72,7 @@ pub struct ApplyPlanJob<'a> {
     objection: Option<String>,
     watcher: BatchProgressReporter<'a>,
     /// The reading of the next batch's charges. It goes on while that batch's rows are read.
-    reading_ahead: Option<Shared<BoxFuture<'a, ()>>>,
+    reading_ahead: Option<Shared<BoxFuture<'a, Vec<ChargeReadings>>>>,
     write_session: Option<WriteSessionKeeper>,
 }
 
@@ -201,7 +199,7 @@ impl<'a> ApplyPlanJob<'a> {
             return false;
         }
         let read = self.session.read_record(&next.id).await;
-        read.is_ok_and(|facts| self.plan.only_requests_approval(&[facts]))
+        read.is_ok_and(|record| self.plan.only_requests_approval(&[record]))
     }
 
     /// Returns the charges of the next batch's steps that only mark a payment as paid.
@@ -216,8 +214,8 @@ impl<'a> ApplyPlanJob<'a> {
             .collect()
     }
 
-    fn required_look_up_freshness(&self) -> EvidenceFreshness {
-        look_up_freshness_for_plan_size(self.plan.steps().len())
+    fn required_freshness(&self) -> EvidenceFreshness {
+        freshness_for_plan_size(self.plan.steps().len())
     }
 
     fn first_or_continued_run(&self) -> FirstOrContinuedRun {
@@ -230,49 +228,51 @@ impl<'a> ApplyPlanJob<'a> {
 
     async fn run_batch(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
         let reading = OptionFuture::from(self.reading_ahead.take());
-        let ((due, records), _) = join(self.precheck_steps(slots), reading).await;
-        let basis = match self.required_look_up_freshness() {
+        let ((due, records), readings) = join(self.precheck_steps(slots), reading).await;
+        let accounts = self.session.providers.iter();
+        for (account, readings) in accounts.zip(readings.unwrap_or_default()) {
+            account.keep_readings(readings);
+        }
+        let freshness = match self.required_freshness() {
             EvidenceFreshness::FreshInBulk if self.plan.only_requests_approval(&records) => {
                 EvidenceFreshness::Saved
             }
-            basis @ (EvidenceFreshness::Saved
+            freshness @ (EvidenceFreshness::Saved
             | EvidenceFreshness::Fresh
-            | EvidenceFreshness::FreshInBulk) => basis,
+            | EvidenceFreshness::FreshInBulk) => freshness,
         };
         let session = self.session;
         if records.len() < FIRST_BATCH_SIZE {
-            let answers =
-                session.look_up_at_providers(records, LookUpResultStorage::Database, basis);
+            let answers = session.look_up_at_providers(records, LookupStorage::Database, freshness);
             return self
                 .plan_again_and_write(due, Box::pin(answers).await)
                 .await;
         }
-        self.write_session
-            .get_or_insert_with(|| session.store.keep_write_session());
-        let asking =
-            Box::pin(session.look_up_at_providers(records, LookUpResultStorage::Memory, basis));
-        let (mut answers, ()) = join(asking, session.store.open_write_session_ahead()).await;
-        // The look-up has loaded the saved charges and the calibration that reading ahead needs.
         let reading = read_ahead(session, self.charges_to_read_ahead())
             .boxed()
             .shared();
         self.reading_ahead = Some(reading.clone());
+        let asking =
+            Box::pin(session.look_up_at_providers(records, LookupStorage::Memory, freshness));
+        let mut answers = if self.write_session.is_some() {
+            alongside(asking, reading.clone()).await
+        } else {
+            // The first look-up loads the saved charges and the calibration that reading ahead needs.
+            self.write_session = Some(session.store.keep_write_session());
+            let (answers, ()) = join(asking, session.store.open_write_session_ahead()).await;
+            answers
+        };
         let writing = async {
-            session.store_look_ups_in_batches(&mut answers).await;
+            session.store_lookups_in_batches(&mut answers).await;
             self.plan_again_and_write(due, answers).await;
         };
-        let mut writing = Box::pin(writing);
-        tokio::select! {
-            biased;
-            () = &mut writing => {}
-            () = reading => writing.await,
-        }
+        alongside(Box::pin(writing), reading).await;
     }
 
     async fn plan_again_and_write(
         &mut self,
         due: Vec<&mut PlanStepWithResult<'a>>,
-        answers: Vec<RecordLookUpResult>,
+        answers: Vec<RecordLookupResult>,
     ) {
         if answers.len() >= FIRST_BATCH_SIZE && answers.iter().all(is_provider_unreachable) {
             self.halt(PROVIDER_DOWN_MESSAGE);
@@ -281,10 +281,10 @@ impl<'a> ApplyPlanJob<'a> {
         let mut asking = Vec::new();
         let mut requests = Vec::new();
         for (slot, answer) in due.into_iter().zip(answers) {
-            let next = answer.and_then(|(facts, _)| {
+            let next = answer.and_then(|(record, _)| {
                 Ok(self.plan.next(
                     slot.step,
-                    &facts,
+                    &record,
                     self.first_or_continued_run(),
                     &self.session.context,
                     clock::now(),
@@ -336,19 +336,19 @@ impl<'a> ApplyPlanJob<'a> {
             if self.objection.is_some() {
                 continue;
             }
-            let checked = read.and_then(|facts| {
+            let checked = read.and_then(|record| {
                 let waiting = self.plan.precheck_step(
                     slot.step,
-                    &facts,
+                    &record,
                     self.first_or_continued_run(),
                     &self.session.context,
                 )?;
-                Ok((waiting.map(PlanStepResult::for_pending_approval), facts))
+                Ok((waiting.map(PlanStepResult::for_pending_approval), record))
             });
             match checked {
-                Ok((None, facts)) => {
+                Ok((None, record)) => {
                     due.push(slot);
-                    records.push(facts);
+                    records.push(record);
                 }
                 Ok((awaiting, _)) => slot.result = awaiting,
                 Err(why) => slot.result = Some(why.into()),
@@ -416,7 +416,7 @@ impl<'a> ApplyPlanJob<'a> {
         let check = if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
             FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
         } else {
-            FinalProviderCheck::StoredLookUp
+            FinalProviderCheck::StoredLookup
         };
         let mut changed = 0;
         while !slots.is_empty() {
@@ -440,28 +440,25 @@ impl<'a> ApplyPlanJob<'a> {
         } else {
             Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
         };
-        let check = FinalProviderCheck::Separate(self.required_look_up_freshness());
+        let check = FinalProviderCheck::Separate(self.required_freshness());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
         let Some(result) = &mut slot.result else {
             return;
         };
         if has_command {
-            self.wait_for_service_to_finish_payment(step, result).await;
+            self.wait_for_service(step, result).await;
         }
         if let Some(satisfied) = satisfied.filter(|_| result.status == PlanStepStatus::Done) {
-            match satisfied
-                .recheck_rules_after_payment_change(self.session, &step.id)
-                .await
-            {
-                FirstChangeRuleCheckResult::Passed => {}
-                FirstChangeRuleCheckResult::Violated { rule, why } => {
+            match satisfied.recheck_after_change(self.session, &step.id).await {
+                CanaryCheck::Passed => {}
+                CanaryCheck::Violated { rule, why } => {
                     *result = PlanStepResult::new(PlanStepStatus::Contradicted, why);
                     self.log_unexpected_step_result(step, result, Some(&rule))
                         .await;
                 }
                 // The next payment of this kind becomes the canary.
-                FirstChangeRuleCheckResult::Interrupted => return,
+                CanaryCheck::Interrupted => return,
             }
         }
         if result.status.stops_plan_execution() {
@@ -472,11 +469,7 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     /// Gives the payment service a few seconds to complete a payment after the resume's configured command has run.
-    async fn wait_for_service_to_finish_payment(
-        &self,
-        step: &SavedPlanStep,
-        result: &mut PlanStepResult,
-    ) {
+    async fn wait_for_service(&self, step: &SavedPlanStep, result: &mut PlanStepResult) {
         for _ in 0..SECONDS_TO_WAIT_AFTER_COMMAND {
             if result.status != PlanStepStatus::WaitingForService || self.session.is_interrupted() {
                 break;
@@ -513,7 +506,7 @@ impl<'a> ApplyPlanJob<'a> {
         let mut is_reachable = true;
         for (slot, mut outcome) in slots.into_iter().zip(outcomes) {
             if is_reachable {
-                outcome = self.resolve_lost_response_from_audit_log(outcome).await;
+                outcome = self.resolve_lost_response(outcome).await;
                 is_reachable = !matches!(outcome, Outcome::Unknown { .. });
             }
             slot.result = PlanStepResult::from_refused_or_unknown_outcome(outcome);
@@ -530,7 +523,7 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     /// Finds out from the audit log what became of a database call whose response was lost. The call is never repeated.
-    async fn resolve_lost_response_from_audit_log(&self, outcome: Outcome) -> Outcome {
+    async fn resolve_lost_response(&self, outcome: Outcome) -> Outcome {
         if let Outcome::Unknown {
             intent: Some(intent),
             ..
@@ -564,12 +557,22 @@ impl<'a> ApplyPlanJob<'a> {
     }
 }
 
-async fn read_ahead(session: &OperatorSession, charges: Vec<&ProviderRef>) {
+/// Returns one set of readings for each provider account.
+async fn read_ahead(session: &OperatorSession, charges: Vec<&ProviderRef>) -> Vec<ChargeReadings> {
     let mut readings = Vec::new();
     for account in &session.providers {
         readings.push(read_charges_ahead(account, &charges));
     }
-    join_all(readings).await;
+    join_all(readings).await
+}
+
+/// Runs `work`, and lets `other` make progress meanwhile without waiting for its end.
+async fn alongside<T>(mut work: impl Future<Output = T> + Unpin, other: impl Future) -> T {
+    tokio::select! {
+        biased;
+        result = &mut work => result,
+        _ = other => work.await,
+    }
 }
 
 fn verified_step_result(

@@ -2,15 +2,15 @@
 
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan_line::{PlanEffectVerification, PlanLine};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
     ApprovalReviewDecision, ApprovalVerdict, PlanStepReport, PlanStepResult, PlanStepStatus,
 };
 use payments::ids::RecordId;
 
 use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
-use crate::executor::LookUpResultStorage;
+use super::{BATCH_SIZE, freshness_for_plan_size};
+use crate::executor::LookupStorage;
 use crate::session::{OperatorSession, RecordProcessingError};
 
 pub struct BulkApprovalJob<'a> {
@@ -96,20 +96,20 @@ impl<'a> BulkApprovalJob<'a> {
         let read = self.read_records_awaiting_approval(&slots).await;
         let (mut slots, mut records) = record_errors_and_keep_successes(slots, read);
         if self.ruling.verdict() == ApprovalVerdict::Approve {
-            let basis = look_up_freshness_for_plan_size(self.ruling.requests().len());
+            let freshness = freshness_for_plan_size(self.ruling.requests().len());
             let answers = session
-                .look_up_at_providers(records, LookUpResultStorage::Database, basis)
+                .look_up_at_providers(records, LookupStorage::Database, freshness)
                 .await;
             let answers = answers
                 .into_iter()
-                .map(|answer| answer.map(|(facts, _)| facts));
+                .map(|answer| answer.map(|(record, _)| record));
             (slots, records) = record_errors_and_keep_successes(slots, answers.collect());
         }
         let mut actions = Vec::new();
-        for (slot, facts) in slots.iter().zip(&records) {
+        for (slot, record) in slots.iter().zip(&records) {
             actions.push(
                 self.ruling
-                    .action_for_request(slot.0, facts, &session.context)
+                    .action_for_request(slot.0, record, &session.context)
                     .map_err(RecordProcessingError::from),
             );
         }

@@ -18,7 +18,7 @@ use crate::session::{OperatorSession, RecordProcessingError};
 pub(super) struct RulesSatisfiedBeforeChange(Option<BTreeSet<String>>);
 
 /// The result of comparing the consistency rules before and after the first change of a resume run.
-pub(super) enum FirstChangeRuleCheckResult {
+pub(super) enum CanaryCheck {
     Passed,
     /// The first rule that is no longer satisfied, and a description of its violation.
     Violated {
@@ -34,28 +34,21 @@ type RuleResults = Vec<(RuleMetadata, Vec<RuleViolation>)>;
 
 impl RulesSatisfiedBeforeChange {
     pub async fn read_before_change(session: &OperatorSession, id: &RecordId) -> Self {
-        Self(
-            check_payment_consistency_rules(session, id)
-                .await
-                .map(|results| {
-                    let satisfied = results
-                        .into_iter()
-                        .filter(|(_, violations)| violations.is_empty());
-                    satisfied.map(|(rule, _)| rule.id).collect()
-                }),
-        )
+        Self(check_rules(session, id).await.map(|results| {
+            let satisfied = results
+                .into_iter()
+                .filter(|(_, violations)| violations.is_empty());
+            satisfied.map(|(rule, _)| rule.id).collect()
+        }))
     }
 
-    pub async fn recheck_rules_after_payment_change(
+    pub async fn recheck_after_change(
         self,
         session: &OperatorSession,
         id: &RecordId,
-    ) -> FirstChangeRuleCheckResult {
-        let Some((satisfied, results)) = self
-            .0
-            .zip(check_payment_consistency_rules(session, id).await)
-        else {
-            return FirstChangeRuleCheckResult::Interrupted;
+    ) -> CanaryCheck {
+        let Some((satisfied, results)) = self.0.zip(check_rules(session, id).await) else {
+            return CanaryCheck::Interrupted;
         };
         let violation = results.into_iter().find_map(|(rule, violations)| {
             let violation = violations.first().filter(|_| satisfied.contains(&rule.id))?;
@@ -66,9 +59,9 @@ impl RulesSatisfiedBeforeChange {
                 rule.sentence.trim_end_matches('.'),
                 violation.detail.trim_end_matches('.')
             );
-            Some(FirstChangeRuleCheckResult::Violated { rule: rule.id, why })
+            Some(CanaryCheck::Violated { rule: rule.id, why })
         });
-        violation.unwrap_or(FirstChangeRuleCheckResult::Passed)
+        violation.unwrap_or(CanaryCheck::Passed)
     }
 }
 
@@ -95,9 +88,7 @@ pub(super) async fn blocking_reason_from_earlier_runs(
         let Some(rule) = one.rule.as_ref().filter(|_| steps.iter().any(is_alike)) else {
             continue;
         };
-        let results = check_payment_consistency_rules(session, &id)
-            .await
-            .unwrap_or_default();
+        let results = check_rules(session, &id).await.unwrap_or_default();
         if results
             .iter()
             .any(|(checked, violations)| checked.id == *rule && !violations.is_empty())
@@ -113,10 +104,7 @@ pub(super) async fn blocking_reason_from_earlier_runs(
 
 /// Checks the consistency rules for one payment, and returns `None` if the database could not be reached. Rules that
 /// fail or time out have no result, because they would do the same for every other payment.
-async fn check_payment_consistency_rules(
-    session: &OperatorSession,
-    id: &RecordId,
-) -> Option<RuleResults> {
+async fn check_rules(session: &OperatorSession, id: &RecordId) -> Option<RuleResults> {
     match query_rule_violations(session, id).await {
         Err(RecordProcessingError::Store(StoreError::Unreachable { .. })) => None,
         results => Some(results.unwrap_or_default()),
@@ -127,9 +115,9 @@ async fn query_rule_violations(
     session: &OperatorSession,
     id: &RecordId,
 ) -> Result<RuleResults, RecordProcessingError> {
-    let facts = session.read_record(id).await?;
-    let record = &facts.detail.record;
+    let history = session.read_record(id).await?;
+    let record = &history.detail.record;
     // A rule finds rows by the time of their last change, or of their creation where none is stored.
-    let times = [record.created_at, record.changed_at, facts.at];
+    let times = [record.created_at, record.changed_at, history.at];
     Ok(session.store.check_rules_for_record(record, &times).await?)
 }

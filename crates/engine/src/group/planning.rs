@@ -5,17 +5,38 @@ use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 
 use crate::clock;
-use crate::executor::LookUpResultStorage;
-use crate::session::{OperatorSession, RecordLookUpResult};
+use crate::executor::LookupStorage;
+use crate::session::{OperatorSession, RecordLookupResult};
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
 
+#[derive(Debug, Clone, Copy)]
+enum BatchOrder {
+    OldestFirst,
+    /// A batch needs the provider's list from its oldest payment until now, so each only adds its own period to those
+    /// before it. Its proposals are inserted at this position, which keeps the plan itself oldest first.
+    NewestFirst {
+        position: usize,
+    },
+}
+
+impl BatchOrder {
+    fn for_payments(ids: &[RecordId], position: usize) -> Self {
+        if ids.len() > LOOK_UP_BATCH_SIZE {
+            Self::NewestFirst { position }
+        } else {
+            Self::OldestFirst
+        }
+    }
+}
+
 pub struct PlanningJob<'a> {
     session: &'a OperatorSession,
-    storage: LookUpResultStorage,
+    storage: LookupStorage,
+    /// The payments that are still to be looked up, oldest first.
     ids: &'a [RecordId],
-    done: usize,
+    order: BatchOrder,
     at_once: usize,
     proposals: Vec<ProposedRecoveryStep>,
     /// A sentence for each payment that could not be read or looked up.
@@ -23,16 +44,12 @@ pub struct PlanningJob<'a> {
 }
 
 impl<'a> PlanningJob<'a> {
-    pub fn new(
-        session: &'a OperatorSession,
-        ids: &'a [RecordId],
-        storage: LookUpResultStorage,
-    ) -> Self {
+    pub fn new(session: &'a OperatorSession, ids: &'a [RecordId], storage: LookupStorage) -> Self {
         Self {
             session,
             storage,
             ids,
-            done: 0,
+            order: BatchOrder::for_payments(ids, 0),
             at_once: LOOK_UP_BATCH_SIZE,
             proposals: Vec::new(),
             gaps: Vec::new(),
@@ -57,43 +74,52 @@ impl<'a> PlanningJob<'a> {
     pub fn followed_by(self, ids: &'a [RecordId]) -> Self {
         Self {
             ids,
-            done: 0,
+            order: BatchOrder::for_payments(ids, self.proposals.len()),
             ..self
         }
     }
 
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
-    pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, RecordLookUpResult)>> {
-        let ids = self.ids.get(self.done..)?.chunks(self.at_once).next()?;
+    pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, RecordLookupResult)>> {
+        let size = self.at_once.min(self.ids.len());
+        let (ids, position) = match self.order {
+            _ if size == 0 => return None,
+            BatchOrder::OldestFirst => (self.ids.split_off(..size)?, self.proposals.len()),
+            BatchOrder::NewestFirst { position } => {
+                (self.ids.split_off(self.ids.len() - size..)?, position)
+            }
+        };
         let context = &self.session.context;
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(ids.len());
         for (id, read) in ids.iter().zip(self.session.read_records(ids).await) {
             match read {
-                Ok(facts) => records.push(facts),
+                Ok(record) => records.push(record),
                 Err(why) => {
                     self.gaps.push(format!("{id} was left out. {why}"));
                     results.push((id.clone(), Err(why)));
                 }
             }
         }
-        let (storage, basis) = (self.storage, self.storage.required_freshness());
-        let answers = Box::pin(
-            self.session
-                .look_up_at_providers(records.clone(), storage, basis),
-        )
+        let (storage, freshness) = (self.storage, self.storage.required_freshness());
+        let answers = Box::pin(self.session.look_up_at_providers(
+            records.clone(),
+            storage,
+            freshness,
+        ))
         .await;
+        let mut proposals = Vec::new();
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
             results.push((id.clone(), answer.clone()));
-            self.proposals.push(match answer {
-                Ok((facts, evidence)) => {
+            proposals.push(match answer {
+                Ok((record, evidence)) => {
                     if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
                         self.gaps.push(format!(
                             "NOT KNOWN: the provider did not answer about {id}."
                         ));
                     }
-                    ProposedRecoveryStep::new(facts, evidence, context, clock::now())
+                    ProposedRecoveryStep::new(record, evidence, context, clock::now())
                 }
                 Err(why) => {
                     self.gaps
@@ -106,7 +132,7 @@ impl<'a> PlanningJob<'a> {
                 }
             });
         }
-        self.done += ids.len();
+        self.proposals.splice(position..position, proposals);
         Some(results)
     }
 

@@ -55,12 +55,12 @@ pub enum SlowDatabasePolicy {
 }
 
 /// The databases whose payments go to one provider. Each is kept with its error if it is currently failing.
-pub struct DatabasesSharingProvider {
+pub struct SharedDatabases {
     all: Vec<Database>,
     pub slow_databases: SlowDatabasePolicy,
 }
 
-impl DatabasesSharingProvider {
+impl SharedDatabases {
     pub fn new(named: Vec<(String, Arc<PgStore>)>) -> Self {
         let database = |(name, store)| Database {
             name,
@@ -94,17 +94,17 @@ impl DatabasesSharingProvider {
     }
 
     /// Returns the indexes of the databases that were skipped for being slow.
-    pub fn slow_database_indexes(&self) -> impl Iterator<Item = usize> {
+    pub fn slow_indexes(&self) -> impl Iterator<Item = usize> {
         let is_slow = |one: &Database| matches!(one.failure, Some(DatabaseFailure::Slow));
         let all = self.all.iter().enumerate();
         all.filter_map(move |(index, one)| is_slow(one).then_some(index))
     }
 
-    pub fn has_slow_database(&self) -> bool {
-        self.slow_database_indexes().next().is_some()
+    pub fn any_slow(&self) -> bool {
+        self.slow_indexes().next().is_some()
     }
 
-    pub fn failure_of_database(&self, index: usize) -> Option<ReconciliationFailure> {
+    pub fn failure_of(&self, index: usize) -> Option<ReconciliationFailure> {
         let database = self.all.get(index)?;
         Some(ReconciliationFailure::Database {
             index,
@@ -113,8 +113,8 @@ impl DatabasesSharingProvider {
         })
     }
 
-    pub fn first_database_failure(&self) -> Option<ReconciliationFailure> {
-        (0..self.all.len()).find_map(|index| self.failure_of_database(index))
+    pub fn first_failure(&self) -> Option<ReconciliationFailure> {
+        (0..self.all.len()).find_map(|index| self.failure_of(index))
     }
 
     /// Starts an update of the reconciliation results: clears earlier failures, then marks a database as failed if some

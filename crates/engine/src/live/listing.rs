@@ -20,7 +20,7 @@ use crate::clock;
 /// Lists periods, newest first, until `budget` is used up. Returns what they add to the evidence.
 ///
 /// The list has to show those of the `found` charges that were made in the listed periods.
-pub async fn list_charges_for_look_up(
+pub async fn list_charges_for_lookup(
     account: &ProviderAccountContext,
     state: &ReconciliationState,
     listed_account: Option<ProviderAccount>,
@@ -44,7 +44,7 @@ pub async fn list_charges_for_look_up(
     }
     let mut state = state.empty_state_for_charge_listing(scope, listed_account.clone());
     let mut round = ReconciliationRound::begin(&mut state, scope, now);
-    let mut databases = account.databases_using_account();
+    let mut databases = account.databases();
     databases.slow_databases = SlowDatabasePolicy::Await;
     let (mut slices, lister) = SliceQueue::new(provider);
     let mut worker = ReconciliationWorker {
@@ -53,7 +53,7 @@ pub async fn list_charges_for_look_up(
         now,
         slices: &mut slices,
         stretch: Stretch::FIRST_OF_LOOKUP,
-        user: ListingUser::LookUp,
+        user: ListingUser::Lookup,
     };
     let listing = async {
         for mut window in periods {
@@ -65,10 +65,7 @@ pub async fn list_charges_for_look_up(
                     accounts: vec![listed_account.clone()],
                 };
                 let listed = Box::pin(worker.list_newest_charges(wanted, &mut round)).await?;
-                worker
-                    .databases
-                    .first_database_failure()
-                    .map_or(Ok(()), Err)?;
+                worker.databases.first_failure().map_or(Ok(()), Err)?;
                 window.to = listed.from;
                 if window.from < window.to {
                     worker.stretch = worker.stretch.next();

@@ -8,13 +8,20 @@ use std::convert::Infallible;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::mpsc;
 
+use super::steps::ListingUser;
 use payments::live::{ChargePeriodToList, PaymentRow};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
 
-/// The provider's charges are listed in time slices of about this many paid rows, which is six pages.
-const PAID_ROWS_PER_SLICE: usize = 570;
+/// The number of paid rows whose charges fill one page, with some room for others.
+const PAID_ROWS_PER_PAGE: usize = 95;
+
+/// The pages of one slice. The last one may be half empty, so shorter slices cost more requests.
+const PAGES_PER_SLICE: usize = 6;
+
+/// While somebody waits for a look-up, a short period is cut into this many slices, of at least two pages each.
+const SLICES_OF_SHORT_LOOKUP: usize = 5;
 
 /// The number of time slices whose charges are listed at the same time. Each holds its pages until they are compared.
 const MAX_CONCURRENT_SLICES: usize = 9;
@@ -106,13 +113,27 @@ impl SliceLister<'_> {
 
 /// Splits a time window into shorter windows, newest first, that each contain about the same number of paid payment
 /// rows.
-pub fn split_into_slices(window: TimeWindow, paid: &[Option<Vec<PaymentRow>>]) -> Vec<TimeWindow> {
+pub fn split_into_slices(
+    window: TimeWindow,
+    paid: &[Option<Vec<PaymentRow>>],
+    user: ListingUser,
+) -> Vec<TimeWindow> {
     let rows = paid.iter().flatten().flatten();
     let mut times: Vec<Instant> = rows.map(|row| row.created_at).collect();
     times.sort_unstable_by(|one, other| other.cmp(one));
+    let pages = match user {
+        ListingUser::Reconciliation => PAGES_PER_SLICE,
+        ListingUser::Lookup => {
+            (times.len() / PAID_ROWS_PER_PAGE / SLICES_OF_SHORT_LOOKUP).clamp(2, PAGES_PER_SLICE)
+        }
+    };
     let mut slices = Vec::new();
     let mut to = window.to;
-    for from in times.into_iter().step_by(PAID_ROWS_PER_SLICE).skip(1) {
+    for from in times
+        .into_iter()
+        .step_by(pages * PAID_ROWS_PER_PAGE)
+        .skip(1)
+    {
         if window.from < from && from < to {
             slices.push(TimeWindow { from, to });
             to = from;

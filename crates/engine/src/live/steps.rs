@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 
-use super::databases::{DatabasesSharingProvider, match_charges_and_check_clock};
+use super::databases::{SharedDatabases, match_charges_and_check_clock};
 use super::slices::{ListedPages, SliceQueue, split_into_slices};
 use crate::calibration::calibrate_provider;
 use payments::calibration::LookUpCalibrationResult;
@@ -52,13 +52,13 @@ impl Stretch {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ListingUser {
     Reconciliation,
-    LookUp,
+    Lookup,
 }
 
 /// Sends the provider requests and database queries of one reconciliation round.
 pub struct ReconciliationWorker<'w> {
     pub provider: &'w HttpProvider,
-    pub databases: &'w mut DatabasesSharingProvider,
+    pub databases: &'w mut SharedDatabases,
     pub now: Instant,
     pub slices: &'w mut SliceQueue,
     pub stretch: Stretch,
@@ -136,7 +136,7 @@ impl ReconciliationWorker<'_> {
             }
             ReconciliationStep::Judge => self.recheck_tracked_charges(round).await,
         }
-        match self.databases.first_database_failure() {
+        match self.databases.first_failure() {
             Some(problem) if !self.databases.any_responding() => Err(problem),
             Some(_) | None => Ok(()),
         }
@@ -173,7 +173,7 @@ impl ReconciliationWorker<'_> {
             match_charges_and_check_clock(&store, &[]).await?;
             store.payment_methods_and_accounts(since).await
         });
-        round.apply_payment_method_groups(groups.await);
+        round.apply_method_groups(groups.await);
     }
 
     async fn read_checksums(
@@ -208,7 +208,7 @@ impl ReconciliationWorker<'_> {
         let listing = ChargePeriodToList { window, ..wanted };
         let parts = match self.user {
             ListingUser::Reconciliation => round.parts_to_remember(&listing, &paid),
-            ListingUser::LookUp => Vec::new(),
+            ListingUser::Lookup => Vec::new(),
         };
         let checksums = self.read_checksums(&parts).await;
         for account in &listing.accounts {
@@ -229,7 +229,7 @@ impl ReconciliationWorker<'_> {
         }
         self.databases.check_all_rows_visible().await;
         for (index, rows) in paid.iter_mut().enumerate() {
-            rows.take_if(|_| self.databases.failure_of_database(index).is_some());
+            rows.take_if(|_| self.databases.failure_of(index).is_some());
         }
         round.process_listed_period(
             &listing,
@@ -250,7 +250,7 @@ impl ReconciliationWorker<'_> {
         round: &ReconciliationRound<'_>,
     ) -> Vec<ChargeListCursor> {
         let slices = if self.provider.can_filter_charge_list_by_time() {
-            split_into_slices(window, paid)
+            split_into_slices(window, paid, self.user)
         } else {
             vec![window]
         };
@@ -297,13 +297,13 @@ impl ReconciliationWorker<'_> {
             if let Some(cursor) = pages.restart.take() {
                 round.note_list_cursor(account, listing.window, cursor);
             }
-            self.compare_listed_charges_with_rows(pages, account, listing.purpose, round)
+            self.compare_with_rows(pages, account, listing.purpose, round)
                 .await?;
         }
         Ok(())
     }
 
-    async fn compare_listed_charges_with_rows(
+    async fn compare_with_rows(
         &mut self,
         pages: ChargePageBatch,
         account: Option<&ProviderAccount>,
@@ -315,7 +315,7 @@ impl ReconciliationWorker<'_> {
         let mut page: Vec<ListedCharge> = listed
             .map(|(charge, fields)| ListedCharge { charge, fields })
             .collect();
-        round.add_known_charge_id_aliases(&mut page);
+        round.add_known_aliases(&mut page);
         let charges: Vec<ObservedCharge> = page.iter().map(|one| one.charge.clone()).collect();
         let rows = self
             .databases
@@ -400,7 +400,7 @@ impl ReconciliationWorker<'_> {
             round.expect_paid_rows_charge_in_list(&asked.id, charge);
         }
         if found.is_none() && self.provider.hides_unattempted_payments(&asked.id) {
-            round.handle_empty_checkout_response(asked);
+            round.note_empty_checkout(asked);
         } else {
             round.process_fetched_charge(asked, found);
         }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::Deserialize;
 
-use super::databases::DatabasesSharingProvider;
+use super::databases::SharedDatabases;
 use crate::item_storage::{ItemStorage, LocalState, StorageError, json_files, read_json};
 use guard::plan::hash_plan_parts;
 use payments::ids::ProviderName;
@@ -64,7 +64,7 @@ impl ReconciliationStorage {
 
     /// Loads the progress and then the items, which are therefore at least as new. A database whose shared items exist
     /// and cannot be read counts as failed.
-    pub async fn load(&self, databases: &mut DatabasesSharingProvider) -> LoadedState {
+    pub async fn load(&self, databases: &mut SharedDatabases) -> LoadedState {
         let file = self
             .items
             .directory()
@@ -89,10 +89,7 @@ impl ReconciliationStorage {
 
     /// Returns the items of this machine's other configurations, and the findings that earlier releases have stored
     /// under any key.
-    pub async fn load_items_of_others(
-        &self,
-        databases: &mut DatabasesSharingProvider,
-    ) -> ChargeItems {
+    pub async fn load_items_of_others(&self, databases: &mut SharedDatabases) -> ChargeItems {
         let mut items = self.items.of_other_configurations();
         let earlier = json_files(self.items.directory()).filter(|file| {
             read_json::<SavedVersion>(file)
@@ -106,10 +103,7 @@ impl ReconciliationStorage {
             }
         }
         let stored = databases.run_query_on_each(|store| async move {
-            Ok(store
-                .load_states_of_earlier_releases()
-                .await
-                .unwrap_or_default())
+            Ok(store.load_earlier_states().await.unwrap_or_default())
         });
         for state in stored.await.into_iter().flatten().flatten() {
             items.merge(&state.findings_as_items(&self.provider));
@@ -117,7 +111,7 @@ impl ReconciliationStorage {
         items
     }
 
-    pub async fn save(&self, databases: &DatabasesSharingProvider, state: ReconciliationState) {
+    pub async fn save(&self, databases: &SharedDatabases, state: ReconciliationState) {
         let (progress, items) = state.into_progress_and_items();
         let saved = self.items.save(
             databases.first_store_if_responding(),
@@ -128,7 +122,7 @@ impl ReconciliationStorage {
         *self.lock_last_error() = error;
     }
 
-    pub async fn save_items(&self, databases: &DatabasesSharingProvider, items: &ChargeItems) {
+    pub async fn save_items(&self, databases: &SharedDatabases, items: &ChargeItems) {
         if let Err(error) = self
             .items
             .save(databases.first_store_if_responding(), items, None)

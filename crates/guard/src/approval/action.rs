@@ -6,7 +6,7 @@ use crate::plan::{
     ConfirmationPhrase, GuardedCallArguments, OperatorInput, StepRefusal,
     check_mapping_and_order_unchanged, plan_resume_as_lease_holder,
 };
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use crate::saved_plan::PlanSummary;
 use payments::environment::Environment;
 use payments::ids::{EvidenceId, Holder, RecordId};
@@ -50,11 +50,11 @@ const CHECK_REQUEST_STATE_MESSAGE: &str = "Nothing was sent. Check the request's
 /// own look-up must lead to the same plan, and the phrase must match.
 pub fn approve_request(
     request: &ApprovalRequest,
-    facts: &RecordWithHistory,
+    record: &RecordWithHistory,
     input: &OperatorInput,
     context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
-    let (phrase, evidence) = check_approval_conditions(request, facts, context)?;
+    let (phrase, evidence) = check_approval_conditions(request, record, context)?;
     if !phrase.matches_input(&input.phrase) {
         return Err(StepRefusal::new(
             "The confirmation phrase does not match.",
@@ -70,21 +70,21 @@ pub fn approve_request(
 /// Returns the confirmation phrase that an approver must type, or the reason why the request cannot be approved.
 pub fn approval_phrase(
     request: &ApprovalRequest,
-    facts: &RecordWithHistory,
+    record: &RecordWithHistory,
     context: &OperatorContext,
 ) -> Result<ConfirmationPhrase, StepRefusal> {
-    check_approval_conditions(request, facts, context).map(|(phrase, _)| phrase)
+    check_approval_conditions(request, record, context).map(|(phrase, _)| phrase)
 }
 
 /// Runs every check for approving a request, except that of the confirmation phrase.
 fn check_approval_conditions(
     request: &ApprovalRequest,
-    facts: &RecordWithHistory,
+    history: &RecordWithHistory,
     context: &OperatorContext,
 ) -> Result<(ConfirmationPhrase, EvidenceId), StepRefusal> {
-    check_may_approve_or_refuse(request, context, facts.at)?;
-    check_same_environment(&context.environment, facts)?;
-    let record = &facts.detail.record;
+    check_may_approve_or_refuse(request, context, history.at)?;
+    check_same_environment(&context.environment, history)?;
+    let record = &history.detail.record;
     if record.id != request.id
         || record.version != request.version
         || record.attempt != request.attempt
@@ -99,14 +99,14 @@ fn check_approval_conditions(
         check_mapping_and_order_unchanged(
             plan.mapping.as_deref(),
             &plan.promises,
-            &facts.detail.terms,
+            &history.detail.terms,
             way_out,
         )?;
     }
     let Some(plan) = request
         .plan
         .as_ref()
-        .filter(|plan| plan.is_intact(request, &facts.detail.terms))
+        .filter(|plan| plan.is_intact(request, &history.detail.terms))
     else {
         return Err(StepRefusal::new(
             "The plan does not match its hash, so it may do something other than what it \
@@ -121,7 +121,7 @@ fn check_approval_conditions(
         ));
     }
     let asker = Holder::for_operator(&request.operator);
-    let (own, evidence) = plan_resume_as_lease_holder(facts, context, &asker)?;
+    let (own, evidence) = plan_resume_as_lease_holder(history, context, &asker)?;
     if own.as_str() != plan.change.as_str()
         || own.plan_hash_inputs() != plan.change.plan_hash_inputs()
     {
@@ -206,13 +206,13 @@ pub fn withdraw_retry_request(
 /// idempotency record is escalated.
 pub fn mark_look_up_as_disputed(
     look_up: EvidenceId,
-    facts: &RecordWithHistory,
+    history: &RecordWithHistory,
     reason: &str,
     ticket: &str,
     context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
-    check_same_environment(&context.environment, facts)?;
-    let Some(evidence) = facts
+    check_same_environment(&context.environment, history)?;
+    let Some(evidence) = history
         .evidence
         .iter()
         .find(|evidence| evidence.id == Some(look_up))
@@ -245,7 +245,7 @@ pub fn mark_look_up_as_disputed(
             "Give both, because someone will have to review the dispute.",
         ));
     }
-    let record = &facts.detail.record;
+    let record = &history.detail.record;
     Ok(ApprovalAction::new(GuardedCallArguments {
         version: record.version.clone(),
         attempt: record.attempt,
@@ -297,12 +297,12 @@ fn check_may_approve_or_refuse(
 
 fn check_same_environment(
     environment: &Environment,
-    facts: &RecordWithHistory,
+    record: &RecordWithHistory,
 ) -> Result<(), StepRefusal> {
-    if facts.environment.as_ref() == Some(&environment.name) {
+    if record.environment.as_ref() == Some(&environment.name) {
         return Ok(());
     }
-    let name = facts.environment.as_deref().unwrap_or("not named");
+    let name = record.environment.as_deref().unwrap_or("not named");
     Err(StepRefusal::new(
         format!(
             "The database's environment is {name}, but unstuck is configured for {environment}."

@@ -2,7 +2,7 @@
 
 use super::super::approval::request::ApprovalState;
 use super::super::plan_line::PlanEffectVerification;
-use super::super::record_facts::RecordWithHistory;
+use super::super::record_history::RecordWithHistory;
 use payments::ids::ApprovalId;
 
 /// Verifies the state of an approval request that was answered or withdrawn.

@@ -6,7 +6,7 @@
 use super::request::{ResumeDecisionKind, ResumeRequest};
 use super::retry_result::EffectVerification;
 use crate::plan_line::PlanEffectVerification;
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::ids::ResumeId;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;

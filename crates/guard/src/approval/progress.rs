@@ -1,7 +1,7 @@
 //! The approval status of an operator's own plan, and descriptions of a request.
 
 use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
-use super::super::record_facts::RecordWithHistory;
+use super::super::record_history::RecordWithHistory;
 use crate::plan::Plan;
 use crate::saved_plan::PlanId;
 use payments::policy::OperatorContext;
@@ -29,14 +29,14 @@ impl Plan {
     /// Returns the approval status of this plan, given the freshly read idempotency record and its approval requests.
     pub fn approval_status(
         &self,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         context: &OperatorContext,
     ) -> ApprovalProgress {
         let ApprovalRequirement::Yes(why) = self.approval_requirement() else {
             return ApprovalProgress::NotNeeded;
         };
         let counts = self
-            .operators_open_approval_request(facts, context)
+            .operators_open_approval_request(record, context)
             .cloned()
             .map(Box::new);
         match counts {
@@ -46,7 +46,7 @@ impl Plan {
             Some(request) => ApprovalProgress::Waits(request),
             None => ApprovalProgress::ToAsk {
                 why: why.clone(),
-                last: newest_own_approval_request(facts, context)
+                last: newest_own_approval_request(record, context)
                     .cloned()
                     .map(Box::new),
             },
@@ -56,10 +56,10 @@ impl Plan {
 
 /// Returns this operator's newest approval request for an idempotency record, in any state.
 pub fn newest_own_approval_request<'f>(
-    facts: &'f RecordWithHistory,
+    record: &'f RecordWithHistory,
     context: &OperatorContext,
 ) -> Option<&'f ApprovalRequest> {
-    facts
+    record
         .approvals
         .iter()
         .filter(|request| request.is_from_current_operator(context))

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::super::action::{ApprovalRule, GuardedChange};
 use super::super::plan_line::PlanLine;
 use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::calibration::LookUpCalibrationResult;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{ChargeOwner, Evidence};
@@ -31,13 +31,13 @@ pub enum ApprovalRequirement {
 /// Decides whether `change` needs approval for this payment in this environment.
 pub fn approval_needed(
     change: &GuardedChange,
-    facts: &RecordWithHistory,
+    record: &RecordWithHistory,
     environment: &Environment,
     policy: &Policy,
 ) -> ApprovalRequirement {
     let always =
         |why: &str| ApprovalRequirement::Yes(format!("{why}, so it always needs approval."));
-    let calibration = facts
+    let calibration = record
         .newest_provider_look_up()
         .and_then(Evidence::provider_calibration_result);
     let rests_on_absence = matches!(
@@ -55,24 +55,24 @@ pub fn approval_needed(
                  account and the links."
             ))
         }
-        ApprovalRule::ByRisk if uses_charge_matched_by_order(change, facts) => {
+        ApprovalRule::ByRisk if uses_charge_matched_by_order(change, record) => {
             always("This uses a charge that names the order but not this payment")
         }
-        ApprovalRule::ByRisk if uses_possibly_refunded_charge(change, facts) => {
+        ApprovalRule::ByRisk if uses_possibly_refunded_charge(change, record) => {
             always("The provider cannot show whether this charge was refunded")
         }
-        ApprovalRule::Always(why) if uses_possibly_refunded_charge(change, facts) => {
+        ApprovalRule::Always(why) if uses_possibly_refunded_charge(change, record) => {
             ApprovalRequirement::Yes(format!(
                 "{why}, so it always needs approval. The provider cannot show whether this \
                  charge was refunded, so the approver also has to check that."
             ))
         }
         ApprovalRule::Always(why) => always(why),
-        ApprovalRule::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
+        ApprovalRule::ByRisk if record.evidence.iter().any(|one| one.disputed.is_some()) => {
             always("This payment has a disputed look-up")
         }
         ApprovalRule::ByRisk
-            if facts
+            if record
                 .newest_provider_look_up()
                 .is_some_and(Evidence::is_from_settlement_or_webhooks) =>
         {
@@ -82,7 +82,7 @@ pub fn approval_needed(
             ApprovalRequirement::No
         }
         ApprovalRule::ByRisk => {
-            let Some(money) = &facts.detail.record.money else {
+            let Some(money) = &record.detail.record.money else {
                 return ApprovalRequirement::Yes(format!(
                     "The environment {environment} is production, and the amount \
                      is not known."
@@ -90,7 +90,7 @@ pub fn approval_needed(
             };
             match policy.approval_limits.limit_for_currency(&money.currency) {
                 Some(limit) if money.minor < limit.minor => {
-                    approval_need_by_amount_limit(money, facts, environment)
+                    approval_need_by_amount_limit(money, record, environment)
                 }
                 Some(limit) => ApprovalRequirement::Yes(format!(
                     "The environment {environment} is production, and {money} is \
@@ -109,11 +109,11 @@ pub fn approval_needed(
 /// stricter than the one in the configuration file.
 fn approval_need_by_amount_limit(
     money: &Money,
-    facts: &RecordWithHistory,
+    record: &RecordWithHistory,
     environment: &Environment,
 ) -> ApprovalRequirement {
     let production = format!("The environment {environment} is production");
-    match facts
+    match record
         .detail
         .terms
         .rows
@@ -137,25 +137,25 @@ fn approval_need_by_amount_limit(
     }
 }
 
-fn uses_charge_matched_by_order(change: &GuardedChange, facts: &RecordWithHistory) -> bool {
+fn uses_charge_matched_by_order(change: &GuardedChange, record: &RecordWithHistory) -> bool {
     let GuardedChange::Adopt { provider_ref, .. } = change else {
         return false;
     };
-    let mut charges = facts
+    let mut charges = record
         .newest_provider_look_up()
         .into_iter()
         .flat_map(Evidence::charges);
     charges.any(|hit| {
         hit.is_known_by_id(provider_ref)
-            && hit.determine_charge_owner(&facts.detail) == ChargeOwner::ThisOrder
+            && hit.determine_charge_owner(&record.detail) == ChargeOwner::ThisOrder
     })
 }
 
-fn uses_possibly_refunded_charge(change: &GuardedChange, facts: &RecordWithHistory) -> bool {
+fn uses_possibly_refunded_charge(change: &GuardedChange, record: &RecordWithHistory) -> bool {
     let GuardedChange::Adopt { provider_ref, .. } = change else {
         return false;
     };
-    let mut charges = facts
+    let mut charges = record
         .newest_provider_look_up()
         .into_iter()
         .flat_map(Evidence::charges);

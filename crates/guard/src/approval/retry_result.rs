@@ -6,7 +6,7 @@
 
 use super::super::approval::request::ResumeRequest;
 use super::super::plan_line::{PlanEffectVerification, PlanLine};
-use super::super::record_facts::RecordWithHistory;
+use super::super::record_history::RecordWithHistory;
 use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;

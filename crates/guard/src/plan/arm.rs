@@ -4,7 +4,7 @@
 use super::super::action::{ConfirmationLevel, GuardedChange};
 use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
 use super::super::approval::{ApprovalAction, withdraw_retry_request};
-use super::super::record_facts::RecordWithHistory;
+use super::super::record_history::RecordWithHistory;
 use super::{
     Armed, GuardedCallArguments, OperatorInput, Plan, StepRefusal,
     check_mapping_and_order_unchanged, plan_requested_action,
@@ -22,13 +22,13 @@ impl Plan {
     /// executed. The plan is consumed whether or not the checks pass.
     pub fn authorise(
         self,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         input: &OperatorInput,
         context: &OperatorContext,
         now: Now,
     ) -> Result<Armed, StepRefusal> {
-        let request = self.require_approval(facts, input, context)?;
-        self.check_still_valid(facts, context, now)?;
+        let request = self.require_approval(record, input, context)?;
+        self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
         if self.change.required_confirmation_level() == ConfirmationLevel::Phrase
             && !self.phrase.matches_input(&input.phrase)
@@ -53,7 +53,7 @@ impl Plan {
     /// approval and no confirmation phrase are required.
     pub fn request_approval(
         self,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         input: &OperatorInput,
         context: &OperatorContext,
         now: Now,
@@ -64,7 +64,7 @@ impl Plan {
                 "Continue without requesting it.",
             ));
         }
-        if let Some(waits) = self.operators_open_approval_request(facts, context) {
+        if let Some(waits) = self.operators_open_approval_request(record, context) {
             return Err(StepRefusal::new(
                 format!(
                     "Request {} for this plan is already {}.",
@@ -74,7 +74,7 @@ impl Plan {
                 "Wait for the approver, carry out the approved plan, or withdraw the request.",
             ));
         }
-        self.check_still_valid(facts, context, now)?;
+        self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
         let (for_action, plan) = (
             Some(self.change.as_str()),
@@ -92,7 +92,7 @@ impl Plan {
     /// confirmation phrase, which a withdrawal does not have.
     pub fn into_retry_withdrawal(
         self,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         input: &OperatorInput,
         context: &OperatorContext,
         now: Now,
@@ -103,9 +103,9 @@ impl Plan {
                 "Nothing was sent. Make a new plan.",
             ));
         };
-        self.check_still_valid(facts, context, now)?;
+        self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
-        let resume = facts
+        let resume = record
             .resumes
             .iter()
             .find(|seen| seen.number == *resume)
@@ -122,14 +122,14 @@ impl Plan {
     /// emergency override (break-glass) applies. Returns `None` if no approval is needed.
     fn require_approval<'f>(
         &self,
-        facts: &'f RecordWithHistory,
+        record: &'f RecordWithHistory,
         input: &OperatorInput,
         context: &OperatorContext,
     ) -> Result<Option<&'f ApprovalRequest>, StepRefusal> {
         let ApprovalRequirement::Yes(why) = &self.need else {
             return Ok(None);
         };
-        let Some(request) = self.operators_open_approval_request(facts, context) else {
+        let Some(request) = self.operators_open_approval_request(record, context) else {
             return Err(StepRefusal::new(
                 format!("{why} Nobody has approved this plan."),
                 "Nothing was sent. Ask for approval.",
@@ -142,13 +142,13 @@ impl Plan {
             .break_glass_from
             .filter(|_| self.change.allows_break_glass());
         match opens {
-            Some(opens) if facts.at >= opens && input.breaks_glass() => Ok(Some(request)),
+            Some(opens) if record.at >= opens && input.breaks_glass() => Ok(Some(request)),
             Some(opens) => Err(StepRefusal::new(
                 format!("{} is waiting for approval.", request.number),
                 format!(
                     "Wait. From {} you can continue without approval by giving an incident \
                      id.",
-                    time::format_time_dated_unless_today(opens, facts.at)
+                    time::format_time_dated_unless_today(opens, record.at)
                 ),
             )),
             None => Err(StepRefusal::new(
@@ -161,7 +161,7 @@ impl Plan {
     /// Checks against the freshly read idempotency record that the plan is still valid.
     fn check_still_valid(
         &self,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         context: &OperatorContext,
         now: Now,
     ) -> Result<(), StepRefusal> {
@@ -171,7 +171,7 @@ impl Plan {
                 NEW_PLAN_ADVICE,
             ));
         }
-        match &facts.environment {
+        match &record.environment {
             Some(name) if *name != context.environment.name => {
                 return Err(StepRefusal::new(
                     format!(
@@ -191,7 +191,7 @@ impl Plan {
             }
             Some(_) | None => {}
         }
-        let seen = &facts.detail.record;
+        let seen = &record.detail.record;
         if seen.id_and_version() != self.record.id_and_version() {
             return Err(StepRefusal::new(
                 format!(
@@ -207,11 +207,11 @@ impl Plan {
             check_mapping_and_order_unchanged(
                 self.installed_functions_hash(),
                 &self.promises,
-                &facts.detail.terms,
+                &record.detail.terms,
                 NEW_PLAN_ADVICE,
             )?;
         }
-        let again = plan_requested_action(self.request, facts, context, now)?;
+        let again = plan_requested_action(self.request, record, context, now)?;
         if again.change != self.change || again.hash != self.hash {
             return Err(StepRefusal::new(
                 "The facts that the plan relies on have changed.",

@@ -3,7 +3,7 @@
 use super::super::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
 use super::super::approval::request::approval_needed;
 use super::super::plan_line::{CorrectionNotice, PlanLine};
-use super::super::record_facts::RecordWithHistory;
+use super::super::record_history::RecordWithHistory;
 use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::{
     ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,

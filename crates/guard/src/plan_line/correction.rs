@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::PlanEffectVerification;
 use crate::approval::ApprovalState;
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::recovery::Correction;
 use payments::terms::PaymentMappingDetails;
 
@@ -19,14 +19,15 @@ pub struct CorrectionNotice {
 
 impl CorrectionNotice {
     pub fn new(correction: Correction, terms: &PaymentMappingDetails) -> Self {
-        let facts = terms.rows.final_payment.as_ref();
+        let final_payment = terms.rows.final_payment.as_ref();
         let reversal = terms
             .corrections
             .terms()
             .filter(|_| !correction.marks_paid());
         Self {
             correction,
-            failure_reason: facts.and_then(|facts| facts.failure_reason.clone()),
+            failure_reason: final_payment
+                .and_then(|final_payment| final_payment.failure_reason.clone()),
             events: reversal.map_or_else(Vec::new, |terms| terms.failure_events.clone()),
         }
     }

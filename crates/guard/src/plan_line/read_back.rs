@@ -2,7 +2,7 @@
 
 use super::super::approval::request::{ResumeRequest, ResumeRequestState};
 use super::super::approval::{self, WAITING_FOR_SERVICE};
-use super::super::record_facts::RecordWithHistory;
+use super::super::record_history::RecordWithHistory;
 use super::{PlanEffectVerification, PlanLine, order};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderRef, ResumeId};

@@ -2,7 +2,7 @@
 
 use crate::approval::{ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE};
 use crate::plan_line::{PlanEffectVerification, PlanLine};
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::application::RecordedPaidState;
 use payments::record::RecordStatus;
 use payments::terms::ClientRetry;

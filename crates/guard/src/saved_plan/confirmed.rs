@@ -8,7 +8,7 @@ use crate::plan::{
     Armed, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
     plan_requested_action,
 };
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::policy::OperatorContext;
 use payments::time::{self, Instant, Now};
@@ -128,7 +128,7 @@ impl ConfirmedPlan {
     /// Returns true if running the plan for these idempotency records can do nothing but request approval for its
     /// steps.
     pub fn only_requests_approval(&self, records: &[RecordWithHistory]) -> bool {
-        let mut requests = records.iter().flat_map(|facts| &facts.approvals);
+        let mut requests = records.iter().flat_map(|record| &record.approvals);
         self.plan.summary.needing_approval == self.plan.steps.len()
             && requests.all(|request| request.state != ApprovalState::Approved)
     }
@@ -138,12 +138,12 @@ impl ConfirmedPlan {
     pub fn precheck_step<'f>(
         &self,
         step: &SavedPlanStep,
-        facts: &'f RecordWithHistory,
+        record: &'f RecordWithHistory,
         start: FirstOrContinuedRun,
         context: &OperatorContext,
     ) -> Result<Option<&'f ApprovalRequest>, StepRefusal> {
-        check_record_unchanged(step, facts)?;
-        let requests = facts.approvals.iter();
+        check_record_unchanged(step, record)?;
+        let requests = record.approvals.iter();
         let own = requests.filter(|request| {
             request.plan_hash == step.hash && request.is_from_current_operator(context)
         });
@@ -166,7 +166,7 @@ impl ConfirmedPlan {
     pub fn next(
         &self,
         step: &SavedPlanStep,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         start: FirstOrContinuedRun,
         context: &OperatorContext,
         now: Now,
@@ -177,15 +177,15 @@ impl ConfirmedPlan {
                 NEW_PLAN_ADVICE,
             ));
         }
-        check_record_unchanged(step, facts)?;
-        let plan = plan_requested_action(RequestedAction::Resume, facts, context, now)?;
+        check_record_unchanged(step, record)?;
+        let plan = plan_requested_action(RequestedAction::Resume, record, context, now)?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
                        step with this configuration and these rows, so the step was skipped.";
             return Err(StepRefusal::new(why, NEW_PLAN_ADVICE));
         }
         let is_group = self.plan.steps.len() > 1;
-        let progress = plan.approval_status(facts, context);
+        let progress = plan.approval_status(record, context);
         let tagged = OperatorInput {
             reason: self
                 .logged_id(&progress)
@@ -196,7 +196,7 @@ impl ConfirmedPlan {
         match progress {
             ApprovalProgress::Waits(request) if breaks_glass => {
                 self.check_not_expired(start)?;
-                step.check_break_glass(&request, facts.at)?;
+                step.check_break_glass(&request, record.at)?;
             }
             ApprovalProgress::Waits(request) => {
                 return Ok(PlanStepNextAction::AwaitApproval(request));
@@ -209,7 +209,7 @@ impl ConfirmedPlan {
             }
             ApprovalProgress::ToAsk { .. } => {
                 self.check_not_expired(start)?;
-                let request = plan.request_approval(facts, &tagged, context, now)?;
+                let request = plan.request_approval(record, &tagged, context, now)?;
                 let request = if is_group {
                     request.with_plan_summary(&self.plan.summary)
                 } else {
@@ -220,7 +220,7 @@ impl ConfirmedPlan {
             ApprovalProgress::NotNeeded => self.check_not_expired(start)?,
             ApprovalProgress::Approved(_) => {}
         }
-        if facts
+        if record
             .newest_provider_look_up()
             .is_some_and(Evidence::is_from_saved_evidence)
         {
@@ -239,7 +239,7 @@ impl ConfirmedPlan {
             }
         };
         Ok(PlanStepNextAction::Act(Box::new(
-            plan.authorise(facts, &input, context, now)?,
+            plan.authorise(record, &input, context, now)?,
         )))
     }
 
@@ -271,14 +271,14 @@ impl ConfirmedPlan {
 
 fn check_record_unchanged(
     step: &SavedPlanStep,
-    facts: &RecordWithHistory,
+    history: &RecordWithHistory,
 ) -> Result<(), StepRefusal> {
-    let record = &facts.detail.record;
+    let record = &history.detail.record;
     if record.version == step.version {
         return check_mapping_and_order_unchanged(
             step.mapping.as_deref(),
             &step.promises,
-            &facts.detail.terms,
+            &history.detail.terms,
             NEW_PLAN_ADVICE,
         );
     }

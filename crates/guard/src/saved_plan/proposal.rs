@@ -8,7 +8,7 @@ use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
 use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::evidence::Evidence;
 use payments::ids::{EvidenceId, OrderId, ProviderRef};
@@ -64,28 +64,28 @@ enum BulkPlanEligibility {
 }
 
 impl ProposedRecoveryStep {
-    /// Chooses the recovery step for the payment record in `facts`, based on `look_up`. That provider look-up was just
+    /// Chooses the recovery step for the payment record in `record`, based on `look_up`. That provider look-up was just
     /// made, and does not have to be stored in the database.
     pub fn new(
-        mut facts: RecordWithHistory,
+        mut record: RecordWithHistory,
         look_up: Evidence,
         context: &OperatorContext,
         now: Now,
     ) -> Self {
         if look_up.id.is_none() {
             let id = Some(UNSTORED_LOOK_UP_ID);
-            facts.evidence.insert(0, Evidence { id, ..look_up });
+            record.evidence.insert(0, Evidence { id, ..look_up });
         }
-        let is_open = facts.detail.record.status != RecordStatus::Done;
+        let is_open = record.detail.record.status != RecordStatus::Done;
         Self {
-            order_code: facts.detail.terms.step_facts.order_code.clone(),
-            state: PaymentState::from_newest_look_up(&facts).filter(|_| is_open),
-            ..Self::from_record_with_history(facts, context, now)
+            order_code: record.detail.terms.step_facts.order_code.clone(),
+            state: PaymentState::from_newest_look_up(&record).filter(|_| is_open),
+            ..Self::from_record_with_history(record, context, now)
         }
     }
 
     fn from_record_with_history(
-        facts: RecordWithHistory,
+        record: RecordWithHistory,
         context: &OperatorContext,
         now: Now,
     ) -> Self {
@@ -93,22 +93,22 @@ impl ProposedRecoveryStep {
             step: next,
             withheld,
             ..
-        } = current_recovery_decision(&facts, context);
+        } = current_recovery_decision(&record, context);
         let awaits_payment =
-            next.marks_paid() && facts.detail.terms.adopt == ResumeExecutor::Service;
-        let refused = match plan_requested_action(RequestedAction::Resume, &facts, context, now) {
+            next.marks_paid() && record.detail.terms.adopt == ResumeExecutor::Service;
+        let refused = match plan_requested_action(RequestedAction::Resume, &record, context, now) {
             Ok(plan) => {
                 return Self {
-                    instruction: facts.instruction_for_application(&next),
+                    instruction: record.instruction_for_application(&next),
                     awaits_payment,
-                    retry: ClientRetry::after(&next, &facts.detail, facts.at),
-                    progress: plan.approval_status(&facts, context),
-                    ..Self::from_plan(&plan, facts.at)
+                    retry: ClientRetry::after(&next, &record.detail, record.at),
+                    progress: plan.approval_status(&record, context),
+                    ..Self::from_plan(&plan, record.at)
                 };
             }
             Err(refused) => refused,
         };
-        if let Some(decision) = facts.resume_request_awaiting_service() {
+        if let Some(decision) = record.resume_request_awaiting_service() {
             let why = format!(
                 "Decision {} is waiting for your service to {}, until {}.",
                 decision.number,
@@ -117,16 +117,16 @@ impl ProposedRecoveryStep {
             );
             return Self {
                 // The new look-up may speak against the decision.
-                instruction: facts
+                instruction: record
                     .instruction_for_application(&next)
-                    .and(facts.instruction_for_pending_resume()),
+                    .and(record.instruction_for_pending_resume()),
                 awaits_payment,
-                ..Self::excluded_from_plan(facts.detail.record, "wait", why)
+                ..Self::excluded_from_plan(record.detail.record, "wait", why)
             };
         }
-        let agreement = RecordedPaidState::from_record_detail(&facts.detail);
-        let has_own_step = facts.detail.terms.application.is_some();
-        let instruction = facts
+        let agreement = RecordedPaidState::from_record_detail(&record.detail);
+        let has_own_step = record.detail.terms.application.is_some();
+        let instruction = record
             .instruction_for_application(&next)
             .filter(|step| step.not_runnable.is_some());
         let (step, why) = match next {
@@ -135,7 +135,7 @@ impl ProposedRecoveryStep {
             }
             RecoveryStep::NothingToDo => ("nothing", refused.to_string()),
             RecoveryStep::Wait { why, look_again } => {
-                let again = time::format_timestamp(look_again.max(facts.at));
+                let again = time::format_timestamp(look_again.max(record.at));
                 (
                     "wait",
                     format!(
@@ -156,18 +156,18 @@ impl ProposedRecoveryStep {
         Self {
             withheld,
             instruction,
-            ..Self::excluded_from_plan(facts.detail.record, step, why)
+            ..Self::excluded_from_plan(record.detail.record, step, why)
         }
     }
 
     /// Chooses the recovery step for a payment that could not be looked up at its provider. Such a step is never part
     /// of a plan.
     pub fn without_provider_look_up(
-        facts: RecordWithHistory,
+        record: RecordWithHistory,
         why: &str,
         context: &OperatorContext,
     ) -> Self {
-        let decision = current_recovery_decision(&facts, context);
+        let decision = current_recovery_decision(&record, context);
         let (step, why) = if decision.step == RecoveryStep::NothingToDo {
             ("nothing", format!("The record is done. {why}"))
         } else if let RecoveryStep::Refuse(refused) = decision.step
@@ -178,8 +178,8 @@ impl ProposedRecoveryStep {
             ("refuse", why.to_owned())
         };
         Self {
-            order_code: facts.detail.terms.step_facts.order_code,
-            ..Self::excluded_from_plan(facts.detail.record, step, why)
+            order_code: record.detail.terms.step_facts.order_code,
+            ..Self::excluded_from_plan(record.detail.record, step, why)
         }
     }
 

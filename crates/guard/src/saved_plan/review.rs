@@ -7,7 +7,7 @@ use super::summary::{
 };
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
 use crate::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
-use crate::record_facts::RecordWithHistory;
+use crate::record_history::RecordWithHistory;
 use payments::policy::OperatorContext;
 
 /// The approval requests of one plan that an approver reviews together, oldest first. All of them come from the same
@@ -194,17 +194,22 @@ impl ApprovalReviewDecision {
         }
     }
 
-    /// Returns the action that approves, refuses or withdraws one request. For an approval, `facts` must hold the
+    /// Returns the action that approves, refuses or withdraws one request. For an approval, `record` must hold the
     /// approver's own provider look-up.
     pub fn action_for_request(
         &self,
         request: &ApprovalRequest,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         context: &OperatorContext,
     ) -> Result<ApprovalAction, StepRefusal> {
         match self.verdict {
             ApprovalVerdict::Refuse => {
-                return approval::refuse_approval_request(request, &self.reason, context, facts.at);
+                return approval::refuse_approval_request(
+                    request,
+                    &self.reason,
+                    context,
+                    record.at,
+                );
             }
             ApprovalVerdict::Withdraw => {
                 return approval::withdraw_approval_request(request, &self.reason, context);
@@ -212,12 +217,12 @@ impl ApprovalReviewDecision {
             ApprovalVerdict::Approve => {}
         }
         // The confirmation of all requests takes the place of this request's phrase.
-        let phrase = approval::approval_phrase(request, facts, context)?;
+        let phrase = approval::approval_phrase(request, record, context)?;
         let input = OperatorInput {
             reason: self.reason.clone(),
             phrase: phrase.display_text().to_owned(),
             ..OperatorInput::default()
         };
-        approval::approve_request(request, facts, &input, context)
+        approval::approve_request(request, record, &input, context)
     }
 }

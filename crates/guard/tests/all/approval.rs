@@ -3,7 +3,7 @@ use guard::action::{GuardedChange, RequestedAction};
 use guard::approval::*;
 use guard::plan::{OperatorInput, Plan, plan_requested_action};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{

@@ -3,7 +3,7 @@
 use crate::samples::requested_retry;
 use guard::approval::*;
 use guard::plan_line::PlanEffectVerification;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use payments::evidence::{ChargeStatusClass, LookupOutcome};
 use payments::ids::{Attempt, ProviderRef};

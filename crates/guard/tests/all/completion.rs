@@ -5,7 +5,7 @@ use guard::approval::{
     ResumeDecisionKind, ResumeRequest, ResumeRequestState, verify_resume_decision_applied,
 };
 use guard::plan_line::{PlanEffectVerification, PlanLine};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use guard::saved_plan::VerifiedPlanStepOutcome;
 use payments::ids::{ProviderRef, ResumeId};

@@ -3,7 +3,7 @@
 use guard::action::RequestedAction;
 use guard::approval::ApprovalState;
 use guard::plan::{OperatorInput, StepRefusal, plan_requested_action};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use guard::saved_plan::{
     ConfirmedPlan, FirstOrContinuedRun, PlanOrigin, PlanStepNextAction, ProposedRecoveryStep,

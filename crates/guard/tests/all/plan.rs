@@ -3,7 +3,7 @@ use guard::action::{GuardedChange, RequestedAction};
 use guard::approval::{ApprovalProgress, ResumeRequestState};
 use guard::plan::*;
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,

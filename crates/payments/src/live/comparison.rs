@@ -5,13 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::capabilities::ListingCapabilities;
 use super::finding::ReconciliationFinding;
-use super::purchases::{
-    ChargeAttribution, build_purchase, in_our_ids, match_charges_to_orders_or_payments,
-};
+use super::purchases::{ChargeAttribution, build_purchase, in_our_ids, match_to_purchases};
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use super::rule_candidates::MoneyRule;
 use super::tracked::{
-    ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge,
+    ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, PurchaseKey, TrackedCharge,
 };
 use crate::balance::{
     Balance, Discrepancy, Entry, FindingKind, OpenEnd, OrderState, PaymentRowState, RowReading,
@@ -32,7 +30,7 @@ pub(super) enum ChargeComparisonOutcome {
     /// applies.
     Unchanged,
     Kept {
-        purchase: Option<ChargeableOrderOrPayment>,
+        purchase: Option<PurchaseKey>,
         finding: Option<ReconciliationFinding>,
         may_pay: Vec<PaymentId>,
         is_awaited: bool,
@@ -83,10 +81,10 @@ impl ChargeComparer<'_> {
     ) -> ChargeComparisonResults {
         let mut judgement = ChargeComparisonResults::default();
         let mut purchases: BTreeMap<
-            ChargeableOrderOrPayment,
+            PurchaseKey,
             (Vec<ChargeWithMatchingRows<'_>>, Vec<&ChargeRowMatch>),
         > = BTreeMap::new();
-        let owners = match_charges_to_orders_or_payments(charges.len(), databases);
+        let owners = match_to_purchases(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
             let outcome = match owner {
                 ChargeAttribution::NotKnown => ChargeComparisonOutcome::Unchanged,
@@ -97,7 +95,7 @@ impl ChargeComparer<'_> {
                 {
                     ChargeComparisonOutcome::Agrees
                 }
-                ChargeAttribution::Nobody => self.evaluate_unattributed_charge(charge),
+                ChargeAttribution::Nobody => self.evaluate_unattributed(charge),
                 ChargeAttribution::Purchase(owned) => {
                     let best = owned.best;
                     let (members, rows) = purchases.entry(owned.purchase).or_default();
@@ -119,7 +117,7 @@ impl ChargeComparer<'_> {
         for (purchase, (members, mut rows)) in purchases {
             rows.sort_by_key(|hit| &hit.row.payment);
             rows.dedup_by_key(|hit| &hit.row.payment);
-            self.compare_charges_of_purchase(&purchase, &members, &rows, &at_hand, &mut judgement);
+            self.compare_purchase(&purchase, &members, &rows, &at_hand, &mut judgement);
         }
         judgement
     }
@@ -132,7 +130,7 @@ impl ChargeComparer<'_> {
 
     /// Evaluates a charge that matches no order. Such a charge is never reported as a double
     /// charge.
-    fn evaluate_unattributed_charge(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
+    fn evaluate_unattributed(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
         let is_relevant = charge.presence == ChargePresenceAtProvider::Found
             && (charge.has_unrefunded_amount() || charge.may_still_take_money())
             && (charge.made_at() >= self.since || charge.finding.is_some());
@@ -160,9 +158,9 @@ impl ChargeComparer<'_> {
         }
     }
 
-    fn compare_charges_of_purchase(
+    fn compare_purchase(
         &self,
-        purchase: &ChargeableOrderOrPayment,
+        purchase: &PurchaseKey,
         members: &[ChargeWithMatchingRows<'_>],
         rows: &[&ChargeRowMatch],
         at_hand: &BTreeSet<&ProviderRef>,

@@ -1,7 +1,7 @@
 //! Finds the purchase that each listed charge has to be judged with, and builds that purchase for the balance.
 
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, RowMatchStrength};
-use super::tracked::{ChargeableOrderOrPayment, TrackedCharge};
+use super::tracked::{PurchaseKey, TrackedCharge};
 use crate::balance::{
     Basis, Coverage, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Row, RowReading,
     State, Terms,
@@ -21,7 +21,7 @@ pub(super) enum ChargeAttribution<'m> {
 }
 
 pub(super) struct MatchedPurchase<'m> {
-    pub purchase: ChargeableOrderOrPayment,
+    pub purchase: PurchaseKey,
     /// The payment row that matches the charge most strongly.
     pub best: &'m ChargeRowMatch,
     /// All payment rows of the purchase to which the charge was matched.
@@ -30,7 +30,7 @@ pub(super) struct MatchedPurchase<'m> {
 
 /// Returns the purchase that each of `count` charges belongs to. `None` in `databases` stands for a database that
 /// cannot be read.
-pub(super) fn match_charges_to_orders_or_payments(
+pub(super) fn match_to_purchases(
     count: usize,
     databases: &[Option<DatabaseRowMatches>],
 ) -> Vec<ChargeAttribution<'_>> {
@@ -92,8 +92,8 @@ fn attribute_one_charge<'m>(
     };
     ChargeAttribution::Purchase(MatchedPurchase {
         purchase: match order {
-            Some(order) => ChargeableOrderOrPayment::Order(database, order.clone()),
-            None => ChargeableOrderOrPayment::Payment(database, best.row.payment.clone()),
+            Some(order) => PurchaseKey::Order(database, order.clone()),
+            None => PurchaseKey::Payment(database, best.row.payment.clone()),
         },
         best,
         rows: hits
@@ -134,7 +134,7 @@ impl MatchedPurchase<'_> {
 /// Returns a charge with the ids by which the database has matched it, in place of the values that were sent.
 pub(super) fn in_our_ids(
     charge: &ObservedCharge,
-    purchase: &ChargeableOrderOrPayment,
+    purchase: &PurchaseKey,
     best: &ChargeRowMatch,
 ) -> ObservedCharge {
     let mut charge = charge.clone();
@@ -147,7 +147,7 @@ pub(super) fn in_our_ids(
 }
 
 pub(super) fn build_purchase(
-    purchase: &ChargeableOrderOrPayment,
+    purchase: &PurchaseKey,
     rows: &[&ChargeRowMatch],
     charges: Vec<ObservedCharge>,
     reading: impl Fn(&ChargeRowMatch) -> RowReading,
@@ -172,8 +172,8 @@ pub(super) fn build_purchase(
         charges,
         key_owners: Vec::new(),
         terms: Terms::mapped(match purchase {
-            ChargeableOrderOrPayment::Order(..) => PaymentsPerOrder::Once,
-            ChargeableOrderOrPayment::Payment(..) => PaymentsPerOrder::Several,
+            PurchaseKey::Order(..) => PaymentsPerOrder::Once,
+            PurchaseKey::Payment(..) => PaymentsPerOrder::Several,
         }),
         coverage: Coverage {
             basis: Some(Basis::Comparison),

@@ -19,7 +19,7 @@ use super::state::{
     ChargeFilterValidity, LiveReconciliationPhase, LiveReconciliationSettings,
     RECONCILIATION_START_TOLERANCE, ReconciliationFailure, ReconciliationState,
 };
-use super::tracked::{ChargeId, ChargeableOrderOrPayment, TrackedCharge};
+use super::tracked::{ChargeId, PurchaseKey, TrackedCharge};
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::ObservedCharge;
 use crate::ids::{PaymentId, ProviderAccount, ProviderRef};
@@ -81,7 +81,7 @@ pub enum ReconciliationStep {
     /// The caller calibrates the provider, and passes the result to [`ReconciliationRound::apply_calibration`].
     Calibrate,
     /// The caller reads the payment rows grouped by payment method and provider account, and passes the groups to
-    /// [`ReconciliationRound::apply_payment_method_groups`]. An account is in use if it has a payment since this time.
+    /// [`ReconciliationRound::apply_method_groups`]. An account is in use if it has a payment since this time.
     ReadGroups(Instant),
     /// The caller reads the checksums of these periods, and passes them to [`ReconciliationRound::verify_paid_rows`].
     VerifyRows(Vec<TimeWindow>),
@@ -113,7 +113,7 @@ pub enum ReconciliationStep {
 /// The stage that a round of live reconciliation will run next. Between stages, the round fetches single charges
 /// (`Read`) and compares charges with rows (`Judge`) whenever that is needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ReconciliationStage {
+enum Stage {
     Calibration,
     Groups,
     Checksums,
@@ -131,7 +131,7 @@ pub struct ReconciliationRound<'r> {
     state: &'r mut ReconciliationState,
     scope: &'r LiveReconciliationSettings,
     now: Instant,
-    stage: ReconciliationStage,
+    stage: Stage,
     needs_judging: bool,
     /// The number of charges that were read by id since the last judgement.
     unjudged_reads: usize,
@@ -175,9 +175,9 @@ pub struct ReconciliationRound<'r> {
     paid_with_declined_id: Vec<(usize, PaymentRow)>,
     /// The charges that are assumed to pay a payment row that stores no provider id, by purchase. A second such charge
     /// for the same purchase turns both into a reconciliation finding.
-    assumed: BTreeMap<ChargeableOrderOrPayment, TrackedCharge>,
+    assumed: BTreeMap<PurchaseKey, TrackedCharge>,
     /// The purchases (orders or payments) of the charges that reconciliation tracks.
-    watched: BTreeSet<ChargeableOrderOrPayment>,
+    watched: BTreeSet<PurchaseKey>,
     /// Charge ids that are fetched if time allows. The reconciliation is complete without them.
     optional: Vec<ChargeId>,
     /// The payment rows that are still to be looked up one by one, at a provider that has no list of charges.
@@ -229,7 +229,7 @@ impl<'r> ReconciliationRound<'r> {
             state,
             scope,
             now,
-            stage: ReconciliationStage::Calibration,
+            stage: Stage::Calibration,
             needs_judging: false,
             unjudged_reads: 0,
             is_stalled: false,
@@ -280,12 +280,12 @@ impl<'r> ReconciliationRound<'r> {
             return Err(ReconciliationFailure::Calibration { why });
         }
         self.state.store_calibration_unless_failed(report);
-        self.stage = ReconciliationStage::Groups;
+        self.stage = Stage::Groups;
         Ok(())
     }
 
     /// Takes the groups of each database, or `None` for one that has not responded.
-    pub fn apply_payment_method_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
+    pub fn apply_method_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
         self.refund_databases = (0..databases.len()).collect();
         let is_complete = databases.iter().all(Option::is_some);
         let mut groups: Vec<PaymentMethodGroup> =
@@ -310,7 +310,7 @@ impl<'r> ReconciliationRound<'r> {
         (self.resting, self.accounts) = (state.accounts_to_list(scope).into_iter())
             .partition(|account| state.is_resting(account.as_ref(), scope, now));
         self.since = state.wanted_period(scope, now).from;
-        self.stage = ReconciliationStage::Checksums;
+        self.stage = Stage::Checksums;
         let earliest = RECONCILIATION_START_TOLERANCE.after(scope.every.before(now));
         if (state.rows_verified_at).is_none_or(|at| at <= earliest || at > now) {
             self.verifications = self.state.periods.next_verifications();
@@ -369,9 +369,9 @@ impl<'r> ReconciliationRound<'r> {
         if self.scope.capabilities.list.is_none() {
             return state.covered.newest_gap(self.comparison_window()).is_none()
                 && state.unread.is_empty()
-                && self.stage != ReconciliationStage::Calibration;
+                && self.stage != Stage::Calibration;
         }
-        self.stage == ReconciliationStage::Older
+        self.stage == Stage::Older
             && self.next_required_listing().is_none()
             && state
                 .periods
@@ -390,7 +390,7 @@ impl<'r> ReconciliationRound<'r> {
             self.state.compared_to = Some(to);
             self.state.items.compared_to = self.state.items.compared_to.max(Some(to));
         }
-        if self.stage != ReconciliationStage::Older || self.needs_judging {
+        if self.stage != Stage::Older || self.needs_judging {
             return;
         }
         for account in self.accounts.clone() {
@@ -407,7 +407,7 @@ impl<'r> ReconciliationRound<'r> {
     /// Ends the reconciliation round, whether all steps were done, the time ran out, or a step failed.
     pub fn finish(mut self, problem: Option<ReconciliationFailure>) {
         let window = self.comparison_window();
-        self.cache_completely_listed_periods();
+        self.cache_listed_periods();
         let wrong_filter = match &self.state.filter_check {
             ChargeFilterValidity::RejectsAll(id) => Some(ReconciliationFailure::FilterHidesOurs {
                 example: id.clone(),
@@ -415,7 +415,7 @@ impl<'r> ReconciliationRound<'r> {
             ChargeFilterValidity::NoneSeen | ChargeFilterValidity::AcceptsSome => None,
         };
         let problem = (problem.or(self.failure.clone()).or(wrong_filter))
-            .or_else(|| self.incomplete_charge_list_error());
+            .or_else(|| self.incomplete_list_error());
         let is_complete = problem.is_none() && self.is_complete();
         self.advance_positions(is_complete);
         let state = self.state;

@@ -26,7 +26,7 @@ use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
 use super::grace::RecordingDelays;
 use super::list_check::ListCompletenessCheck;
 use super::periods::Periods;
-use super::purchases::match_charges_to_orders_or_payments;
+use super::purchases::match_to_purchases;
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup};
 use super::rule_candidates::{CandidateProgress, RuleCandidate};
 use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
@@ -462,10 +462,10 @@ impl ReconciliationState {
         };
         let charges: Vec<&TrackedCharge> = self.tracked.values().collect();
         let mut judgement = judge.compare_charges_with_rows(&charges, databases);
-        for (charge, owner) in charges.iter().zip(match_charges_to_orders_or_payments(
-            charges.len(),
-            databases,
-        )) {
+        for (charge, owner) in charges
+            .iter()
+            .zip(match_to_purchases(charges.len(), databases))
+        {
             if charge.presence == ChargePresenceAtProvider::Found
                 && charge.custody != Custody::Inherited
             {

@@ -22,12 +22,12 @@ pub struct ChargeId {
 /// times or are not mapped.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum ChargeableOrderOrPayment {
+pub(super) enum PurchaseKey {
     Order(usize, OrderId),
     Payment(usize, PaymentId),
 }
 
-impl ChargeableOrderOrPayment {
+impl PurchaseKey {
     pub fn database_index(&self) -> usize {
         let (Self::Order(database, _) | Self::Payment(database, _)) = self;
         *database
@@ -79,7 +79,7 @@ pub struct TrackedCharge {
     pub(super) is_filtered: bool,
     pub(super) account: Option<ProviderAccount>,
     pub(super) read_at: Instant,
-    pub(super) purchase: Option<ChargeableOrderOrPayment>,
+    pub(super) purchase: Option<PurchaseKey>,
     pub(super) finding: Option<ReconciliationFinding>,
     /// The unfinished payments that this charge may belong to. They are therefore not counted as abandoned.
     pub(super) may_pay: Vec<PaymentId>,

@@ -130,8 +130,8 @@ fn order_obstacle(detail: &RecordDetail) -> Option<String> {
 
 fn row_obstacle(detail: &RecordDetail) -> Option<String> {
     let not_read = || Some("What our database says about that state could not be read.".to_owned());
-    let facts = detail.terms.rows.final_payment.as_ref();
-    facts.map_or_else(not_read, |facts| facts.obstacle.clone())
+    let final_payment = detail.terms.rows.final_payment.as_ref();
+    final_payment.map_or_else(not_read, |final_payment| final_payment.obstacle.clone())
 }
 
 fn open_sibling(detail: &RecordDetail) -> Option<String> {

@@ -113,9 +113,7 @@ impl LookUpRunner<'_> {
         let first_page = (cursor.clone())
             .filter(|_| is_one_list && look_up.sorting == ChargeListTimeFilter::NewestFirst);
         let (period, older) = split_off_newest_request_period(look_up, list.window);
-        let mut listed = self
-            .list_of_time(look_up, period, cursor, list.pages)
-            .await;
+        let mut listed = self.list_of_time(look_up, period, cursor, list.pages).await;
         let has_more = match listed.rest {
             LookUpCompleteness::Complete => {
                 list.window = older.unwrap_or(period);

@@ -10,7 +10,7 @@ use payments::query::ProviderLookUpQuery;
 
 use super::super::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape};
 use super::super::get_only::OnRateLimit;
-use super::super::pace::MultiIdSearchSyntax;
+use super::super::rate_limit::MultiIdSearchSyntax;
 use super::super::reply::AttemptPeriodListing;
 use super::super::template::{self, LookUpIdKind};
 use super::{

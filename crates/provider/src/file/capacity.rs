@@ -1,7 +1,7 @@
 //! Parses `[capacity]`: how fast a provider may be asked, and how it searches for several ids.
 
 use super::super::declared::TomlSection;
-use super::super::pace::{MultiIdSearchSyntax, ProviderRequestCapacity};
+use super::super::rate_limit::{MultiIdSearchSyntax, ProviderRequestCapacity};
 use super::{parse_plain_text, parse_required_value};
 
 pub fn parse_capacity_section(mut section: TomlSection<'_>) -> ProviderRequestCapacity {

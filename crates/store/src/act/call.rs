@@ -97,7 +97,7 @@ async fn guarded_call_statement(
         .await
         .map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
     let checked = bound
-        .facts
+        .info
         .read_only
         .clone()
         .map_or_else(|| bound.guarded_call_statement_if_supported(function), Err);

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::asked::{SelectedCasePurchases, select_purchases_named_in_case};
-use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
 use super::next::{SupportFollowUpAction, next};
 use super::remark::Remark;
+use super::selection::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::to_refund::charges_to_refund;
 use super::{
     Confidence, DoubleChargeVerdict, LooseEnd, OrderBalance, OrderVerdict, SupportCaseVerdict,
@@ -218,7 +218,7 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
     } else if !case.unattributed.is_empty() {
         let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
         let remark = |charge| {
-            let text = unattributed::describe_unattributed_charge(charge);
+            let text = unattributed::describe(charge);
             (Remark::detail(text).needs(SupportFollowUpAction::Person)).at_most(Confidence::Medium)
         };
         PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, charges.map(remark).collect())

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::{EvidenceByPurchase, Purchase};
+use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::cause::{self, DoubleChargedPurchase};
 use super::next::SupportFollowUpAction;
 use super::remark::{Place, Remark, sentence};
@@ -81,7 +81,7 @@ impl PurchaseVerdict {
 /// A purchase whose verdict is being worded.
 #[derive(Clone, Copy)]
 pub(super) struct Ticket<'t, 'a> {
-    pub facts: &'t EvidenceByPurchase<'a>,
+    pub evidence: &'t EvidenceByPurchase<'a>,
     pub purchase: &'t Purchase<'a>,
     pub balance: &'t Balance,
     /// The verdict that the charges at hand support, if there are no others.
@@ -90,7 +90,7 @@ pub(super) struct Ticket<'t, 'a> {
 }
 
 pub(super) fn judge_purchase(
-    facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> PurchaseVerdict {
     let balance = &purchase.balance;
@@ -101,9 +101,9 @@ pub(super) fn judge_purchase(
     {
         return PurchaseVerdict::not_known(doubt.why.clone());
     }
-    let found = verdict_on_what_was_found(facts, purchase);
+    let found = verdict_on_what_was_found(evidence, purchase);
     let ticket = Ticket {
-        facts,
+        evidence,
         purchase,
         balance,
         found,
@@ -126,7 +126,7 @@ pub(super) fn judge_purchase(
         verdict: ticket.verdict,
         cause,
         note: is_once
-            .then(|| note::find_bank_statement_note(facts, purchase))
+            .then(|| note::find_bank_statement_note(evidence, purchase))
             .flatten(),
         story,
         charges: (purchase.unrefunded_charges())
@@ -137,7 +137,7 @@ pub(super) fn judge_purchase(
 }
 
 fn verdict_on_what_was_found(
-    facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> DoubleChargeVerdict {
     let balance = &purchase.balance;
@@ -155,7 +155,7 @@ fn verdict_on_what_was_found(
             .with_role(Role::Pays)
             .any(|one| one.booked_by.is_none())
     };
-    let was_refunded = facts.case.charges.is_some()
+    let was_refunded = evidence.case.charges.is_some()
         && (balance.counted()).any(|one| one.charge.status() == ChargeStatusClass::Reversed);
     let has_open_row = has_end(|end| matches!(end, OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)));
     match balance.charged {
@@ -169,7 +169,7 @@ fn verdict_on_what_was_found(
         Charged::Never if balance.has(FindingKind::HoldLeftBehind) => DoubleChargeVerdict::InDoubt,
         _ if balance.basis.is_none() => DoubleChargeVerdict::NotKnown,
         Charged::Never => DoubleChargeVerdict::NotCharged,
-        _ if (is_unrecorded && facts.case.payments.is_some())
+        _ if (is_unrecorded && evidence.case.payments.is_some())
             || balance.has(FindingKind::NoOrder) =>
         {
             DoubleChargeVerdict::PaidNotRecorded
@@ -203,7 +203,7 @@ fn verdict_within_coverage(found: DoubleChargeVerdict, balance: &Balance) -> Dou
 
 fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option<String>) {
     let Ticket {
-        facts,
+        evidence,
         purchase,
         balance,
         ..
@@ -214,7 +214,7 @@ fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option
             let standing =
                 charges().filter(|(_, entry)| matches!(entry.role, Role::Pays | Role::Extra));
             let (cause, story) = cause::find_double_charge_cause(&DoubleChargedPurchase {
-                case_facts: facts,
+                case_facts: evidence,
                 purchase,
                 standing: standing.map(|(charge, _)| charge).collect(),
             });

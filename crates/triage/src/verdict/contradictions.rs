@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::findings;
 use payments::evidence::ChargeStatusClass;
 use payments::payment::PaymentStatus;

@@ -1,6 +1,6 @@
 //! Collects the reasons to distrust a case's evidence about one purchase. They are inputs of the balance.
 
-use super::case_facts::{EvidenceByPurchase, Purchase};
+use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::charge_state::ChargeStateSource;
 use super::{contradictions, other_method};
 use crate::case::{OTHER_DATABASE_CHARGE_WARNING, RecommendedRecoveryStep, SupportCase};
@@ -15,29 +15,31 @@ use payments::time::{Instant, Seconds, age};
 /// A look-up that is older than this may have missed a refund or a dispute.
 pub(super) const MAX_FRESH_LOOKUP_AGE: Seconds = Seconds(300);
 
-pub(super) fn coverage_of(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Coverage {
+pub(super) fn coverage_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Coverage {
     let of = |kind| move |why: String| Doubt::new(kind, why);
     let doubts = (foreign_charge(purchase)
         .into_iter()
         .map(of(DoubtKind::Foreign)))
     .chain(
-        unreadable(facts, purchase)
+        unreadable(evidence, purchase)
             .into_iter()
             .map(of(DoubtKind::Contradiction)),
     )
     .chain(
-        blind_spots(facts.case, purchase)
+        blind_spots(evidence.case, purchase)
             .into_iter()
             .map(of(DoubtKind::Blind)),
     )
     .chain(
-        unsearched(facts, purchase)
+        unsearched(evidence, purchase)
             .into_iter()
             .map(of(DoubtKind::Unsearched)),
     )
-    .chain(is_unsafe_to_refund(facts, purchase).then(|| Doubt::new(DoubtKind::UnsafeToRefund, "")));
+    .chain(
+        is_unsafe_to_refund(evidence, purchase).then(|| Doubt::new(DoubtKind::UnsafeToRefund, "")),
+    );
     Coverage {
-        basis: basis(facts.case, purchase),
+        basis: basis(evidence.case, purchase),
         doubts: doubts.collect(),
     }
 }
@@ -80,16 +82,16 @@ fn foreign_charge(purchase: &Purchase<'_>) -> Option<String> {
         .then(|| format!("The verdict is not certain, because {OTHER_DATABASE_CHARGE_WARNING}."))
 }
 
-fn unreadable(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {
-    let contradictions = contradictions::find_contradictions(facts, purchase).into_iter();
+fn unreadable(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {
+    let contradictions = contradictions::find_contradictions(evidence, purchase).into_iter();
     let lost = (purchase.charges.is_empty() && purchase.may_have_unrecorded_charge()).then(|| {
         "The service received a request for this purchase, but our database has no payment and \
          no record for it."
             .to_owned()
     });
-    let shared = shared_charge(facts, purchase).filter(|shared| !shared.is_same_customer);
+    let shared = shared_charge(evidence, purchase).filter(|shared| !shared.is_same_customer);
     // The list of missing sources says what was cut off.
-    let cut = facts.case.cut.first().map(|_| String::new());
+    let cut = evidence.case.cut.first().map(|_| String::new());
     (contradictions.map(|what| format!("The evidence contradicts itself: {what}.")))
         .chain(lost)
         .chain(shared.map(|shared| shared.sentence))
@@ -141,10 +143,10 @@ fn blind_spots(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<String> {
     all
 }
 
-fn unsearched(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {
-    let is_unasked = unasked_keys(facts, purchase).next().is_some()
-        || step_without_proof(facts.case, purchase).is_some();
-    let incomplete = incomplete_search(facts.case, purchase);
+fn unsearched(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {
+    let is_unasked = unasked_keys(evidence, purchase).next().is_some()
+        || step_without_proof(evidence.case, purchase).is_some();
+    let incomplete = incomplete_search(evidence.case, purchase);
     (incomplete
         .map(|why| format!("Another charge cannot be ruled out: {why}."))
         .into_iter())
@@ -161,11 +163,15 @@ fn incomplete_search<'c>(case: &'c SupportCase, purchase: &'c Purchase<'_>) -> O
 
 /// Returns the purchase's keys that the provider was not asked about. A key that no row names may be any purchase's.
 pub(super) fn unasked_keys<'c>(
-    facts: &'c EvidenceByPurchase<'_>,
+    evidence: &'c EvidenceByPurchase<'_>,
     purchase: &'c Purchase<'_>,
 ) -> impl Iterator<Item = &'c RecordId> {
-    facts.case.not_asked.iter().filter(|id| {
-        purchase.keys.contains(id) || facts.purchases.iter().all(|other| !other.keys.contains(id))
+    evidence.case.not_asked.iter().filter(|id| {
+        purchase.keys.contains(id)
+            || evidence
+                .purchases
+                .iter()
+                .all(|other| !other.keys.contains(id))
     })
 }
 
@@ -182,15 +188,15 @@ pub(super) fn step_without_proof<'c>(
 }
 
 /// Whether one of the purchase's charges may have been refunded, or be somebody else's, without the case showing it.
-fn is_unsafe_to_refund(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
+fn is_unsafe_to_refund(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let is_unconfirmed = purchase.unrefunded_charges().any(|one| {
         one.seen.source != ChargeStateSource::Provider
             || one.seen.row.is_some_and(|row| row.warning.is_some())
             || !one.seen.charge.details.refund_visibility.is_shown()
     });
     is_unconfirmed
-        || !facts.loose_events.is_empty()
-        || stale_look_up(facts.case, purchase).is_some()
+        || !evidence.loose_events.is_empty()
+        || stale_look_up(evidence.case, purchase).is_some()
 }
 
 /// Returns the time of the purchase's oldest look-up, if that is too long ago.
@@ -211,7 +217,7 @@ pub(super) struct SharedCharge {
 }
 
 pub(super) fn shared_charge(
-    facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> Option<SharedCharge> {
     let (payment, charge) = purchase.claims.first()?;
@@ -219,7 +225,7 @@ pub(super) fn shared_charge(
     if !is_final || purchase.unrefunded_charges().next().is_some() {
         return None;
     }
-    let mut others = facts.purchases.iter();
+    let mut others = evidence.purchases.iter();
     let owner = others.find_map(|other| Some((other, other.charge_by_provider_id(charge)?)));
     let theirs = owner.and_then(|(_, charge)| charge.payment?.customer.as_ref());
     Some(SharedCharge {

@@ -64,7 +64,7 @@ impl<'t> Ticket<'t, '_> {
     /// separately and does not delay the answer.
     pub(super) fn steps(self) -> impl Iterator<Item = &'t RecommendedRecoveryStep> {
         let is_paid = self.purchase.unrefunded_charges().next().is_some();
-        (self.purchase.recovery_steps(self.facts.case))
+        (self.purchase.recovery_steps(self.evidence.case))
             .filter(move |step| !(is_paid && step.attempt == Some(UnpaidAttemptState::Payable)))
     }
 
@@ -84,7 +84,7 @@ impl<'t> Ticket<'t, '_> {
 
 /// Limits the confidence unless both our database and the provider were read.
 fn by_sources(ticket: Ticket<'_, '_>) -> Remark {
-    let case = ticket.facts.case;
+    let case = ticket.evidence.case;
     let is_complete =
         case.charges.is_some() && case.payments.is_some() && !ticket.has_unconfirmed_charge();
     Remark::silent().at_most(if is_complete {
@@ -95,7 +95,7 @@ fn by_sources(ticket: Ticket<'_, '_>) -> Remark {
 }
 
 fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Vec<Remark> {
-    let is_stale = doubts::stale_look_up(ticket.facts.case, ticket.purchase).is_some();
+    let is_stale = doubts::stale_look_up(ticket.evidence.case, ticket.purchase).is_some();
     let refund = match ticket.balance.refund_obstacle {
         // The provider has to confirm the charges before anything is refunded.
         Some(_) if ticket.has_unconfirmed_charge() || is_stale => {
@@ -125,7 +125,7 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
     });
     // Charges that a calibrated look-up tied to the order by id are a double charge, whatever caused it.
     let is_unexplained =
-        cause == Some(DoubleChargeCause::Unknown) && ticket.facts.case.calibration.is_none();
+        cause == Some(DoubleChargeCause::Unknown) && ticket.evidence.case.calibration.is_none();
     let weak = likely
         .into_iter()
         .chain(is_unexplained.then(Remark::silent));
@@ -162,7 +162,7 @@ fn in_doubt(ticket: Ticket<'_, '_>) -> Remark {
 
 fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let Ticket {
-        facts,
+        evidence,
         purchase,
         balance,
         ..
@@ -180,7 +180,7 @@ fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         Some(what) => Remark::lead(what)
             .needs(Need::Person)
             .at_most(Confidence::Medium),
-        None if ticket.has_unconfirmed_charge() && facts.case.charges.is_some() => {
+        None if ticket.has_unconfirmed_charge() && evidence.case.charges.is_some() => {
             Remark::silent().needs(Need::Lookup)
         }
         None if is_open => Remark::silent().needs(Need::Recovery),
@@ -188,7 +188,7 @@ fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     };
     // Where an order is paid several times, a charge that was not recorded may be a retry of another.
     let may_be_repeated = matches!(balance.charged, Charged::Separately(_));
-    let timed_out = note::has_timed_out_attempt(facts, purchase);
+    let timed_out = note::has_timed_out_attempt(evidence, purchase);
     let weak = (timed_out || may_be_repeated).then(|| Remark::silent().at_most(Confidence::Medium));
     [exit].into_iter().chain(weak).collect()
 }
@@ -196,7 +196,7 @@ fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 /// Explains a purchase that has no double charge, or of which that is not known.
 fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let Ticket {
-        facts, purchase, ..
+        evidence, purchase, ..
     } = ticket;
     let remark = match &ticket.balance.charged {
         Charged::Unclear(what) => {
@@ -216,20 +216,20 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         Charged::Separately(why) => {
             Remark::lead(format!("{why}, so each charge is a separate purchase."))
         }
-        Charged::Once if note::has_timed_out_attempt(facts, purchase) => {
+        Charged::Once if note::has_timed_out_attempt(evidence, purchase) => {
             // A late charge would still appear.
             let changed = purchase
                 .payments
                 .iter()
                 .filter_map(|row| row.updated_at)
                 .max();
-            let is_recent = (changed.zip(facts.case.now))
+            let is_recent = (changed.zip(evidence.case.now))
                 .is_some_and(|(at, now)| age(at, now) <= MAX_FRESH_LOOKUP_AGE);
             Remark::detail("Another attempt was marked failed after a timeout. The provider lists no charge for it.")
                 .needs(is_recent.then_some(Need::Lookup))
         }
         Charged::Never | Charged::Once | Charged::ProbablyTwice | Charged::Twice => {
-            match doubts::shared_charge(facts, purchase) {
+            match doubts::shared_charge(evidence, purchase) {
                 Some(shared) => Remark::lead(shared.sentence).needs(Need::Person),
                 None => return Vec::new(),
             }
@@ -247,7 +247,7 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
         SupportNextStep::TellCustomer => return None,
     };
     let is_ahead =
-        |at: &_| need == Need::Time && ticket.facts.case.now.is_some_and(|now| *at > now);
+        |at: &_| need == Need::Time && ticket.evidence.case.now.is_some_and(|now| *at > now);
     let text = match (
         &step.why,
         step.look_again.filter(is_ahead).map(format_time_of_day),

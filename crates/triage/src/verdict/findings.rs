@@ -1,6 +1,6 @@
 //! States plainly where a payment row differs from what the provider says, and what else became of a charge.
 
-use super::case_facts::{EvidenceByPurchase, LinkedCharge};
+use super::by_purchase::{EvidenceByPurchase, LinkedCharge};
 use super::cause::format_optional_time;
 use super::charge_state::ChargeStateSource;
 use super::conclude::Ticket;
@@ -45,7 +45,7 @@ pub(super) fn paid_row_without_capture<'a>(
 
 pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let Ticket {
-        facts,
+        evidence,
         purchase,
         balance,
         ..
@@ -61,9 +61,9 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             .filter_map(|end| explain_open_end(ticket, *end)),
     );
     for (charge, entry) in purchase.charges.iter().zip(&balance.entries) {
-        if let Some(row) = paid_row_without_capture(facts, charge) {
+        if let Some(row) = paid_row_without_capture(evidence, charge) {
             all.push(paid_without_capture(&charge.seen.charge, row));
-        } else if facts.case.calibration.is_some() && charge.seen.awaits_customer() {
+        } else if evidence.case.calibration.is_some() && charge.seen.awaits_customer() {
             let decides = ticket.verdict == DoubleChargeVerdict::InDoubt;
             let place = if decides { Place::Lead } else { Place::Detail };
             all.push(Remark::at(

@@ -1,6 +1,6 @@
 //! Reads from a bundle's idempotency keys whether its order may be paid in instalments.
 
-use super::case_facts::Purchase;
+use super::by_purchase::Purchase;
 use payments::ids::RecordId;
 
 /// Whether each idempotency key combines the order id with a purpose, as in `sub-77:2026-04` or `SP-2-card1`. A client

@@ -1,6 +1,6 @@
 //! Sentences that describe the rows of a purchase.
 
-use super::case_facts::{LinkedCharge, Purchase};
+use super::by_purchase::{LinkedCharge, Purchase};
 use super::cause::format_optional_time;
 use super::charge_state::ChargeStateSource;
 use crate::case::PaymentRow;

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::case_facts::EvidenceByPurchase;
+use super::by_purchase::EvidenceByPurchase;
 use super::cause::format_optional_time;
 use crate::case::LoggedApiRequest;
 use payments::ids::{Key, PaymentId, Scope};

@@ -1,7 +1,7 @@
 //! Explains what the second line on the statement of a customer who was charged once may be.
 
 use super::ChargedOnceNote;
-use super::case_facts::{EvidenceByPurchase, Purchase};
+use super::by_purchase::{EvidenceByPurchase, Purchase};
 use crate::case::PaymentRow;
 use payments::evidence::ChargeStatusClass;
 use payments::payment::PaymentStatus;

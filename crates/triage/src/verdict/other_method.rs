@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::Purchase;
+use super::by_purchase::Purchase;
 use super::conclude::Ticket;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
@@ -28,7 +28,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         })
     };
     let is_unanswered =
-        ticket.verdict == DoubleChargeVerdict::NotKnown || ticket.facts.case.charges.is_none();
+        ticket.verdict == DoubleChargeVerdict::NotKnown || ticket.evidence.case.charges.is_none();
     let providers: BTreeSet<_> = (purchase.payments.iter())
         .filter(|row| is_unanswered && row.coverage == Some(ProviderNotQueryableReason::NoAdapter))
         .filter_map(|row| row.provider.as_ref())

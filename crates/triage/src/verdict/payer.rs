@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::{Purchase, group_into_purchases};
+use super::by_purchase::{Purchase, group_into_purchases};
 use super::conclude::{PurchaseVerdict, judge_purchase};
 use super::next::SupportFollowUpAction as Need;
 use super::remark::Remark;
@@ -127,9 +127,9 @@ pub(super) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> 
             charges: Some(vec![charge.clone()]),
             ..SupportCase::default()
         };
-        let facts = group_into_purchases(&alone);
-        let purchase = facts.purchases.first()?;
-        Some(judge_purchase(&facts, purchase))
+        let evidence = group_into_purchases(&alone);
+        let purchase = evidence.purchases.first()?;
+        Some(judge_purchase(&evidence, purchase))
     };
     let charges = case.rowless_charges_of_asked_customer().into_iter();
     charges

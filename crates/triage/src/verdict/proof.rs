@@ -51,15 +51,15 @@ fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
 }
 
 fn unasked_keys(ticket: Ticket<'_, '_>) -> Option<Remark> {
-    let unasked = || doubts::unasked_keys(ticket.facts, ticket.purchase);
+    let unasked = || doubts::unasked_keys(ticket.evidence, ticket.purchase);
     let can_resume = |id: &RecordId| {
-        let mut steps = ticket.facts.case.steps.iter();
+        let mut steps = ticket.evidence.case.steps.iter();
         steps.any(|step| step.belongs_to_record(id) && step.next == Some(SupportNextStep::Resume))
     };
     let is_needed = match ticket.found {
         DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders => true,
         DoubleChargeVerdict::NotCharged => {
-            doubts::step_without_proof(ticket.facts.case, ticket.purchase).is_none()
+            doubts::step_without_proof(ticket.evidence.case, ticket.purchase).is_none()
         }
         // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
         DoubleChargeVerdict::PaidNotRecorded => !unasked().all(can_resume),
@@ -72,7 +72,7 @@ fn unasked_keys(ticket: Ticket<'_, '_>) -> Option<Remark> {
 }
 
 fn absence_without_proof(ticket: Ticket<'_, '_>) -> Option<Remark> {
-    let case = ticket.facts.case;
+    let case = ticket.evidence.case;
     let step = doubts::step_without_proof(case, ticket.purchase)
         .filter(|_| ticket.found == DoubleChargeVerdict::NotCharged)?;
     let waits = step
@@ -90,7 +90,7 @@ fn absence_without_proof(ticket: Ticket<'_, '_>) -> Option<Remark> {
 }
 
 fn unanswered_look_ups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let steps = ticket.purchase.recovery_steps(ticket.facts.case);
+    let steps = ticket.purchase.recovery_steps(ticket.evidence.case);
     let silent =
         steps.filter(|step| step.why.is_none() && ticket.verdict == DoubleChargeVerdict::NotKnown);
     let remark = |why: &String| {
@@ -107,7 +107,7 @@ fn unanswered_look_ups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 }
 
 fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let case = ticket.facts.case;
+    let case = ticket.evidence.case;
     let is_all_clear = matches!(
         ticket.verdict,
         DoubleChargeVerdict::ChargedOnce
@@ -149,7 +149,7 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 
 fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let Ticket {
-        facts, purchase, ..
+        evidence, purchase, ..
     } = ticket;
     let warnings: BTreeSet<&str> = purchase
         .charges
@@ -159,7 +159,7 @@ fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let warnings = (warnings.into_iter())
         .map(|warning| Remark::detail(format!("The verdict is not certain, because {warning}.")));
     let has_money = purchase.unrefunded_charges().next().is_some();
-    let loose = facts
+    let loose = evidence
         .loose_events
         .first()
         .filter(|_| has_money)
@@ -171,7 +171,7 @@ fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             ))
             .needs(Need::Person)
         });
-    let stale = doubts::stale_look_up(facts.case, purchase).map(|at| {
+    let stale = doubts::stale_look_up(evidence.case, purchase).map(|at| {
         let at = format_time_of_day(at);
         Remark::detail(format!(
             "The last look-up was at {at}. Look the payment up again to be sure."

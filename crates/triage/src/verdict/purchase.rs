@@ -1,6 +1,6 @@
 //! Gives the balance one purchase of a support case.
 
-use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::doubts;
 use super::instalments::all_keys_name_order_and_purpose;
 use crate::case::{
@@ -19,15 +19,15 @@ use payments::time::Instant;
 const OWN_PAYER: &str = "this payer";
 const OTHER_PAYER: &str = "another payer";
 
-pub(super) fn balance_of(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Balance {
-    let case = facts.case;
+pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Balance {
+    let case = evidence.case;
     // The case has been sorted into purchases, so the name stands for the order even where there is none.
     let order = OrderId::new(&purchase.name);
     let own = purchase.charges.iter().map(|one| tied_charge(one, &order));
     let rows = purchase
         .payments
         .iter()
-        .map(|row| payment_row(facts, purchase, row));
+        .map(|row| payment_row(evidence, purchase, row));
     let says_nothing_of_books = purchase.payments.iter().all(|row| row.books.is_none());
     let input = balance::Purchase {
         order_state: order_state(purchase),
@@ -53,7 +53,7 @@ pub(super) fn balance_of(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>
             },
             has_payment_rows: case.payments.is_some(),
         },
-        coverage: doubts::coverage_of(facts, purchase),
+        coverage: doubts::coverage_of(evidence, purchase),
     };
     input.judge(case.now)
 }
@@ -77,8 +77,12 @@ fn unattributed_charge(row: &Charge) -> ObservedCharge {
     charge
 }
 
-fn payment_row(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>, row: &PaymentRow) -> Row {
-    let case = facts.case;
+fn payment_row(
+    evidence: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+    row: &PaymentRow,
+) -> Row {
+    let case = evidence.case;
     let operation = row.record_id();
     let record = (operation.as_ref()).and_then(|id| purchase.idempotency_record_for_key(id));
     let stored = row
@@ -94,7 +98,7 @@ fn payment_row(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>, row: &Pa
     Row {
         payment: row.id.clone(),
         provider_key: operation.as_ref().map(provider_key),
-        provider_ref: stored.map(|id| ProviderRef::new(facts.names.main(id.as_str()))),
+        provider_ref: stored.map(|id| ProviderRef::new(evidence.names.main(id.as_str()))),
         record: record.map_or(RecordState::Closed, |one| record_state(one, case.now)),
         money: money_if_known(row.amount, row.currency.as_ref()),
         created_at: row.created_at,
@@ -108,7 +112,7 @@ fn payment_row(facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>, row: &Pa
         } else {
             UncapturedOrderState::None
         },
-        reading: match doubts::shared_charge(facts, purchase) {
+        reading: match doubts::shared_charge(evidence, purchase) {
             Some(shared) if claims_other_charge && shared.is_same_customer => RowReading::Shared,
             _ if claims_other_charge || (case.charges.is_none() && !is_open) => RowReading::Unread,
             _ => RowReading::Read,

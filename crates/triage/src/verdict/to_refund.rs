@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::case_facts::Purchase;
+use super::by_purchase::Purchase;
 use payments::ids::ProviderRef;
 use payments::money::Money;
 

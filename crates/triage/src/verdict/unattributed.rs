@@ -16,8 +16,13 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         .entries
         .iter()
         .skip(ticket.purchase.charges.len());
-    let mut charges: Vec<(&Charge, &Entry)> =
-        ticket.facts.case.unattributed.iter().zip(entries).collect();
+    let mut charges: Vec<(&Charge, &Entry)> = ticket
+        .evidence
+        .case
+        .unattributed
+        .iter()
+        .zip(entries)
+        .collect();
     charges.sort_by_key(|(row, entry)| {
         (
             entry.role != Role::Possible,
@@ -36,7 +41,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         } else {
             "The charge's amount differs from this order's."
         };
-        format!("{} {conclusion}", describe_unattributed_charge(row))
+        format!("{} {conclusion}", describe(row))
     });
     let more = charges.len().saturating_sub(MAX_LISTED_CHARGES);
     let more = (more > 0).then(|| format!("There are {more} more unattributed charges."));
@@ -44,7 +49,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 }
 
 /// Describes a provider charge that matches no payment: its id, amount, time and state.
-pub(super) fn describe_unattributed_charge(charge: &Charge) -> String {
+pub(super) fn describe(charge: &Charge) -> String {
     let amount = money_if_known(charge.amount, charge.currency.as_ref())
         .map_or_else(|| "an unknown amount".to_owned(), |money| money.to_string());
     let order = charge.order.as_ref().map_or_else(

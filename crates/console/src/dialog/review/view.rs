@@ -1,6 +1,7 @@
 //! Draws the pages of a review.
 
 use super::ReviewDialog;
+use crate::data::ConsoleData;
 use crate::dialog::plan_text::{
     approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
     exclusion_reason_lines, step_lines, subtotal_lines,
@@ -10,7 +11,6 @@ use crate::dialog::steps::step_name::{PHRASE, REASON, REQUEST, RESULT};
 use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row};
 use crate::effect::ReviewSubject;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::records_a_charge;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanStepStatus};
@@ -18,7 +18,7 @@ use payments::record::Record;
 use payments::time::{Now, format_time_of_day};
 
 impl ReviewDialog {
-    pub(in crate::dialog) fn outline(&self, world: &ConsoleData) -> Outline {
+    pub(in crate::dialog) fn outline(&self, data: &ConsoleData) -> Outline {
         let (verb, step_names): (_, &[&str]) = match self.verdict {
             ApprovalVerdict::Approve => ("Approve", &[REQUEST, PHRASE, RESULT]),
             ApprovalVerdict::Refuse => ("Refuse", &[REQUEST, REASON, RESULT]),
@@ -27,7 +27,7 @@ impl ReviewDialog {
         let title = match &self.subject {
             ReviewSubject::Plan(id) => format!("{verb} plan {id}"),
             ReviewSubject::Request(id, number) => {
-                format!("{verb} {number} · {}", world.payment_display_label(id))
+                format!("{verb} {number} · {}", data.payment_display_label(id))
             }
         };
         Outline {
@@ -40,12 +40,12 @@ impl ReviewDialog {
     pub(in crate::dialog) fn page(
         &self,
         steps: &DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> Vec<Line> {
         match (&steps.phase, &self.review, &self.phrase) {
             (DialogPhase::Preparing, ..) => vec![Line::plain("Reading the approval requests.")],
-            (DialogPhase::Plan, Some(review), _) => self.request_page(review, world, now),
+            (DialogPhase::Plan, Some(review), _) => self.request_page(review, data, now),
             (DialogPhase::Reason, Some(review), _) => {
                 let verb = if self.verdict == ApprovalVerdict::Refuse {
                     "refuses"
@@ -57,7 +57,7 @@ impl ReviewDialog {
                 ));
                 [
                     totals_lines(review),
-                    steps.form.lines(&world.setup.context),
+                    steps.form.lines(&data.setup.context),
                     vec![enter],
                 ]
                 .concat()
@@ -79,7 +79,7 @@ impl ReviewDialog {
             }
             (DialogPhase::Result, ..) => {
                 let mut lines = vec![self.batches.headline()];
-                lines.extend(self.batches.result_lines(world));
+                lines.extend(self.batches.result_lines(data));
                 if self.batches.has(PlanStepStatus::Approved) {
                     let next = " i Nothing has changed yet. The plan runs in its author's console.";
                     lines.push(Line::new(StyleRole::Info, next));
@@ -90,7 +90,7 @@ impl ReviewDialog {
         }
     }
 
-    fn request_page(&self, review: &ApprovalReview, world: &ConsoleData, now: Now) -> Vec<Line> {
+    fn request_page(&self, review: &ApprovalReview, data: &ConsoleData, now: Now) -> Vec<Line> {
         let Some(first) = review.requests.first() else {
             return vec![Line::plain(
                 "There is no such approval request from the last day.",
@@ -108,7 +108,7 @@ impl ReviewDialog {
             labelled_row("REASON", first.own_words()),
         ];
         lines.extend(approval_reason_lines(&review.reasons_for_approval()));
-        lines.extend(self.state_lines(first, world, now));
+        lines.extend(self.state_lines(first, data, now));
         lines.push(Line::empty());
         if let Some(missing) = self.unsent() {
             let text = format!(" ! {missing} payments of this plan have no request yet.");
@@ -132,13 +132,13 @@ impl ReviewDialog {
             lines.extend(excluded_payment_total_lines(stated));
             lines.extend(exclusion_reason_lines(stated));
         }
-        lines.extend(setup_notes::configuration_caveat_lines(world));
+        lines.extend(setup_notes::configuration_caveat_lines(data));
         lines
     }
 
     /// Says what became of the requests, or what this operator can do about those that wait.
-    fn state_lines(&self, first: &ApprovalRequest, world: &ConsoleData, now: Now) -> Vec<Line> {
-        let is_own = first.is_from_current_operator(&world.setup.context);
+    fn state_lines(&self, first: &ApprovalRequest, data: &ConsoleData, now: Now) -> Vec<Line> {
+        let is_own = first.is_from_current_operator(&data.setup.context);
         let Some(waiting) = self.waiting().next() else {
             let advice = if is_own && first.state != ApprovalState::Approved {
                 first.advice_for_requester()
@@ -164,10 +164,10 @@ impl ReviewDialog {
         }
         lines.extend(
             self.only_request()
-                .map(|one| labelled_row("YOUR LOOK-UP", own_look_up(one, world))),
+                .map(|one| labelled_row("YOUR LOOK-UP", own_look_up(one, data))),
         );
-        if let Err(refused) = self.check(ApprovalVerdict::Approve, world, now)
-            && world.look_up.is_none()
+        if let Err(refused) = self.check(ApprovalVerdict::Approve, data, now)
+            && data.look_up.is_none()
         {
             lines.push(
                 Line::new(StyleRole::Caution, " ! It cannot be approved. ")
@@ -234,15 +234,15 @@ fn request_lines(request: &ApprovalRequest) -> Vec<Line> {
     lines
 }
 
-fn own_look_up(request: &ApprovalRequest, world: &ConsoleData) -> String {
-    let looked_up = world
+fn own_look_up(request: &ApprovalRequest, data: &ConsoleData) -> String {
+    let looked_up = data
         .records
         .get(&request.id)
         .into_iter()
         .flat_map(|record| &record.evidence);
     match looked_up.max_by_key(|one| (one.started_at, one.id)) {
-        _ if world.look_up.is_some() => "asking the provider".to_owned(),
-        Some(own) if own.operator == world.setup.context.operator => format!(
+        _ if data.look_up.is_some() => "asking the provider".to_owned(),
+        Some(own) if own.operator == data.setup.context.operator => format!(
             "{} at {}{}",
             own.outcome.as_str(),
             format_time_of_day(own.started_at),

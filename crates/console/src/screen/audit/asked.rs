@@ -1,9 +1,9 @@
 //! The approval requests on the Log screen: pending ones first, then those of the last hour.
 
+use crate::data::ConsoleData;
 use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Span, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use monitor::approvals::group_plan_summary;
@@ -50,9 +50,8 @@ pub fn sorted_approval_request_ids(snapshot: &Snapshot) -> Vec<ApprovalId> {
         .collect()
 }
 
-pub fn find_approval_request(world: &ConsoleData, number: ApprovalId) -> Option<&ApprovalRequest> {
-    world
-        .snapshot()?
+pub fn find_approval_request(data: &ConsoleData, number: ApprovalId) -> Option<&ApprovalRequest> {
+    data.snapshot()?
         .approvals
         .value()?
         .iter()
@@ -60,11 +59,11 @@ pub fn find_approval_request(world: &ConsoleData, number: ApprovalId) -> Option<
 }
 
 pub fn approval_request_cells(
-    world: &ConsoleData,
+    data: &ConsoleData,
     request: &ApprovalRequest,
     now: Now,
 ) -> Vec<Span> {
-    let own = request.is_from_current_operator(&world.setup.context);
+    let own = request.is_from_current_operator(&data.setup.context);
     let (sign, role) = match request.state {
         ApprovalState::Waiting if !own => (" !", StyleRole::Caution),
         ApprovalState::Approved if own => (" !", StyleRole::Caution),
@@ -95,7 +94,7 @@ pub fn approval_request_cells(
         let money = money.unwrap_or_else(|| "?".to_owned());
         (
             recovery_step_label(&request.action),
-            world.payment_display_label(&request.id),
+            data.payment_display_label(&request.id),
             money,
         )
     };
@@ -115,7 +114,7 @@ pub fn approval_request_cells(
         ),
         styled_span(
             StyleRole::Normal,
-            format_duration(age(request.at, world.database_time_for_ages(now))),
+            format_duration(age(request.at, data.database_time_for_ages(now))),
         ),
         styled_span(StyleRole::Normal, until),
         styled_span(

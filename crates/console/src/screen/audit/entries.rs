@@ -1,9 +1,9 @@
 //! The entries of the audit log on the Log screen.
 
+use crate::data::ConsoleData;
 use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Span, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
 use guard::log::LogEntry;
 use payments::ids::LogId;
@@ -24,9 +24,8 @@ pub const LOG_ENTRY_COLUMNS: &[Column] = &[
 ];
 
 /// Returns the audit log entry with this id.
-pub fn find_log_entry(world: &ConsoleData, id: LogId) -> Option<&LogEntry> {
-    world
-        .snapshot()?
+pub fn find_log_entry(data: &ConsoleData, id: LogId) -> Option<&LogEntry> {
+    data.snapshot()?
         .log
         .value()?
         .iter()
@@ -56,11 +55,11 @@ pub fn log_entry_export_cells(entry: &LogEntry) -> Vec<Span> {
 }
 
 /// Returns the cells of an audit log entry for the screen, which has no column for the entry's id.
-pub fn log_entry_screen_cells(world: &ConsoleData, entry: &LogEntry) -> Vec<Span> {
+pub fn log_entry_screen_cells(data: &ConsoleData, entry: &LogEntry) -> Vec<Span> {
     let target = entry
         .target
         .as_ref()
-        .map(|id| world.payment_display_label(id));
+        .map(|id| data.payment_display_label(id));
     let mut cells = log_entry_cells(entry, recovery_step_label(&entry.action), target);
     cells.remove(1);
     cells

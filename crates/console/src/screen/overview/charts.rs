@@ -4,10 +4,10 @@
 use ratatui::layout::Rect;
 
 use super::axis::TimeAxis;
+use crate::data::ConsoleData;
 use crate::ui::layout::split_top;
 use crate::ui::widgets::chart::{Chart, Y_AXIS_WIDTH};
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use monitor::cause;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::record::Record;
@@ -23,8 +23,8 @@ const MIN_CHART_HEIGHT: u16 = 2;
 const CHART_FRAME_ROWS: u16 = 3;
 
 /// Whether the chart of stuck payments or the chart of HTTP 409 responses would show anything.
-pub fn has_chart_data(world: &ConsoleData, snapshot: &Snapshot) -> bool {
-    !world.unresolved_records().is_empty() || has_recent_409_responses(snapshot)
+pub fn has_chart_data(data: &ConsoleData, snapshot: &Snapshot) -> bool {
+    !data.unresolved_records().is_empty() || has_recent_409_responses(snapshot)
 }
 
 fn has_recent_409_responses(snapshot: &Snapshot) -> bool {
@@ -39,7 +39,7 @@ fn has_recent_409_responses(snapshot: &Snapshot) -> bool {
 
 /// Draws the Overview's charts that have data. `refused` is the style of the chart of HTTP 409 responses.
 pub fn draw_charts(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     (axis, refused): (TimeAxis, StyleRole),
     canvas: &mut Canvas<'_>,
@@ -64,10 +64,10 @@ pub fn draw_charts(
     if rows < MIN_CHART_HEIGHT {
         return;
     }
-    let mut lines = if world.unresolved_records().is_empty() {
+    let mut lines = if data.unresolved_records().is_empty() {
         Vec::new()
     } else {
-        unresolved_payments_chart(world, snapshot, axis, width, usize::from(rows))
+        unresolved_payments_chart(data, snapshot, axis, width, usize::from(rows))
     };
     if !marks.is_empty() {
         lines.push(change_event_marker_line(&marks, width));
@@ -96,13 +96,13 @@ pub fn draw_charts(
 
 /// Charts the start times of the payments that are unresolved now. It needs no history, so it is complete at startup.
 fn unresolved_payments_chart(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     axis: TimeAxis,
     width: usize,
     rows: usize,
 ) -> Vec<Line> {
-    let records = world.unresolved_records();
+    let records = data.unresolved_records();
     let counted = [Signal::Stuck, Signal::Unknown].map(|signal| {
         snapshot
             .signal_count(signal)
@@ -130,7 +130,7 @@ fn unresolved_payments_chart(
         role: StyleRole::Critical,
         scale: |count| count.to_string(),
     };
-    let title = if world.has_idempotency_table() && matches!(counted, [0, open] if open > 0) {
+    let title = if data.has_idempotency_table() && matches!(counted, [0, open] if open > 0) {
         "OPEN PAYMENTS"
     } else {
         "STUCK PAYMENTS"

@@ -2,14 +2,14 @@
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use monitor::store_error::StoreError;
 use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
-pub fn draw_connection_details(world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-    let latest_poll = &world.latest_poll;
+pub fn draw_connection_details(data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    let latest_poll = &data.latest_poll;
     let mut lines = vec![];
     if let Some(last) = latest_poll.errors.back() {
         lines.push(Line::new(StyleRole::Critical, "  Why: ").append_plain(last.why.to_string()));

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use super::OverviewLinkTarget;
-use super::story::{beyond_checklist, link_target_for_alarm};
+use super::summary::{beyond_checklist, link_target_for_alarm};
+use crate::data::checklist::{Checklist, Exit, LineKey, ResumeKind};
+use crate::data::{ConsoleData, WriteMode};
 use crate::msg::ReportStatus;
 use crate::ui::{Line, StyleRole};
-use crate::world::checklist::{Checklist, Exit, LineKey, Mark};
-use crate::world::{ConsoleData, WriteMode};
 use guard::approval::ApprovalRequest;
 use monitor::alarm::Alarm;
 use monitor::approvals::{describe_requested_action, group_plan_id};
@@ -59,8 +59,8 @@ impl SuggestedAction {
 }
 
 /// Returns the action that the Overview suggests to the operator, or `None` if there is nothing to do.
-pub fn suggest_next_action(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
-    let (snapshot, assessment) = world.snapshot_with_alarms()?;
+pub fn suggest_next_action(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+    let (snapshot, assessment) = data.snapshot_with_alarms()?;
     let alarms = assessment.alarms_to_show();
     let other_alarm = || {
         let mut others = alarms
@@ -70,25 +70,25 @@ pub fn suggest_next_action(world: &ConsoleData, list: &Checklist) -> Option<Sugg
         Some(answer_alarm(&alarm, snapshot))
     };
     // Without a provider, or without a list, the checklist has no exit to offer.
-    let cannot_ask = world.setup.context.terms.is_empty() || world.unresolved_records().is_empty();
+    let cannot_ask = data.setup.context.terms.is_empty() || data.unresolved_records().is_empty();
     let own_advice = assessment.waiting.as_ref().filter(|_| cannot_ask);
-    follow_plans(world, snapshot, list)
+    follow_plans(data, snapshot, list)
         .or_else(|| own_advice.map(|alarm| SuggestedAction::elsewhere(alarm.next.clone())))
-        .or_else(|| take_exit(world, list))
-        .or_else(|| write_report(world, snapshot, list))
+        .or_else(|| take_exit(data, list))
+        .or_else(|| write_report(data, snapshot, list))
         .or_else(other_alarm)
         .or_else(|| wait(list))
 }
 
 fn follow_plans(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     list: &Checklist,
 ) -> Option<SuggestedAction> {
-    let is_own = |request: &ApprovalRequest| request.is_from_current_operator(&world.setup.context);
+    let is_own = |request: &ApprovalRequest| request.is_from_current_operator(&data.setup.context);
     let plans = open_plans(snapshot);
     let to_review = plans.iter().find_map(|plan| match plan {
-        OpenPlan::Waiting(request) if !is_own(request) => Some(review(world, request)),
+        OpenPlan::Waiting(request) if !is_own(request) => Some(review(data, request)),
         OpenPlan::Waiting(_)
         | OpenPlan::Starting(_)
         | OpenPlan::Approved(_)
@@ -132,7 +132,7 @@ fn follow_plans(
             ))
         }),
         OpenPlan::Running(work) => {
-            (work.operator != world.setup.context.operator.as_str()).then(|| {
+            (work.operator != data.setup.context.operator.as_str()).then(|| {
                 SuggestedAction::elsewhere(format!(
                     "wait: the plan of {} is running",
                     work.operator
@@ -143,14 +143,14 @@ fn follow_plans(
     to_review.or_else(|| plans.iter().find_map(follow))
 }
 
-fn review(world: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
+fn review(data: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
     let what = format!(
         "review the plan of {}: {}",
         request.operator,
         describe_requested_action(request)
     );
     SuggestedAction {
-        note: match world.setup.acting {
+        note: match data.setup.acting {
             WriteMode::On => "",
             WriteMode::Off => " (approving needs --act)",
         },
@@ -162,9 +162,9 @@ fn review(world: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
 }
 
 /// Whether a plan for many payments is under way, so that this operator is not to make another.
-pub(super) fn is_plan_under_way(world: &ConsoleData) -> bool {
-    let context = &world.setup.context;
-    let plans = world.snapshot().map(open_plans).unwrap_or_default();
+pub(super) fn is_plan_under_way(data: &ConsoleData) -> bool {
+    let context = &data.setup.context;
+    let plans = data.snapshot().map(open_plans).unwrap_or_default();
     plans.iter().any(|plan| match plan {
         OpenPlan::Waiting(request) => group_plan_id(request).is_some(),
         OpenPlan::Starting(request) | OpenPlan::Approved(request) => {
@@ -176,11 +176,11 @@ pub(super) fn is_plan_under_way(world: &ConsoleData) -> bool {
 
 /// Returns the first exit that needs the operator. Corrections wait for the refunds of a written sheet, because those
 /// payments then need one too, and one plan with one approval can do both.
-fn take_exit(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn take_exit(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let doubles = list.to_refund();
     let refund = list.with_exit(|exit| exit == Exit::Refund).next();
     let refund = refund.map(|(key, _)| OverviewLinkTarget::Line(*key));
-    let provider = provider_name_of_open_payments(world);
+    let provider = provider_of_open_payments(data);
     let count = doubles.len();
     let (refunds, charges) = if count == 1 {
         ("refund", "charge")
@@ -190,7 +190,7 @@ fn take_exit(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let list_refunds = || {
         let item = refund
             .clone()
-            .filter(|_| !world.is_on_written_sheet(&doubles))?;
+            .filter(|_| !data.is_on_written_sheet(&doubles))?;
         Some(SuggestedAction::open(
             item,
             format!("list the {refunds} of {count} double {charges}"),
@@ -202,20 +202,20 @@ fn take_exit(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
             ..SuggestedAction::elsewhere(format!("make the {refunds} of the sheet at {provider}"))
         })
     };
-    resume(world, list, |exit| matches!(exit, Exit::Resume(_)))
+    resume(data, list, |exit| matches!(exit, Exit::Resume(_)))
         .or_else(list_refunds)
-        .or_else(|| decide(world, list))
+        .or_else(|| decide(data, list))
         .or_else(make_refunds)
-        .or_else(|| resume(world, list, |exit| matches!(exit, Exit::Correct(_))))
-        .or_else(|| ask(world, list))
+        .or_else(|| resume(data, list, |exit| matches!(exit, Exit::Correct(_))))
+        .or_else(|| ask(data, list))
 }
 
 fn resume(
-    world: &ConsoleData,
+    data: &ConsoleData,
     list: &Checklist,
     is_wanted: fn(Exit) -> bool,
 ) -> Option<SuggestedAction> {
-    let mut marks: BTreeMap<Mark, usize> = BTreeMap::new();
+    let mut marks: BTreeMap<ResumeKind, usize> = BTreeMap::new();
     for (LineKey { exit, .. }, all) in list.with_exit(is_wanted) {
         if let Exit::Resume(mark) | Exit::Correct(mark) = exit {
             *marks.entry(*mark).or_default() += all.count;
@@ -230,14 +230,14 @@ fn resume(
             None => format!("{some} with their order"),
         });
     let what = format!("resume {count}: {}", steps.collect::<Vec<_>>().join(", "));
-    let note = match world.setup.acting {
+    let note = match data.setup.acting {
         WriteMode::On => " (shows the plan first)",
         WriteMode::Off => " (restart with --act first)",
     };
     (count > 0).then(|| SuggestedAction::press("F", what, note))
 }
 
-fn decide(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn decide(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let (key, all) = list.with_exit(|exit| exit == Exit::Decide).next()?;
     let more = match list.count(|exit| exit == Exit::Decide) - 1 {
         0 => String::new(),
@@ -249,7 +249,7 @@ fn decide(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
             OverviewLinkTarget::Payment(id.clone()),
             format!(
                 "decide on {}: {state}{more}",
-                world.payment_display_label(id)
+                data.payment_display_label(id)
             ),
         ),
         None => SuggestedAction::open(
@@ -259,11 +259,11 @@ fn decide(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     })
 }
 
-fn ask(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
-    let provider = provider_name_of_open_payments(world);
+fn ask(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+    let provider = provider_of_open_payments(data);
     let about = match list.count(|exit| exit == Exit::Ask) {
         0 => return None,
-        _ if world.asks_in_background() => {
+        _ if data.asks_in_background() => {
             return Some(SuggestedAction::elsewhere(format!(
                 "wait while unstuck asks {provider}"
             )));
@@ -283,16 +283,16 @@ fn ask(world: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
 
 /// Suggests the report to an operator who has done something since her last one, once nothing is left to do or await.
 fn write_report(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     list: &Checklist,
 ) -> Option<SuggestedAction> {
     let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
-    let written = world
+    let written = data
         .report
         .filter(|(status, _)| *status != ReportStatus::Failed);
     let has_news = work.any(|work| {
-        work.operator == world.setup.context.operator.as_str()
+        work.operator == data.setup.context.operator.as_str()
             && written.is_none_or(|(_, at)| at < work.last_at)
     });
     (has_news && list.count(|exit| exit != Exit::Escalated) == 0)
@@ -319,16 +319,16 @@ fn wait(list: &Checklist) -> Option<SuggestedAction> {
 }
 
 /// Returns the provider's name if there is only one or all open payments have the same, and otherwise "the providers".
-pub(super) fn provider_name_of_open_payments(world: &ConsoleData) -> &str {
-    let open = world
+pub(super) fn provider_of_open_payments(data: &ConsoleData) -> &str {
+    let open = data
         .unresolved_records()
         .into_iter()
-        .chain(world.risk_free_open_payments());
+        .chain(data.risk_free_open_payments());
     let mut names: Vec<&str> = open
         .filter_map(|record| Some(record.provider.as_ref()?.as_str()))
         .collect();
     if names.is_empty() {
-        names.extend(world.setup.context.terms.keys().map(ProviderName::as_str));
+        names.extend(data.setup.context.terms.keys().map(ProviderName::as_str));
     }
     match names.split_first() {
         Some((first, others)) if others.iter().all(|other| other == first) => first,

@@ -4,9 +4,9 @@ use ratatui::layout::Rect;
 
 use super::axis::TimeAxis;
 use super::style_for_alarm_level;
+use crate::data::ConsoleData;
 use crate::ui::widgets::spark::sparkline_text;
 use crate::ui::{Canvas, Line, StyleRole};
-use crate::world::ConsoleData;
 use monitor::alarm::{self, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
@@ -21,7 +21,7 @@ const SPARKLINE_BAR_COUNT: usize = 8;
 const LONG_OPEN_TRANSACTION_THRESHOLD: Seconds = Seconds(60);
 
 pub fn draw_metrics_table(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     axis: TimeAxis,
     canvas: &mut Canvas<'_>,
@@ -36,7 +36,7 @@ pub fn draw_metrics_table(
         axis.duration_label()
     );
     let mut lines = vec![Line::new(StyleRole::Dim, head)];
-    for row in all_metric_rows(world, snapshot, axis) {
+    for row in all_metric_rows(data, snapshot, axis) {
         let role = style_for_alarm_level(row.level);
         let sign = if row.level == Level::Ok {
             "  "
@@ -57,7 +57,7 @@ pub fn draw_metrics_table(
                 &row.bars,
                 SPARKLINE_BAR_COUNT,
                 row.full,
-                world.setup.look.glyphs,
+                data.setup.look.glyphs,
             )
         };
         let quiet = if row.level == Level::Ok {
@@ -103,11 +103,7 @@ impl MetricTableRow {
     }
 }
 
-fn all_metric_rows(
-    world: &ConsoleData,
-    snapshot: &Snapshot,
-    axis: TimeAxis,
-) -> Vec<MetricTableRow> {
+fn all_metric_rows(data: &ConsoleData, snapshot: &Snapshot, axis: TimeAxis) -> Vec<MetricTableRow> {
     let names = [
         (Signal::Stuck, "stuck"),
         (Signal::Unknown, "unknown outcome"),
@@ -119,11 +115,11 @@ fn all_metric_rows(
     ];
     let mut rows: Vec<MetricTableRow> = names
         .into_iter()
-        .filter_map(|(signal, name)| metric_row_for_signal(world, snapshot, axis, signal, name))
+        .filter_map(|(signal, name)| metric_row_for_signal(data, snapshot, axis, signal, name))
         .collect();
     match &snapshot.rates {
         DatabaseQueryOutcome::Known { value, .. } => {
-            rows.extend(http_error_rate_rows(world, value, axis));
+            rows.extend(http_error_rate_rows(data, value, axis));
         }
         DatabaseQueryOutcome::NotKnown { .. } => {
             rows.push(MetricTableRow::with_unknown_value("responses"));
@@ -137,7 +133,7 @@ fn all_metric_rows(
 /// Returns the Overview's table row for a monitored signal, such as the number of stuck records. Returns `None` if the
 /// table mapping does not supply the signal, or if it is a secondary signal whose count is zero.
 fn metric_row_for_signal(
-    world: &ConsoleData,
+    data: &ConsoleData,
     snapshot: &Snapshot,
     axis: TimeAxis,
     signal: Signal,
@@ -167,13 +163,13 @@ fn metric_row_for_signal(
     let records: Vec<_> = match signal {
         Signal::Stuck => snapshot.stuck.value().into_iter().flatten().collect(),
         // On a team's own tables, every open payment that is late.
-        Signal::Unknown if snapshot.signals_off.contains_key(&Signal::Pending) => world
+        Signal::Unknown if snapshot.signals_off.contains_key(&Signal::Pending) => data
             .unresolved_records()
             .into_iter()
             .filter(|record| record.payment_status.is_some())
             .collect(),
         Signal::Unknown => {
-            let unknown = world.unresolved_records().into_iter();
+            let unknown = data.unresolved_records().into_iter();
             unknown
                 .filter(|record| {
                     record.payment_status == Some(payments::payment::PaymentStatus::Unknown)
@@ -191,12 +187,12 @@ fn metric_row_for_signal(
     } else {
         Vec::new()
     };
-    let normal = world.setup.normals.get(signal.as_str()).map_or_else(
+    let normal = data.setup.normals.get(signal.as_str()).map_or_else(
         || if main { "0".into() } else { String::new() },
         ToString::to_string,
     );
     Some(MetricTableRow {
-        level: alarm::signal_alarm_level(pulse, &world.setup.normals),
+        level: alarm::signal_alarm_level(pulse, &data.setup.normals),
         name,
         now,
         normal,
@@ -206,7 +202,7 @@ fn metric_row_for_signal(
 }
 
 fn http_error_rate_rows(
-    world: &ConsoleData,
+    data: &ConsoleData,
     rates: &ResponseCountsPerMinute,
     axis: TimeAxis,
 ) -> Vec<MetricTableRow> {
@@ -221,7 +217,7 @@ fn http_error_rate_rows(
         .into_iter()
         .map(|(name, word, pick)| {
             let share = sum.per_mille_of_requests(pick(sum));
-            let normal = world.setup.normals.get(word).copied();
+            let normal = data.setup.normals.get(word).copied();
             let level = if normal.is_some_and(|normal| share > Some(normal)) {
                 Level::Caution
             } else {
@@ -254,7 +250,7 @@ fn http_error_rate_rows(
         .copied()
         .flatten()
         .filter(|_| known);
-    let normal = world
+    let normal = data
         .setup
         .normals
         .get("answers")

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::world::ConsoleData;
+use crate::data::ConsoleData;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::time::Instant;
@@ -26,7 +26,7 @@ pub struct SupportCaseWithVerdict {
 
 impl SupportCaseWithVerdict {
     pub fn new(
-        world: &ConsoleData,
+        data: &ConsoleData,
         id: RecordId,
         read: SupportCase,
         read_at: Instant,
@@ -36,14 +36,14 @@ impl SupportCaseWithVerdict {
         ids.insert(id.clone());
         let evidence: Vec<Vec<Evidence>> = ids
             .iter()
-            .map(|id| lookups_for_record(world, id, look_up))
+            .map(|id| lookups_for_record(data, id, look_up))
             .collect();
         let keys: Vec<IdempotencyKeyEvidence<'_>> = ids
             .iter()
             .zip(&evidence)
             .map(|(id, evidence)| IdempotencyKeyEvidence {
                 id,
-                detail: world.records.get(id).map(|facts| &facts.detail),
+                detail: data.records.get(id).map(|record| &record.detail),
                 evidence,
             })
             .filter(|key| key.detail.is_some() || !key.evidence.is_empty())
@@ -54,7 +54,7 @@ impl SupportCaseWithVerdict {
             .map(|evidence| evidence.started_at);
         let readings = ids
             .iter()
-            .filter_map(|id| Some(world.records.get(id)?.at))
+            .filter_map(|id| Some(data.records.get(id)?.at))
             .chain(read.now);
         let now = readings.chain(latest).max().unwrap_or(Instant::MIN_UTC);
         let with_payer = SupportCase {
@@ -62,7 +62,7 @@ impl SupportCaseWithVerdict {
             ..read.clone()
         };
         let (mut case, triage) =
-            inquiry::answer_support_question(&with_payer, &keys, &world.setup.context, now);
+            inquiry::answer_support_question(&with_payer, &keys, &data.setup.context, now);
         case.zone = look_up.and_then(|look_up| look_up.zone.clone());
         Self {
             id,
@@ -77,12 +77,12 @@ impl SupportCaseWithVerdict {
 
 /// Returns the provider look-ups of one idempotency key, newest first.
 fn lookups_for_record(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     look_up: Option<&TicketProviderLookups>,
 ) -> Vec<Evidence> {
-    let known = world.records.get(id).map(|facts| &facts.evidence);
-    let known = known.or(world.session_evidence.get(id));
+    let known = data.records.get(id).map(|record| &record.evidence);
+    let known = known.or(data.session_evidence.get(id));
     let own = look_up.into_iter().flat_map(|look_up| &look_up.evidence);
     let own = own.filter(|(of, _)| of == id).map(|(_, evidence)| evidence);
     let mut all: Vec<Evidence> = own.chain(known).flatten().cloned().collect();

@@ -1,10 +1,10 @@
 //! Words the one next step of a purchase for the person who reads its page.
 
 use super::PurchasePage;
+use crate::data::ConsoleData;
+use crate::data::team::ConsoleUserRole;
 use crate::screen::record::next_recovery_step_lines;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::team::ConsoleUserRole;
 use payments::ids::RecordId;
 use payments::recovery::RecoveryStep;
 use payments::time::Now;
@@ -13,7 +13,7 @@ use triage::verdict::{ChargeToRefund, SupportCaseVerdict, SupportNextStep};
 
 /// Returns the lines of the next step. Support can only reply and escalate, so it gets its own words.
 pub(super) fn next_step_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     page: &PurchasePage,
     (id, verdict): (&RecordId, &SupportCaseVerdict),
     now: Now,
@@ -25,23 +25,23 @@ pub(super) fn next_step_lines(
             ".",
         ])];
     }
-    if world.setup.team.seat == ConsoleUserRole::Support {
+    if data.setup.team.seat == ConsoleUserRole::Support {
         let next = match NextStep::choose(verdict, None) {
             NextStep::Answer(next) => next,
             NextStep::Refund(_) | NextStep::Recover(_) => verdict.next,
         };
         return vec![line(for_support(next))];
     }
-    let step = world.next_recovery_step(id, now);
+    let step = data.next_recovery_step(id, now);
     match NextStep::choose(verdict, step.as_ref()) {
         NextStep::Refund(charges) => vec![refund(&charges)],
         // The page's own look-up is not stored, and a proof that there is no charge needs stored ones.
         NextStep::Recover(RecoveryStep::LookUpFirst { .. })
             if page.look_up.result().is_some()
-                && world
+                && data
                     .newest_known_record(id)
-                    .is_none_or(|record| !world.is_bulk_resumable(record))
-                && !world.is_left_to_service(id) =>
+                    .is_none_or(|record| !data.is_bulk_resumable(record))
+                && !data.is_left_to_service(id) =>
         {
             vec![line(&[
                 "ask the provider again (press ",
@@ -49,9 +49,9 @@ pub(super) fn next_step_lines(
                 "), so that its answer is stored.",
             ])]
         }
-        NextStep::Recover(_) => next_recovery_step_lines(world, id, now),
+        NextStep::Recover(_) => next_recovery_step_lines(data, id, now),
         NextStep::Answer(SupportNextStep::Escalate | SupportNextStep::RefundOne)
-            if world.is_escalated(id) =>
+            if data.is_escalated(id) =>
         {
             vec![line(&["nothing here, because it is escalated."])]
         }

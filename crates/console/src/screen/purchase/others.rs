@@ -5,14 +5,14 @@ use std::collections::HashSet;
 
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
+use crate::data::team::ConsoleUserRole;
 use crate::effect::{Effect, SupportScreenRequest};
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::team::ConsoleUserRole;
 use monitor::store_error::StoreError;
 use payments::ids::{OrderId, ProviderRef, RecordId};
 use payments::mask::SensitiveDataMasker;
@@ -203,7 +203,7 @@ impl SimilarCaseList {
         }
     }
 
-    pub fn draw_case_list(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw_case_list(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let mut lines = vec![
             Line::new(StyleRole::Heading, " WHO ELSE?  ")
                 .append_plain(format!("{}.", self.cause.description())),
@@ -222,7 +222,7 @@ impl SimilarCaseList {
             ),
         }
         let mut keys = vec![("w", self.windows[1].1), ("Enter", "open"), ("Esc", "back")];
-        if world.setup.team.seat == ConsoleUserRole::OnCall {
+        if data.setup.team.seat == ConsoleUserRole::OnCall {
             keys.extend([("e", "export"), ("E", "refund list")]);
         }
         lines.push(

@@ -2,13 +2,13 @@
 
 use super::judge::SupportCaseWithVerdict;
 use super::{PurchasePage, SupportLookUpState, View, charges, customer, next};
+use crate::data::ConsoleData;
+use crate::data::team::ConsoleUserRole;
 use crate::screen::record;
 use crate::screen::ticket::weak_match_warning;
 use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::team::ConsoleUserRole;
 use payments::ids::RecordId;
 use payments::time::Now;
 use triage::case::SupportCase;
@@ -19,16 +19,16 @@ use triage::verdict::Confidence;
 
 /// Returns the lines of the page, top to bottom. Everything down to the reply fits on 80x24.
 pub fn page_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     page: &PurchasePage,
     id: &RecordId,
     width: usize,
     now: Now,
 ) -> Vec<Line> {
-    let is_on_call = world.setup.team.seat == ConsoleUserRole::OnCall;
+    let is_on_call = data.setup.team.seat == ConsoleUserRole::OnCall;
     let answered = page.answered.as_deref();
     let details = || {
-        record::detail_lines(world, id, width, now)
+        record::detail_lines(data, id, width, now)
             .into_iter()
             .filter(|_| is_on_call)
     };
@@ -37,7 +37,7 @@ pub fn page_lines(
             let heading = " RAW  as stored, with unsafe characters escaped";
             [
                 vec![Line::new(StyleRole::Heading, heading)],
-                record::raw_json_lines(world, id),
+                record::raw_json_lines(data, id),
             ]
             .concat()
         }
@@ -48,15 +48,15 @@ pub fn page_lines(
         (View::Summary, None, Some(why)) => {
             let mut lines = vec![data_unavailable_line("the purchase", why)];
             if is_on_call {
-                lines.extend(record::heading_lines(world, id, now));
-                lines.extend(record::in_progress_lines(world, id, width, now));
+                lines.extend(record::heading_lines(data, id, now));
+                lines.extend(record::in_progress_lines(data, id, width, now));
                 lines.push(Line::empty());
             }
             lines.extend(details());
             lines
         }
         (View::Summary, Some(answered), _) if !page.is_asking() => {
-            summary_lines(world, page, answered, width, now)
+            summary_lines(data, page, answered, width, now)
         }
         (View::Summary, ..) => {
             let asking = Line::new(StyleRole::BadgeUnknown, " ? ASKING THE PROVIDER ");
@@ -78,7 +78,7 @@ pub(super) fn style(tone: Tone) -> StyleRole {
 }
 
 fn summary_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     page: &PurchasePage,
     answered: &SupportCaseWithVerdict,
     width: usize,
@@ -89,7 +89,7 @@ fn summary_lines(
     } = answered;
     let (summary, charset) = (
         PurchaseSummary::new(case, triage),
-        world.setup.look.charset(),
+        data.setup.look.charset(),
     );
     let mut lines: Vec<Line> = search_warnings(page).collect();
     lines.push(headline(&summary, page));
@@ -112,15 +112,15 @@ fn summary_lines(
         charset,
     ));
     lines.push(Line::empty());
-    lines.extend(next::next_step_lines(world, page, (id, triage), now));
+    lines.extend(next::next_step_lines(data, page, (id, triage), now));
     lines.extend(summary.why.iter().map(|why| {
         Line::new(StyleRole::Heading, "   WHY   ").append_plain(strip_payment_row_ids(why, case))
     }));
-    if world.setup.team.seat == ConsoleUserRole::OnCall {
-        lines.extend(record::in_progress_lines(world, id, width, now));
+    if data.setup.team.seat == ConsoleUserRole::OnCall {
+        lines.extend(record::in_progress_lines(data, id, width, now));
     }
     if page.why_no_customer_reply().is_none() {
-        lines.extend(customer_reply_lines(world, page, answered));
+        lines.extend(customer_reply_lines(data, page, answered));
     }
     lines.extend(customer::customer_payment_lines(
         page.customer.as_ref(),
@@ -128,7 +128,7 @@ fn summary_lines(
         charset,
     ));
     lines.push(Line::empty());
-    lines.extend(timeline_lines(world, answered, width));
+    lines.extend(timeline_lines(data, answered, width));
     lines.extend(crate::dashboard::dashboard_link_lines(
         &case.dashboard_links(),
     ));
@@ -202,16 +202,16 @@ fn order_line(page: &PurchasePage, answered: &SupportCaseWithVerdict) -> Option<
 /// Returns the timeline in the zone of the charges and the reply. A purchase with one record gets that record's diagram,
 /// which also shows its workers and operators.
 fn timeline_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     answered: &SupportCaseWithVerdict,
     width: usize,
 ) -> Vec<Line> {
-    let (case, charset) = (&answered.case, world.setup.look.charset());
+    let (case, charset) = (&answered.case, data.setup.look.charset());
     let zone = case.zone.as_ref();
-    let has_one_record = world.has_idempotency_table() && case.keys_to_look_up().len() <= 1;
+    let has_one_record = data.has_idempotency_table() && case.keys_to_look_up().len() <= 1;
     if has_one_record
-        && world.setup.team.seat == ConsoleUserRole::OnCall
-        && let Some(lines) = record::sequence_diagram_lines(world, &answered.id, zone, width)
+        && data.setup.team.seat == ConsoleUserRole::OnCall
+        && let Some(lines) = record::sequence_diagram_lines(data, &answered.id, zone, width)
     {
         return lines;
     }
@@ -227,11 +227,11 @@ fn timeline_lines(
 }
 
 fn customer_reply_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     page: &PurchasePage,
     answered: &SupportCaseWithVerdict,
 ) -> [Line; 3] {
-    let languages = &world.setup.team.languages;
+    let languages = &data.setup.team.languages;
     let (language, other) = (
         languages.language_at_wrapped_index(page.language),
         languages.language_at_wrapped_index(page.language + 1),

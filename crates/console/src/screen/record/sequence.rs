@@ -1,8 +1,8 @@
 //! A record's history as a sequence diagram.
 
+use crate::data::ConsoleData;
 use crate::ui::widgets::lanes;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
 use triage::sequence::SequenceDiagram;
@@ -10,27 +10,27 @@ use triage::zone::ShopTimeZone;
 
 /// Returns the sequence diagram with its heading, or `None` if there is nothing to draw or no room.
 pub fn sequence_diagram_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     zone: Option<&ShopTimeZone>,
     width: usize,
 ) -> Option<Vec<Line>> {
-    let facts = world.records.get(id)?;
-    let entries = facts.timeline.value()?;
-    let provider = facts
+    let record = data.records.get(id)?;
+    let entries = record.timeline.value()?;
+    let provider = record
         .detail
         .record
         .provider
         .as_ref()
         .map_or("provider", |name| name.as_str());
-    let deaths = world
+    let deaths = data
         .snapshot()
         .map(cause::worker_exit_times_and_reasons)
         .unwrap_or_default();
     let sequence = SequenceDiagram::from_timeline(entries, provider, &deaths);
     let mut lines =
-        lanes::sequence_diagram_lines(&sequence, zone, width, world.setup.look.charset())?;
-    if let Some(off) = cause::recovery_worker_off_event(world.snapshot()?) {
+        lanes::sequence_diagram_lines(&sequence, zone, width, data.setup.look.charset())?;
+    if let Some(off) = cause::recovery_worker_off_event(data.snapshot()?) {
         let who = off
             .who
             .as_ref()

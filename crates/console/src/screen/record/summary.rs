@@ -1,9 +1,9 @@
 //! The sentences that explain a record's state and its next step.
 
+use crate::data::ConsoleData;
 use crate::decision;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::recovery_step_label;
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
@@ -26,7 +26,7 @@ const NO_MANUAL_CHARGE_WARNING: &str = "Do not charge again by hand.";
 /// Describes the record's state in one sentence, and returns it with the sentences that say what follows from that
 /// state.
 pub fn describe_record_state(
-    world: &ConsoleData,
+    data: &ConsoleData,
     record: &Record,
     now: Now,
 ) -> (String, Vec<String>) {
@@ -37,7 +37,7 @@ pub fn describe_record_state(
             &name,
             40,
             EndKeptOnTruncation::Start,
-            world.setup.look.charset(),
+            data.setup.look.charset(),
         )
     };
     let provider = record
@@ -48,12 +48,12 @@ pub fn describe_record_state(
         .money
         .as_ref()
         .map_or_else(|| "an unknown amount".to_owned(), ToString::to_string);
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let here = payment_status_label(record);
     if record.status == RecordStatus::Done {
         let (message, more) = match (
-            completed_record_warning(world, record),
-            world.next_recovery_step(&record.id, now),
+            completed_record_warning(data, record),
+            data.next_recovery_step(&record.id, now),
         ) {
             (_, Some(step)) if step != RecoveryStep::NothingToDo && !has_open_payment(record) => {
                 (RESPONSE_REPLAYED_TEXT.to_owned(), NO_MANUAL_CHARGE_WARNING)
@@ -72,8 +72,7 @@ pub fn describe_record_state(
         return (format!("DONE. {payment}. {message}"), vec![more.into()]);
     }
     let is_held = record.lease.is_live(at);
-    if let Some(decision) =
-        decision::pending_resume_decision(world, &record.id).filter(|_| !is_held)
+    if let Some(decision) = decision::pending_resume_decision(data, &record.id).filter(|_| !is_held)
     {
         return (
             format!(
@@ -85,10 +84,10 @@ pub fn describe_record_state(
             )],
         );
     }
-    if let Some(sentences) = describe_holder(world, record, now) {
+    if let Some(sentences) = describe_holder(data, record, now) {
         return sentences;
     }
-    if let Some(state) = world.payment_state_at_provider(record) {
+    if let Some(state) = data.payment_state_at_provider(record) {
         return describe_payment_state(state, &here, &money, &provider);
     }
     match (&record.recovery_point, &record.payment_status) {
@@ -168,19 +167,19 @@ fn describe_payment_state(
 
 /// Says who holds the record's lease, while it is live.
 pub fn describe_holder(
-    world: &ConsoleData,
+    data: &ConsoleData,
     record: &Record,
     now: Now,
 ) -> Option<(String, Vec<String>)> {
     if record.status == RecordStatus::Done
-        || !record.lease.is_live(world.database_time_for_ages(now))
+        || !record.lease.is_live(data.database_time_for_ages(now))
     {
         return None;
     }
     let until = format_time_of_day(record.lease.until?);
-    describe_operator_hold(world, record).or_else(|| {
+    describe_operator_hold(data, record).or_else(|| {
         Some(match &record.lease.holder {
-            Some(holder) if *holder == world.setup.context.operator_as_lease_holder() => (
+            Some(holder) if *holder == data.setup.context.operator_as_lease_holder() => (
                 format!("You hold this record until {until}, which blocks sweepers and retries."),
                 vec![format!("{NO_MANUAL_CHARGE_WARNING} {HOLD_ENDS_TEXT}")],
             ),
@@ -198,23 +197,23 @@ pub fn describe_holder(
 
 /// Describes the hold that an operator has put on the idempotency record. Returns `None` if there is none, or if the
 /// hold is known to be written into the payment service's own lease.
-fn describe_operator_hold(world: &ConsoleData, record: &Record) -> Option<(String, Vec<String>)> {
+fn describe_operator_hold(data: &ConsoleData, record: &Record) -> Option<(String, Vec<String>)> {
     let holder = record
         .lease
         .holder
         .as_ref()
         .filter(|one| one.is_operator())?;
     let until = format_time_of_day(record.lease.until?);
-    let held = if *holder == world.setup.context.operator_as_lease_holder() {
+    let held = if *holder == data.setup.context.operator_as_lease_holder() {
         format!("You hold this record until {until}")
     } else {
         format!("{holder} holds this record until {until}")
     };
     let release = format!("{NO_MANUAL_CHARGE_WARNING} {HOLD_ENDS_TEXT}");
-    let kind = world
+    let kind = data
         .records
         .get(&record.id)
-        .map(|facts| facts.detail.terms.hold);
+        .map(|history| history.detail.terms.hold);
     match kind {
         Some(OperatorHoldKind::Lease) => None,
         Some(OperatorHoldKind::Advisory { .. }) => Some((
@@ -247,7 +246,7 @@ fn has_open_payment(record: &Record) -> bool {
 
 /// Returns a warning if a completed idempotency record has an open payment or violates a rule.
 fn completed_record_warning<'m>(
-    world: &'m ConsoleData,
+    data: &'m ConsoleData,
     record: &Record,
 ) -> Option<RecordWarning<'m>> {
     if has_open_payment(record) {
@@ -260,7 +259,7 @@ fn completed_record_warning<'m>(
         breach.scope.as_ref() == Some(&record.id.scope)
             && breach.key.as_ref() == Some(&record.id.key)
     };
-    let rules = &world.snapshot()?.rules;
+    let rules = &data.snapshot()?.rules;
     let broken = rules
         .iter()
         .find(|report| report.violations().iter().any(|breach| named(&breach)))?;
@@ -279,18 +278,18 @@ fn payment_status_label(record: &Record) -> String {
 }
 
 /// Returns the heading of a record: its state, the explanation and the advice.
-pub fn record_heading_lines(world: &ConsoleData, record: &Record, now: Now) -> Vec<Line> {
-    let (sentence, more) = describe_record_state(world, record, now);
-    let (sign, role) = match (&record.status, completed_record_warning(world, record)) {
+pub fn record_heading_lines(data: &ConsoleData, record: &Record, now: Now) -> Vec<Line> {
+    let (sentence, more) = describe_record_state(data, record, now);
+    let (sign, role) = match (&record.status, completed_record_warning(data, record)) {
         (RecordStatus::Done, None) => ("ok", StyleRole::Good),
         (RecordStatus::Done, Some(_)) => (" !", StyleRole::Caution),
         (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => {
-            record_severity_marker(world, record)
+            record_severity_marker(data, record)
         }
     };
     let word = if record.status == RecordStatus::Done {
         "DONE".to_owned()
-    } else if let Some(state) = world.payment_state_at_provider(record) {
+    } else if let Some(state) = data.payment_state_at_provider(record) {
         state.label().to_uppercase()
     } else {
         payment_status_label(record)
@@ -318,15 +317,11 @@ pub fn record_heading_lines(world: &ConsoleData, record: &Record, now: Now) -> V
 }
 
 /// Returns the advice for the operator while a retry request or a stored resume decision is open.
-fn advice_while_retry_is_open(
-    world: &ConsoleData,
-    id: &RecordId,
-    now: Now,
-) -> Option<&'static str> {
-    let seen = world.retry_requests.newest_for_record(id)?;
-    let leased = world
+fn advice_while_retry_is_open(data: &ConsoleData, id: &RecordId, now: Now) -> Option<&'static str> {
+    let seen = data.retry_requests.newest_for_record(id)?;
+    let leased = data
         .newest_known_record(id)
-        .is_some_and(|record| record.lease.is_live(world.database_time_for_ages(now)));
+        .is_some_and(|record| record.lease.is_live(data.database_time_for_ages(now)));
     match seen.request.state {
         ResumeRequestState::Waiting if !seen.request.is_retry() => {
             Some("wait for your service, or withdraw the decision (press a, then w).")
@@ -349,10 +344,10 @@ fn advice_while_retry_is_open(
 }
 
 /// Returns the lines that give the record's next recovery step, or the reason why there is none.
-pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(step) = world.next_recovery_step(id, now) else {
+pub fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(step) = data.next_recovery_step(id, now) else {
         let next = Line::new(StyleRole::Heading, "   NEXT  ");
-        return vec![match world.record_read_error(id) {
+        return vec![match data.record_read_error(id) {
             Some(_) => next.append_styled(
                 StyleRole::Unknown,
                 "NOT KNOWN: the record's details could not be read.",
@@ -361,40 +356,40 @@ pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) ->
         }];
     };
     let lead = |text: String| Line::new(StyleRole::Heading, "   NEXT  ").append_plain(text);
-    let mut lines = match advice_while_retry_is_open(world, id, now) {
+    let mut lines = match advice_while_retry_is_open(data, id, now) {
         Some(line) => vec![lead(line.to_owned())],
         None if step == RecoveryStep::NothingToDo
-            && world
+            && data
                 .newest_known_record(id)
-                .is_some_and(|record| completed_record_warning(world, record).is_some()) =>
+                .is_some_and(|record| completed_record_warning(data, record).is_some()) =>
         {
             vec![lead("nothing to resume.".to_owned())]
         }
-        None if let Some(next) = unconfirmed_recovery_step_text(world, id, &step) => {
+        None if let Some(next) = unconfirmed_recovery_step_text(data, id, &step) => {
             vec![lead(next)]
         }
         None if let RecoveryStep::Refuse(refusal) = &step
-            && world.is_escalated(id) =>
+            && data.is_escalated(id) =>
         {
             let why = &refusal.why;
             vec![lead(format!(
                 "nothing here, because it is escalated. {why}"
             ))]
         }
-        None => recovery_step_instruction_lines(step, world.database_time_for_ages(now), lead),
+        None => recovery_step_instruction_lines(step, data.database_time_for_ages(now), lead),
     };
-    lines.extend(decision::application_instruction_lines(world, id, now));
-    lines.extend(own_approval_request_line(world, id, now));
+    lines.extend(decision::application_instruction_lines(data, id, now));
+    lines.extend(own_approval_request_line(data, id, now));
     lines
 }
 
 /// Describes the step that an earlier look-up has shown. A plan reads the charge again by itself.
 fn unconfirmed_recovery_step_text(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     step: &RecoveryStep,
 ) -> Option<String> {
-    let known = world.payment_state_and_recovery_step(world.newest_known_record(id)?)?;
+    let known = data.state_and_step(data.newest_known_record(id)?)?;
     (known.is_finishable && matches!(step, RecoveryStep::LookUpFirst { .. })).then(|| {
         format!(
             "resume (press a, then r) to {}. No new charge.",
@@ -404,9 +399,9 @@ fn unconfirmed_recovery_step_text(
 }
 
 /// Returns the operator's own approval request for this record, while it is still relevant.
-fn own_approval_request_line(world: &ConsoleData, id: &RecordId, now: Now) -> Option<Line> {
-    let request = newest_own_approval_request(world.records.get(id)?, &world.setup.context)?;
-    let at = world.database_time_for_ages(now);
+fn own_approval_request_line(data: &ConsoleData, id: &RecordId, now: Now) -> Option<Line> {
+    let request = newest_own_approval_request(data.records.get(id)?, &data.setup.context)?;
+    let at = data.database_time_for_ages(now);
     let open = match request.state {
         ApprovalState::Waiting => at <= request.expires_at,
         ApprovalState::Approved => request.act_until.is_some_and(|until| at <= until),
@@ -498,26 +493,26 @@ fn recovery_step_instruction_lines(
 }
 
 /// Returns the preview of a record, for the narrow column beside a list.
-pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.newest_known_record(id) else {
+pub fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(record) = data.newest_known_record(id) else {
         return vec![
             Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain("  not in the latest poll"),
         ];
     };
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let mut lines = vec![Line::new(
         StyleRole::Heading,
-        world.payment_display_label(id),
+        data.payment_display_label(id),
     )];
-    lines.extend(record_heading_lines(world, record, now));
-    lines.extend(retry_text::retry_state_lines(world, id, now));
+    lines.extend(record_heading_lines(data, record, now));
+    lines.extend(retry_text::retry_state_lines(data, id, now));
     lines.push(Line::empty());
     let mut fact = |name: &str, value: String| {
         lines.push(Line::new(StyleRole::Dim, format!("{name:<11} ")).append_plain(value));
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
-    fact("order", or(world.order_number_of_record(record)));
-    if let Some(customer) = world.customer_label_of_record(record) {
+    fact("order", or(data.order_number_of_record(record)));
+    if let Some(customer) = data.customer_label_of_record(record) {
         fact("customer", customer.to_owned());
     }
     fact("amount", or(record.money.as_ref().map(ToString::to_string)));
@@ -532,16 +527,16 @@ pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec
             .as_ref()
             .map_or_else(|| "none stored".into(), ToString::to_string),
     );
-    if world.has_idempotency_table() {
+    if data.has_idempotency_table() {
         let point = record.recovery_point.as_ref().map(ToString::to_string);
         fact("stuck at", or(point));
         fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
         fact("lease", describe_lease(record, at));
-        fact("key left", provider_key_time_left_text(world, record, now));
+        fact("key left", provider_key_time_left_text(data, record, now));
     }
     lines.push(Line::empty());
-    if world.records.contains_key(id) {
-        lines.extend(next_recovery_step_lines(world, id, now));
+    if data.records.contains_key(id) {
+        lines.extend(next_recovery_step_lines(data, id, now));
     } else {
         lines.push(Line::new(
             StyleRole::Dim,
@@ -553,12 +548,12 @@ pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec
 
 /// Returns the severity marker of a record, such as `!!`, and its style. The marker is critical if money may have
 /// moved.
-pub fn record_severity_marker(world: &ConsoleData, record: &Record) -> (&'static str, StyleRole) {
-    if decision::pending_resume_decision(world, &record.id).is_some() {
+pub fn record_severity_marker(data: &ConsoleData, record: &Record) -> (&'static str, StyleRole) {
+    if decision::pending_resume_decision(data, &record.id).is_some() {
         return (" i", StyleRole::Info);
     }
     let was_sent = record.recovery_point == Some(RecoveryPoint::ProviderCalled);
-    let is_charged = world
+    let is_charged = data
         .payment_state_at_provider(record)
         .is_some_and(PaymentState::is_charged);
     if was_sent || is_charged || record.payment_status == Some(PaymentStatus::Unknown) {
@@ -569,14 +564,13 @@ pub fn record_severity_marker(world: &ConsoleData, record: &Record) -> (&'static
 }
 
 /// Returns, as text, how much longer the provider remembers the idempotency key.
-pub fn provider_key_time_left_text(world: &ConsoleData, record: &Record, now: Now) -> String {
+pub fn provider_key_time_left_text(data: &ConsoleData, record: &Record, now: Now) -> String {
     let (retention, at) = (
-        world
-            .setup
+        data.setup
             .context
             .provider_guarantees_for_record(record)
             .key_retention,
-        world.database_time_for_ages(now),
+        data.database_time_for_ages(now),
     );
     match retention
         .zip(record.first_key_use)

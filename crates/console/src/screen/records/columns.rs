@@ -1,15 +1,15 @@
 //! The columns of the record lists, each with its width and its cell function.
 
 use super::marking;
+use crate::data::ConsoleData;
 use crate::decision;
-use crate::place::TimeDisplayMode;
+use crate::navigation::TimeDisplayMode;
 use crate::retry_text;
 use crate::screen::record::{provider_key_time_left_text, record_severity_marker};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Span, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::{recovery_step_label, recovery_step_short_name};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
@@ -22,36 +22,36 @@ pub type CellBuilder = fn(&ConsoleData, &Record, Now) -> Span;
 
 /// Returns the columns of the record list that the table mapping can fill.
 pub fn record_list_columns(
-    world: &ConsoleData,
+    data: &ConsoleData,
     ids: &[RecordId],
 ) -> (Vec<Column>, Vec<CellBuilder>) {
-    let records = || ids.iter().filter_map(|id| world.newest_known_record(id));
+    let records = || ids.iter().filter_map(|id| data.newest_known_record(id));
     let is_decided = ids
         .iter()
-        .any(|id| decision::pending_resume_decision(world, id).is_some());
+        .any(|id| decision::pending_resume_decision(data, id).is_some());
     // A narrow window drops the recovery point before it drops the news that a payment is decided.
     let next = if is_decided {
         Column::for_text("NEXT", 24, 2)
     } else {
         Column::for_text("NEXT", 15, 3).with_max_width(21)
     };
-    let state: (Column, CellBuilder) = (Column::for_text("STATE", 24, 4), |world, r, _| {
+    let state: (Column, CellBuilder) = (Column::for_text("STATE", 24, 4), |data, r, _| {
         span_or_placeholder(
-            world.payment_state_at_provider(r).map(PaymentState::label),
+            data.payment_state_at_provider(r).map(PaymentState::label),
             "not asked yet",
         )
     });
     let state = records()
-        .any(|one| world.payment_state_at_provider(one).is_some())
+        .any(|one| data.payment_state_at_provider(one).is_some())
         .then_some(state);
     let customer: (Column, CellBuilder) = (
         Column::for_text("CUSTOMER", 16, 6).with_max_width(32),
-        |world, r, _| span_or_placeholder(world.customer_label_of_record(r), "-"),
+        |data, r, _| span_or_placeholder(data.customer_label_of_record(r), "-"),
     );
     let customer = records()
-        .any(|one| world.customer_label_of_record(one).is_some())
+        .any(|one| data.customer_label_of_record(one).is_some())
         .then_some(customer);
-    let when = match world.zone {
+    let when = match data.zone {
         TimeDisplayMode::Ages => "AGE",
         TimeDisplayMode::Utc => "SINCE",
     };
@@ -65,16 +65,15 @@ pub fn record_list_columns(
             |_, r, _| span_or_placeholder(r.money.as_ref(), "?"),
         ),
     ];
-    let order: CellBuilder =
-        |world, r, _| span_or_placeholder(world.order_number_of_record(r), "-");
-    let next: (Column, CellBuilder) = (next, |world, r, now| {
-        let Span { role, text } = next_recovery_step_cell(world, r, now);
+    let order: CellBuilder = |data, r, _| span_or_placeholder(data.order_number_of_record(r), "-");
+    let next: (Column, CellBuilder) = (next, |data, r, now| {
+        let Span { role, text } = next_recovery_step_cell(data, r, now);
         let can_be_paid = matches!(
-            world.payment_state_at_provider(r),
+            data.payment_state_at_provider(r),
             Some(PaymentState::Declined | PaymentState::InCheckout | PaymentState::Abandoned)
         );
         let text = match text.as_str() {
-            "escalate" if world.is_escalated(&r.id) => "escalated",
+            "escalate" if data.is_escalated(&r.id) => "escalated",
             // The recovery table refuses an attempt that the customer can still complete.
             "escalate" if can_be_paid => "still payable",
             step => recovery_step_label(step),
@@ -83,7 +82,7 @@ pub fn record_list_columns(
         Span { role, text }
     });
     let mut columns: Vec<(Column, CellBuilder)> = Vec::new();
-    if world.has_idempotency_table() {
+    if data.has_idempotency_table() {
         columns.extend(record_id_columns());
         columns.extend(age_and_amount);
         columns.extend(state);
@@ -104,7 +103,7 @@ pub fn record_list_columns(
         columns.extend(state);
         columns.push(next);
     }
-    if world.setup.context.terms.len() != 1 {
+    if data.setup.context.terms.len() != 1 {
         columns.push((
             Column::for_text("PROVIDER", 9, 7).with_max_width(12),
             |_, r, _| span_or_placeholder(r.provider.as_ref(), "?"),
@@ -140,15 +139,15 @@ fn record_detail_columns() -> [(Column, CellBuilder); 3] {
         (Column::for_numbers("TRY", 3, 6), |_, r, _| {
             span_or_placeholder(r.attempt.map(|attempt| attempt.0), "?")
         }),
-        (Column::for_text("KEY LEFT", 8, 7), |world, r, now| {
-            unstyled_text_cell(&provider_key_time_left_text(world, r, now))
+        (Column::for_text("KEY LEFT", 8, 7), |data, r, now| {
+            unstyled_text_cell(&provider_key_time_left_text(data, r, now))
         }),
     ]
 }
 
-fn record_age_cell(world: &ConsoleData, record: &Record, now: Now) -> Span {
-    let now = world.database_time_for_ages(now);
-    match world.zone {
+fn record_age_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
+    let now = data.database_time_for_ages(now);
+    match data.zone {
         TimeDisplayMode::Ages => unstyled_text_cell(&format_duration(age(record.created_at, now))),
         TimeDisplayMode::Utc => {
             unstyled_text_cell(&format_hh_mm_dated_unless_today(record.created_at, now))
@@ -158,13 +157,13 @@ fn record_age_cell(world: &ConsoleData, record: &Record, now: Now) -> Span {
 
 /// Returns the table cells of a record's row, starting with its severity marker.
 pub fn record_row_cells(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     cells: &[CellBuilder],
     now: Now,
 ) -> Vec<Span> {
-    let mark = marking::marked_record_symbol(world, id);
-    let Some(record) = world.latest_poll.find_listed_record(id) else {
+    let mark = marking::marked_record_symbol(data, id);
+    let Some(record) = data.latest_poll.find_listed_record(id) else {
         return vec![
             Span {
                 role: StyleRole::Unknown,
@@ -174,13 +173,13 @@ pub fn record_row_cells(
             unstyled_text_cell(&id.key),
         ];
     };
-    let (sign, role) = record_severity_marker(world, record);
+    let (sign, role) = record_severity_marker(data, record);
     let sign = Span {
         role,
         text: format!("{sign}{mark}"),
     };
     std::iter::once(sign)
-        .chain(cells.iter().map(|cell| cell(world, record, now)))
+        .chain(cells.iter().map(|cell| cell(data, record, now)))
         .collect()
 }
 
@@ -194,14 +193,14 @@ fn unstyled_text_cell(text: &impl ToString) -> Span {
 /// Exports the records with all their ids, regardless of the window's width.
 pub fn records_export_sheet(
     name: &'static str,
-    world: &ConsoleData,
+    data: &ConsoleData,
     ids: &[RecordId],
     now: Now,
 ) -> ExportSheet {
     let row = |record: &Record| {
         let (one, next) = (
             record.clone(),
-            next_recovery_step_cell(world, record, now).text,
+            next_recovery_step_cell(data, record, now).text,
         );
         let mut cells = vec![
             one.id.scope.to_string(),
@@ -224,25 +223,25 @@ pub fn records_export_sheet(
         name,
         heads,
         ids.iter()
-            .filter_map(|id| world.newest_known_record(id))
+            .filter_map(|id| data.newest_known_record(id))
             .map(row),
     )
 }
 
-fn next_recovery_step_cell(world: &ConsoleData, record: &Record, now: Now) -> Span {
-    if let Some(retry_text) = retry_text::open_retry_status_label(world, &record.id, now) {
+fn next_recovery_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
+    if let Some(retry_text) = retry_text::open_retry_status_label(data, &record.id, now) {
         return retry_text;
     }
-    let has_look_up = world
+    let has_look_up = data
         .records
         .get(&record.id)
-        .is_some_and(|facts| !facts.evidence.is_empty());
-    if !has_look_up && let Some(surveyed) = world.payment_state_and_recovery_step(record) {
+        .is_some_and(|history| !history.evidence.is_empty());
+    if !has_look_up && let Some(surveyed) = data.state_and_step(record) {
         return unstyled_text_cell(&surveyed.next);
     }
-    match world.next_recovery_step(&record.id, now) {
+    match data.next_recovery_step(&record.id, now) {
         Some(step) => unstyled_text_cell(&recovery_step_short_name(&step)),
-        None if record.lease.is_live(world.database_time_for_ages(now)) => {
+        None if record.lease.is_live(data.database_time_for_ages(now)) => {
             unstyled_text_cell(&"wait")
         }
         None => unstyled_text_cell(&"lookup"),

@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
+use crate::data::ConsoleData;
 use crate::sheet::cell_text_or_empty;
-use crate::world::ConsoleData;
 use payments::money::Money;
 use payments::record::Record;
 use payments::time::age;
@@ -48,9 +48,9 @@ const NUMERIC_FILTER_FIELDS: [(&str, NumericFieldComparator); 3] = [
                 .cmp(&Money::parse_major_units(limit, money.currency.code())?.minor),
         )
     }),
-    ("age", |world, record, limit| {
+    ("age", |data, record, limit| {
         Some(
-            age(record.created_at, world.snapshot()?.db_now)
+            age(record.created_at, data.snapshot()?.db_now)
                 .0
                 .cmp(&humantime::parse_duration(limit).ok()?.as_secs()),
         )
@@ -71,16 +71,16 @@ const COMPARISON_OPERATORS: [(&str, ComparisonOperator); 5] = [
 ];
 
 /// Whether a record matches every term of the filter. A comparison with an unknown value never hides a record.
-pub fn record_matches_filter(world: &ConsoleData, record: &Record, filter: &str) -> bool {
+pub fn record_matches_filter(data: &ConsoleData, record: &Record, filter: &str) -> bool {
     all_filter_terms_match(filter, |term| {
         match term
             .strip_prefix('@')
-            .and_then(|name| world.setup.team.filters.get(name))
+            .and_then(|name| data.setup.team.filters.get(name))
         {
             Some(named) => Some(all_filter_terms_match(named, |term| {
-                record_matches_filter_term(world, record, term)
+                record_matches_filter_term(data, record, term)
             })),
-            None => record_matches_filter_term(world, record, term),
+            None => record_matches_filter_term(data, record, term),
         }
     })
 }
@@ -96,30 +96,30 @@ fn all_filter_terms_match(filter: &str, fits: impl Fn(&str) -> Option<bool>) -> 
         .all(|term| stays(term).unwrap_or(true))
 }
 
-fn record_matches_filter_term(world: &ConsoleData, record: &Record, term: &str) -> Option<bool> {
+fn record_matches_filter_term(data: &ConsoleData, record: &Record, term: &str) -> Option<bool> {
     let term = term.to_lowercase();
     if let Some((compare, (holds, limit))) = find_by_prefix(&NUMERIC_FILTER_FIELDS, &term)
         .and_then(|(of, rest)| Some((of, find_by_prefix(&COMPARISON_OPERATORS, rest)?)))
     {
-        return compare(world, record, limit).map(holds);
+        return compare(data, record, limit).map(holds);
     }
     let has = |text: TextFieldGetter, value: &str| text(record).to_lowercase().contains(value);
     Some(find_by_prefix(&TEXT_FILTER_FIELDS, &term).map_or_else(
         || {
             TEXT_FILTER_FIELDS.iter().any(|(_, text)| has(*text, &term))
-                || order_or_customer_contains(world, record, &term)
+                || order_or_customer_contains(data, record, &term)
         },
         |(text, value)| {
             has(text, value)
-                || (term.starts_with("order:") && order_or_customer_contains(world, record, value))
+                || (term.starts_with("order:") && order_or_customer_contains(data, record, value))
         },
     ))
 }
 
 /// Whether the order's number or the customer contains this lower-case text.
-fn order_or_customer_contains(world: &ConsoleData, record: &Record, text: &str) -> bool {
-    let customer = world.customer_label_of_record(record).map(str::to_owned);
-    let mut names = world
+fn order_or_customer_contains(data: &ConsoleData, record: &Record, text: &str) -> bool {
+    let customer = data.customer_label_of_record(record).map(str::to_owned);
+    let mut names = data
         .order_number_of_record(record)
         .into_iter()
         .chain(customer);
@@ -127,14 +127,14 @@ fn order_or_customer_contains(world: &ConsoleData, record: &Record, text: &str) 
 }
 
 /// Returns the first term of the filter that has an invalid limit or an unknown filter name.
-pub fn first_invalid_filter_term<'f>(world: &ConsoleData, filter: &'f str) -> Option<&'f str> {
+pub fn first_invalid_filter_term<'f>(data: &ConsoleData, filter: &'f str) -> Option<&'f str> {
     filter.split_whitespace().find(|term| {
         let term = term.trim_start_matches('!');
         let lower = term.to_lowercase();
         let limit =
             |name| Some(find_by_prefix(&COMPARISON_OPERATORS, lower.strip_prefix(name)?)?.1);
         term.strip_prefix('@')
-            .is_some_and(|name| !world.setup.team.filters.contains_key(name))
+            .is_some_and(|name| !data.setup.team.filters.contains_key(name))
             || limit("amount").is_some_and(|limit| Money::parse_major_units(limit, "KWD").is_none())
             || limit("age").is_some_and(|limit| humantime::parse_duration(limit).is_err())
             || limit("try").is_some_and(|limit| limit.parse::<u16>().is_err())
@@ -151,13 +151,13 @@ fn find_by_prefix<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T,
 
 /// Whether the last term of a record filter is only the beginning of a field name or a saved filter's name. Such a term
 /// reveals nothing about a customer.
-pub fn filter_ends_in_keyword_prefix(world: &ConsoleData, filter: &str) -> bool {
+pub fn filter_ends_in_keyword_prefix(data: &ConsoleData, filter: &str) -> bool {
     let term = filter.rsplit([' ', '!', '@']).next().unwrap_or_default();
     let names = TEXT_FILTER_FIELDS
         .map(|(name, _)| name)
         .into_iter()
         .chain(NUMERIC_FILTER_FIELDS.map(|(name, _)| name));
     names
-        .chain(world.setup.team.filters.keys().map(String::as_str))
+        .chain(data.setup.team.filters.keys().map(String::as_str))
         .any(|name| name.starts_with(term))
 }

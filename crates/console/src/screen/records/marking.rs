@@ -1,17 +1,17 @@
 //! Marks in the record lists: setting and clearing them, their sign, and their summary line.
 
 use super::{RecordsScreenState, record_matches_filter};
+use crate::data::ConsoleData;
+use crate::data::marks::{MAX_MARKED_RECORDS, MarkToggleResult, MarkedRecordState};
 use crate::notice::Notice;
-use crate::out::RecordSelectionChange;
+use crate::requests::RecordSelectionChange;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::marks::{MAX_MARKED_RECORDS, MarkToggleResult, MarkedRecordState};
 use payments::ids::RecordId;
 use payments::time::Now;
 
 /// Marks a record at the version on screen, unmarks it, or clears all marks.
 pub fn mark_or_unmark_records(
-    world: &mut ConsoleData,
+    data: &mut ConsoleData,
     change: RecordSelectionChange,
     now: Now,
 ) -> Option<Notice> {
@@ -19,24 +19,24 @@ pub fn mark_or_unmark_records(
         RecordSelectionChange::Toggle(id) => id,
         RecordSelectionChange::Remove(ids) => {
             for id in &ids {
-                world.marks.remove(id);
+                data.marks.remove(id);
             }
             return None;
         }
         RecordSelectionChange::Clear => {
-            return Some(match world.marks.clear() {
+            return Some(match data.marks.clear() {
                 0 => Notice::info("Nothing is marked. Press Space to mark a record.", now),
                 count => Notice::info(format!("{count} unmarked. Nothing is marked now."), now),
             });
         }
     };
-    let Some(record) = world.latest_poll.find_listed_record(&id).cloned() else {
+    let Some(record) = data.latest_poll.find_listed_record(&id).cloned() else {
         return Some(Notice::caution(
             "This record is no longer listed, so it cannot be marked.",
             now,
         ));
     };
-    match world.marks.toggle(&record) {
+    match data.marks.toggle(&record) {
         MarkToggleResult::Marked | MarkToggleResult::Unmarked => None,
         MarkToggleResult::UnmarkedChanged => Some(Notice::info(
             "Unmarked. The record changed after you marked it. Press Space to mark its \
@@ -54,11 +54,11 @@ pub fn mark_or_unmark_records(
 }
 
 /// Returns `*` for a marked record, `~` if it changed since it was marked, and nothing otherwise.
-pub fn marked_record_symbol(world: &ConsoleData, id: &RecordId) -> &'static str {
-    match world
+pub fn marked_record_symbol(data: &ConsoleData, id: &RecordId) -> &'static str {
+    match data
         .marks
         .get(id)
-        .map(|mark| mark.state_in_latest_poll(&world.latest_poll))
+        .map(|mark| mark.state_in_latest_poll(&data.latest_poll))
     {
         None => "",
         Some(MarkedRecordState::Same) => "*",
@@ -70,37 +70,34 @@ pub fn marked_record_symbol(world: &ConsoleData, id: &RecordId) -> &'static str 
 
 /// Summarises the records that the operator has marked, including changed and hidden ones. Returns `None` if nothing is
 /// marked.
-pub fn marked_records_summary_line(
-    world: &ConsoleData,
-    state: &RecordsScreenState,
-) -> Option<Line> {
-    if world.marks.is_empty() {
+pub fn marked_records_summary_line(data: &ConsoleData, state: &RecordsScreenState) -> Option<Line> {
+    if data.marks.is_empty() {
         return None;
     }
     let mut line = Line::new(StyleRole::Dim, " Marked: ")
-        .append_styled(StyleRole::Heading, world.marks.count_and_total_label());
-    let here = state.records(world);
+        .append_styled(StyleRole::Heading, data.marks.count_and_total_label());
+    let here = state.records(data);
     let row = |id: &RecordId| here.iter().find(|record| record.id == *id);
     let hidden = |id: &RecordId| {
-        row(id).is_some_and(|record| !record_matches_filter(world, record, &state.filter))
+        row(id).is_some_and(|record| !record_matches_filter(data, record, &state.filter))
     };
-    let hidden = world
+    let hidden = data
         .marks
         .iter()
         .filter(|mark| hidden(&mark.target.id))
         .count();
-    let read = world
+    let read = data
         .snapshot()
         .is_some_and(|snapshot| state.records_query_result(snapshot).value().is_some());
     let elsewhere = |id: &RecordId| {
-        read && row(id).is_none() && world.latest_poll.find_listed_record(id).is_some()
+        read && row(id).is_none() && data.latest_poll.find_listed_record(id).is_some()
     };
-    let elsewhere = world
+    let elsewhere = data
         .marks
         .iter()
         .filter(|mark| elsewhere(&mark.target.id))
         .count();
-    for part in world.marks.describe_changed_records(&world.latest_poll) {
+    for part in data.marks.describe_changed_records(&data.latest_poll) {
         line.push(StyleRole::Caution, format!("   {part}"));
     }
     if hidden > 0 {

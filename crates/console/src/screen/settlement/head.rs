@@ -8,11 +8,11 @@ use super::weigh::{
     BREAK_AGE_BUCKETS, OVERDUE_BREAK_AGE, break_start_time, count_breaks_by_age,
     format_matched_line_percentage, total_settlement_discrepancies,
 };
+use crate::data::ConsoleData;
 use crate::screen::records::SortDirection;
 use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use crate::world::ConsoleData;
 use payments::money::Totals;
 use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
 use payments::text::glyphs::Charset;
@@ -34,13 +34,13 @@ pub fn no_settlement_report_lines() -> Vec<Line> {
 
 /// Returns the summary lines of the Settlement screen.
 pub fn settlement_summary_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     all: &Reconciliation,
     state: &SettlementScreenState,
     charset: Charset,
     now: Now,
 ) -> Vec<Line> {
-    let at = world.database_time_for_ages(now);
+    let at = data.database_time_for_ages(now);
     let mut lines = vec![
         newest_settlement_report_line(all, charset, at),
         breaks_summary_line(all, at),
@@ -52,7 +52,7 @@ pub fn settlement_summary_lines(
         )
     }));
     if !all.breaks.is_empty() {
-        lines.push(filter_and_sort_line(world, all, state));
+        lines.push(filter_and_sort_line(data, all, state));
     }
     lines.extend(rows::new_rows_notice(
         state.list.hidden_new_row_count(),
@@ -162,11 +162,11 @@ pub fn describe_settlement_totals(report: &LoadedSettlementReport) -> String {
 }
 
 fn filter_and_sort_line(
-    world: &ConsoleData,
+    data: &ConsoleData,
     all: &Reconciliation,
     state: &SettlementScreenState,
 ) -> Line {
-    let glyphs = world.setup.look.glyphs;
+    let glyphs = data.setup.look.glyphs;
     let arrow = match state.order {
         SortDirection::Pressing => glyphs.order.0,
         SortDirection::Reversed => glyphs.order.1,

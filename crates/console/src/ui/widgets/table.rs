@@ -18,56 +18,56 @@ pub struct Column {
     /// The minimum width of the column.
     pub width: u16,
     /// The maximum width of the column.
-    pub most: u16,
+    pub max_width: u16,
     /// The alignment. Numbers are right-aligned.
     pub align: Align,
     /// Which end of a cell's text is kept when the text is too long for the column.
     pub keep: EndKeptOnTruncation,
     /// The order in which columns are dropped, highest first. A column with 0 is never dropped.
-    pub leaves: u8,
+    pub drop_order: u8,
 }
 
 impl Column {
     /// Creates a left-aligned text column.
-    pub const fn for_text(title: &'static str, width: u16, leaves: u8) -> Self {
+    pub const fn for_text(title: &'static str, width: u16, drop_order: u8) -> Self {
         Self {
             title,
             width,
-            most: width,
+            max_width: width,
             align: Align::Left,
             keep: EndKeptOnTruncation::Start,
-            leaves,
+            drop_order,
         }
     }
 
     /// Creates a right-aligned table column for numbers or amounts of money.
-    pub const fn for_numbers(title: &'static str, width: u16, leaves: u8) -> Self {
+    pub const fn for_numbers(title: &'static str, width: u16, drop_order: u8) -> Self {
         Self {
             title,
             width,
-            most: width,
+            max_width: width,
             align: Align::Right,
             keep: EndKeptOnTruncation::Start,
-            leaves,
+            drop_order,
         }
     }
 
     /// A column of keys or ids. Truncation keeps their ends, where they differ.
-    pub const fn for_ids(title: &'static str, width: u16, leaves: u8) -> Self {
+    pub const fn for_ids(title: &'static str, width: u16, drop_order: u8) -> Self {
         Self {
             title,
             width,
-            most: width,
+            max_width: width,
             align: Align::Left,
             keep: EndKeptOnTruncation::End,
-            leaves,
+            drop_order,
         }
     }
 
     /// Sets the maximum width of the table column.
     #[must_use]
-    pub const fn with_max_width(mut self, most: u16) -> Self {
-        self.most = most;
+    pub const fn with_max_width(mut self, max_width: u16) -> Self {
+        self.max_width = max_width;
         self
     }
 }
@@ -250,8 +250,13 @@ fn format_row_as_card(
     }
     let mut below: Vec<(usize, &Column, Span)> = Vec::new();
     for (place, (column, span)) in titles.iter().zip(spans).enumerate() {
-        let text = truncate_to_width(&span.text, usize::from(column.most), column.keep, charset);
-        if column.leaves <= 1 {
+        let text = truncate_to_width(
+            &span.text,
+            usize::from(column.max_width),
+            column.keep,
+            charset,
+        );
+        if column.drop_order <= 1 {
             if first.0.len() > 1 {
                 first.push(StyleRole::Normal, " ");
             }
@@ -268,7 +273,7 @@ fn format_row_as_card(
         }
     }
     // The most important columns get room first. Those that fit are shown in column order.
-    below.sort_by_key(|(_, column, _)| column.leaves);
+    below.sort_by_key(|(_, column, _)| column.drop_order);
     let mut room = usize::from(width).saturating_sub(4);
     below.retain(|(_, column, span)| {
         let needs = escaped_text_width(&span.text, charset) + column.title.len() + 3;
@@ -334,8 +339,8 @@ fn fit_column_widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16>
             .iter()
             .zip(&widths)
             .enumerate()
-            .filter(|(_, (c, w))| c.leaves > 0 && **w > 0)
-            .max_by_key(|(_, (c, _))| c.leaves)
+            .filter(|(_, (c, w))| c.drop_order > 0 && **w > 0)
+            .max_by_key(|(_, (c, _))| c.drop_order)
             .map(|(i, _)| i);
         match leaving.and_then(|i| widths.get_mut(i)) {
             Some(width) => *width = 0,
@@ -346,11 +351,11 @@ fn fit_column_widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16>
     // The most important columns grow first.
     let mut growing: Vec<((&Column, &u16), &mut u16)> =
         columns.iter().zip(content).zip(&mut widths).collect();
-    growing.sort_by_key(|((column, _), _)| column.leaves);
+    growing.sort_by_key(|((column, _), _)| column.drop_order);
     for ((column, content), width) in growing {
         if *width > 0 {
-            let most = column.most.min(*content);
-            let more = most.saturating_sub(*width).min(spare);
+            let max_width = column.max_width.min(*content);
+            let more = max_width.saturating_sub(*width).min(spare);
             *width = width.saturating_add(more);
             spare = spare.saturating_sub(more);
         }

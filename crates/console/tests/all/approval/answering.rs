@@ -75,7 +75,7 @@ fn a_step_that_may_charge_is_read_in_full_also_under_the_id_of_another_plan() {
     console.keys("<Esc>");
     console.poll_now();
     let id = stuck_records().remove(0).id;
-    let open = console::out::DialogToOpen::Approval(id, payments::ids::ApprovalId(13));
+    let open = console::requests::DialogToOpen::Approval(id, payments::ids::ApprovalId(13));
     let effects = console.model.apply_ui_requests(open.into(), console.now);
     console.answer_all(effects);
     shows(
@@ -187,8 +187,8 @@ fn nobody_decides_about_their_own_plan_and_takes_it_back_instead() {
 fn the_same_name_at_another_login_and_the_same_login_under_another_name_decide_nothing() {
     for (name, role) in [("Dana ", "ops_lee"), ("lee", "ops_dana")] {
         let mut console = asked("dark");
-        console.model.world.setup.context.operator = Operator::new(name);
-        console.model.world.setup.context.role = role.to_owned();
+        console.model.data.setup.context.operator = Operator::new(name);
+        console.model.data.setup.context.role = role.to_owned();
         console.keys("8<Enter>R");
         shows(&console, "It cannot be approved.");
         console.keys("<Enter>");
@@ -245,7 +245,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
     }
 }
 
-fn record_facts(console: &mut Console) -> &mut guard::record_facts::RecordWithHistory {
+fn record_facts(console: &mut Console) -> &mut guard::record_history::RecordWithHistory {
     console
         .records
         .values_mut()
@@ -343,7 +343,7 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
 fn a_console_that_only_reads_shows_the_request_and_answers_nothing() {
     let mut console = asked("dark");
     log_in_as(&mut console, "lee");
-    console.model.world.setup.acting = WriteMode::Off;
+    console.model.data.setup.acting = WriteMode::Off;
     console.keys("8<Enter>R");
     shows(&console, READ_ONLY_NOTICE);
     console.keys("<Enter>");

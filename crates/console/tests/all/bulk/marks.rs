@@ -64,7 +64,7 @@ fn marks_outlive_polls_sorting_filters_and_other_screens() {
     shows(&console, "Marked: 4");
     console.keys("U");
     shows(&console, "4 unmarked. Nothing is marked now.");
-    assert!(console.model.world.marks.is_empty());
+    assert!(console.model.data.marks.is_empty());
 }
 
 #[test]
@@ -90,12 +90,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
         "Marked: 3, EUR 789.40   1 changed since marked (~)   1 no longer listed",
     );
     shows(&console, "!!~shop-eu");
-    let mark = console
-        .model
-        .world
-        .marks
-        .get(&nth(0))
-        .expect("still marked");
+    let mark = console.model.data.marks.get(&nth(0)).expect("still marked");
     assert_ne!(
         mark.target.version,
         Version::new("e".repeat(64)),
@@ -110,7 +105,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     assert_eq!(
         console
             .model
-            .world
+            .data
             .marks
             .get(&nth(0))
             .map(|m| m.target.version.clone()),
@@ -121,7 +116,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
         snapshot.unknown = DatabaseQueryOutcome::known(vec![], noon()).into();
     });
     shows(&console, "NOT KNOWN: a list could not be read");
-    assert_eq!(console.model.world.marks.len(), 3, "nothing is dropped");
+    assert_eq!(console.model.data.marks.len(), 3, "nothing is dropped");
 }
 
 #[test]
@@ -131,16 +126,16 @@ fn twenty_five_are_the_most() {
     for _ in 0..26 {
         console.keys(" j");
     }
-    assert_eq!(console.model.world.marks.len(), 25);
+    assert_eq!(console.model.data.marks.len(), 25);
     shows(&console, "at most 25 records");
     console.keys("k ");
     assert_eq!(
-        console.model.world.marks.len(),
+        console.model.data.marks.len(),
         25,
         "the 26th row has no mark to take away"
     );
     console.keys("k ");
-    assert_eq!(console.model.world.marks.len(), 24);
+    assert_eq!(console.model.data.marks.len(), 24);
 }
 
 #[test]
@@ -158,7 +153,7 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     console.keys("<Esc><Enter>a");
     assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
     console.keys("<Esc><Esc>aU");
-    assert!(console.model.world.marks.is_empty() && console.model.dialog.is_none());
+    assert!(console.model.data.marks.is_empty() && console.model.dialog.is_none());
     console.keys("a");
     assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
     assert_eq!((console.acts, console.lookups), (0, 0));

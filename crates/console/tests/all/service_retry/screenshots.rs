@@ -56,7 +56,7 @@ fn the_record_in_every_state() {
                 finish(&mut console);
             }
             console.keys("2");
-            console.model.world.records.clear();
+            console.model.data.records.clear();
             console.keys(":open shop-eu ord-88213-7Q4K91<Enter>");
             (format!("{state:?}"), console)
         }),

@@ -9,7 +9,7 @@ use guard::approval::{
 };
 use guard::plan::GuardedCallArguments;
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::server::DatabaseServerInfo;
 use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{ApprovalId, EvidenceId, Operator, PlanHash, RecordId, ResumeId};
@@ -26,15 +26,15 @@ const GLASS: Seconds = Seconds(600);
 
 /// Somebody else opens another console on the same database, with a login of their own.
 pub fn log_in_as(console: &mut Console, name: &str) {
-    let mut setup = console.model.world.setup.clone();
+    let mut setup = console.model.data.setup.clone();
     setup.context.operator = Operator::new(name);
     setup.context.role = format!("ops_{name}");
     let role = setup.context.role.clone();
-    let size = console.model.world.size;
-    let histories = std::mem::take(&mut console.model.world.histories);
+    let size = console.model.data.size;
+    let histories = std::mem::take(&mut console.model.data.histories);
     console.model = Model::new(setup);
-    console.model.world.histories = histories;
-    console.model.world.size = size;
+    console.model.data.histories = histories;
+    console.model.data.size = size;
     console.send(Msg::Connected(Box::new(DatabaseServerInfo {
         role,
         ..facts()
@@ -44,7 +44,7 @@ pub fn log_in_as(console: &mut Console, name: &str) {
 
 /// In production every amount needs a second person here.
 pub fn strict(console: &mut Console) {
-    console.model.world.setup.context.policy.approval_limits = ApprovalLimits::default();
+    console.model.data.setup.context.policy.approval_limits = ApprovalLimits::default();
 }
 
 /// Records and a time: what a new console finds.
@@ -193,7 +193,7 @@ pub fn asked_to_retry() -> Console {
 /// lee types these keys at another console, while this one stays as it is until its next poll.
 pub fn meanwhile_lee(console: &mut Console, keys: &str) {
     let mut lee = Console::showing(incident());
-    lee.model.world.setup = console.model.world.setup.clone();
+    lee.model.data.setup = console.model.data.setup.clone();
     (lee.records, lee.now) = (console.records.clone(), console.now);
     (lee.provider, lee.each) = (console.provider.clone(), console.each);
     log_in_as(&mut lee, "lee");

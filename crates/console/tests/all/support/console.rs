@@ -8,19 +8,19 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chrono::TimeDelta;
+use console::data::team::TeamSettings;
 use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use console::keys::key::{Chord, Key};
 use console::msg::{
     BulkTaskResponse, OperatorActionResult, PaymentLookUpResult, PlanDialogResponse,
     SnapshotPollResult,
 };
-use console::place::ScreenId;
+use console::navigation::ScreenId;
 use console::tab::Screen;
-use console::world::team::TeamSettings;
 use console::{ConsoleSettings, Model, Msg, WriteMode, update};
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::BulkTaskProgress;
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
@@ -87,7 +87,7 @@ impl Console {
         static HISTORIES: OnceLock<BTreeMap<Signal, SignalCountHistory>> = OnceLock::new();
         let mut console = Self::blank(look_name, acting);
         let is_incident = snapshot == incident();
-        console.model.world.histories = if is_incident {
+        console.model.data.histories = if is_incident {
             HISTORIES.get_or_init(|| histories(&snapshot)).clone()
         } else {
             histories(&snapshot)
@@ -326,7 +326,7 @@ impl Console {
 
     /// Lets the moment pass for which a look-up waits after its key.
     pub fn start_look_up(&mut self) {
-        let look_up = self.model.world.look_up.as_ref();
+        let look_up = self.model.data.look_up.as_ref();
         if let Some(look_up) = look_up.filter(|one| one.unsent.is_some()) {
             self.now = Now(self.now.0.max(look_up.starts_at));
             self.send(Msg::Wake);
@@ -411,7 +411,7 @@ impl Console {
             Effect::ApprovalAction(run, consent) => {
                 let (id, login) = (
                     consent.record_id(),
-                    self.model.world.setup.context.role.clone(),
+                    self.model.data.setup.context.role.clone(),
                 );
                 if self.verdict.is_none() {
                     let record_facts = self.records.get_mut(&id).expect("a record");
@@ -468,7 +468,7 @@ impl Console {
 
     /// Returns the provider's response, and stores it unless the console is read-only.
     fn look_up(&mut self, id: &RecordId) -> Evidence {
-        let stored = self.model.world.setup.acting == WriteMode::On;
+        let stored = self.model.data.setup.acting == WriteMode::On;
         let newest = self.records[id]
             .evidence
             .iter()
@@ -477,7 +477,7 @@ impl Console {
             .unwrap_or(0);
         let found = Evidence {
             id: stored.then_some(EvidenceId(newest.max(30) + 1)),
-            operator: self.model.world.setup.context.operator.clone(),
+            operator: self.model.data.setup.context.operator.clone(),
             provider: ProviderName::new("acme-psp"),
             started_at: self.now.0,
             outcome: match self.each {

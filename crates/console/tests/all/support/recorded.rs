@@ -22,7 +22,7 @@ pub struct RecordedConsole {
 impl RecordedConsole {
     pub fn new(model: &Model) -> Self {
         Self {
-            masked: Box::new(MaskedConsole::new(model.world.setup.clone())),
+            masked: Box::new(MaskedConsole::new(model.data.setup.clone())),
             screenshots: Vec::new(),
         }
     }

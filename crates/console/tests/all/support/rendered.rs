@@ -60,7 +60,7 @@ pub fn rendered(model: &Model, width: u16, height: u16, now: Now) -> String {
 
 /// The same of a buffer that was drawn in the model's look.
 pub fn styled(buffer: &Buffer, model: &Model) -> String {
-    let names = names(&model.world.setup.look.theme);
+    let names = names(&model.data.setup.look.theme);
     let mut out = words(buffer);
     out.push_str("--\n");
     for y in buffer.area.top()..buffer.area.bottom() {

@@ -2,16 +2,16 @@
 //!
 //! Nothing here has a clock: every snapshot is the same on every run.
 
-use console::world::ApproverConsoleAvailability;
+use console::data::ApproverConsoleAvailability;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chrono::DateTime;
+use console::data::lesson::PracticeDrillCatalogue;
 use console::ui::{Appearance, Theme};
-use console::world::lesson::PracticeDrillCatalogue;
 use console::{ConsoleSettings, WriteMode};
 use guard::log::LogEntry;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::server::DatabaseServerInfo;
 use monitor::snapshot::{
     ChangeEvent, EscalatedRecord, PollCost, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
@@ -112,7 +112,7 @@ pub fn setup(look: Appearance, acting: WriteMode) -> ConsoleSettings {
         poll_every: Seconds(2),
         second: ApproverConsoleAvailability::None,
         practice: PracticeDrillCatalogue::default(),
-        team: console::world::team::TeamSettings::default(),
+        team: console::data::team::TeamSettings::default(),
         normals: BTreeMap::from([
             ("stuck".into(), 2),
             ("409".into(), 5),

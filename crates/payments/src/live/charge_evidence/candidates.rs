@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::ProviderChargeCache;
 use crate::evidence::{ChargeStatusClass, ObservedCharge, OrderTimeSpan};
 use crate::links::{ChargeFieldLinks, LinkedIdKind};
-use crate::live::tracked::{ChargePresenceAtProvider, ChargeableOrderOrPayment, TrackedCharge};
+use crate::live::tracked::{ChargePresenceAtProvider, PurchaseKey, TrackedCharge};
 use crate::query::ProviderLookUpQuery;
 use crate::time::Instant;
 
@@ -79,12 +79,11 @@ impl LookedUpPayment<'_> {
             _ if names_order || charge.has_any_id_from_query(self.sent) => {
                 Some(CandidateMatchStrength::Named)
             }
-            Some(ChargeableOrderOrPayment::Order(_, order)) => {
+            Some(PurchaseKey::Order(_, order)) => {
                 (self.own.order.as_ref() == Some(order)).then_some(CandidateMatchStrength::OfOrder)
             }
-            Some(ChargeableOrderOrPayment::Payment(_, payment)) => (self.own.payment.as_ref()
-                == Some(payment))
-            .then_some(CandidateMatchStrength::OfOrder),
+            Some(PurchaseKey::Payment(_, payment)) => (self.own.payment.as_ref() == Some(payment))
+                .then_some(CandidateMatchStrength::OfOrder),
             None => self.rate_match_by_amount_and_time(open),
         }
     }

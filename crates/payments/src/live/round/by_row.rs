@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{ReconciliationRound, ReconciliationStage, ReconciliationStep};
+use super::{ReconciliationRound, ReconciliationStep, Stage};
 use crate::evidence::ObservedCharge;
 use crate::ids::ProviderRef;
 use crate::live::asked_rows::{
     PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
     RECHECK_INTERVALS_BY_PAID_ROW_AGE, RowLookupResponse,
 };
-use crate::live::purchases::{ChargeAttribution, match_charges_to_orders_or_payments};
+use crate::live::purchases::{ChargeAttribution, match_to_purchases};
 use crate::live::rows::{DatabaseRowMatches, PaymentRow, is_offline_payment_method};
 use crate::live::state::ReconciliationFailure;
 use crate::live::tracked::{ChargeId, Custody, TrackedCharge};
@@ -25,8 +25,8 @@ const MAX_OLD_UNFINISHED_ROW_LOOKUPS: usize = 5_000;
 
 impl ReconciliationRound<'_> {
     pub(super) fn next_step_without_charge_list(&mut self) -> Option<ReconciliationStep> {
-        if self.stage == ReconciliationStage::Newest {
-            self.stage = ReconciliationStage::Paid(0);
+        if self.stage == Stage::Newest {
+            self.stage = Stage::Paid(0);
             return Some(ReconciliationStep::ReadUnpaidRows(
                 self.unpaid_rows_to_look_up(),
             ));
@@ -38,10 +38,10 @@ impl ReconciliationRound<'_> {
             return Some(step);
         }
         // The paid rows come first, because they are few and calibrate the look-up by reference.
-        while let ReconciliationStage::Paid(band) = self.stage
+        while let Stage::Paid(band) = self.stage
             && band < RECHECK_INTERVALS_BY_PAID_ROW_AGE.len()
         {
-            self.stage = ReconciliationStage::Paid(band + 1);
+            self.stage = Stage::Paid(band + 1);
             if let Some(selection) = self
                 .state
                 .asked_rows
@@ -56,8 +56,8 @@ impl ReconciliationRound<'_> {
                 .drain(..self.due_rows.len().min(ROW_LOOKUP_BATCH_SIZE));
             return Some(ReconciliationStep::AskRows(rows.collect()));
         }
-        if self.stage != ReconciliationStage::Older {
-            self.stage = ReconciliationStage::Older;
+        if self.stage != Stage::Older {
+            self.stage = Stage::Older;
             if !self.is_stalled && self.failure.is_none() {
                 let window = self.comparison_window();
                 self.state.covered.add(window);
@@ -180,10 +180,7 @@ impl ReconciliationRound<'_> {
                 .flat_map(|(_, response)| response.charges())
         };
         let attributed: BTreeSet<&ProviderRef> = charges()
-            .zip(match_charges_to_orders_or_payments(
-                charges().count(),
-                databases,
-            ))
+            .zip(match_to_purchases(charges().count(), databases))
             .filter(|(_, owner)| matches!(owner, ChargeAttribution::Purchase(_)))
             .map(|(charge, _)| &charge.provider_ref)
             .collect();

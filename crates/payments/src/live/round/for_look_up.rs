@@ -38,11 +38,7 @@ impl ReconciliationRound<'_> {
             from: Instant::MIN_UTC,
             to: self.now,
         });
-        if let Some(problem) = self
-            .failure
-            .take()
-            .or_else(|| self.incomplete_charge_list_error())
-        {
+        if let Some(problem) = self.failure.take().or_else(|| self.incomplete_list_error()) {
             return Err(problem);
         }
         let mut evidence = std::mem::take(&mut self.state.evidence);

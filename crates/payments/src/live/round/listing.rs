@@ -12,9 +12,7 @@ use crate::live::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use crate::live::coverage::CoveredTimeIntervals;
 use crate::live::list_check::{ListCompletenessCheck, charge_id_and_aliases};
 use crate::live::periods::{LateCharge, PaidRowChecksum, Period, Standing};
-use crate::live::purchases::{
-    ChargeAttribution, MatchedPurchase, match_charges_to_orders_or_payments,
-};
+use crate::live::purchases::{ChargeAttribution, MatchedPurchase, match_to_purchases};
 use crate::live::rows::{
     DatabaseRowMatches, PaymentRow, RowMatchStrength, is_offline_payment_method,
 };
@@ -106,7 +104,7 @@ impl ReconciliationRound<'_> {
 
     /// Adds to each listed charge the other ids under which our payment rows are known to store it, so that those rows
     /// are found.
-    pub fn add_known_charge_id_aliases(&self, page: &mut [ListedCharge]) {
+    pub fn add_known_aliases(&self, page: &mut [ListedCharge]) {
         if self.scope.capabilities.lists_partial_charge_data() {
             for ListedCharge { charge, .. } in page.iter_mut() {
                 let resolved = self.state.resolved.get(&charge.provider_ref);
@@ -136,7 +134,7 @@ impl ReconciliationRound<'_> {
         databases: &[Option<DatabaseRowMatches>],
     ) -> Result<(), ReconciliationFailure> {
         self.needs_judging = true;
-        let owners = match_charges_to_orders_or_payments(page.len(), databases);
+        let owners = match_to_purchases(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add_charge_ids(&listed.charge);
             let mut charge = TrackedCharge::new(listed.charge, account.cloned(), self.now);
@@ -171,7 +169,7 @@ impl ReconciliationRound<'_> {
             }
             match (purpose, owner) {
                 (ChargeListingPurpose::History, owner) => {
-                    self.track_old_charge_of_unfinished_payment(charge, &owner);
+                    self.track_old_charge(charge, &owner);
                 }
                 (ChargeListingPurpose::Compare, owner) if charge.is_unpaid() => {
                     self.process_unpaid_charge(&charge, &owner);
@@ -275,11 +273,7 @@ impl ReconciliationRound<'_> {
 
     /// Starts tracking a charge that is older than the period being reconciled, if it may belong to a payment that is
     /// still unfinished in our database.
-    fn track_old_charge_of_unfinished_payment(
-        &mut self,
-        charge: TrackedCharge,
-        owner: &ChargeAttribution<'_>,
-    ) {
+    fn track_old_charge(&mut self, charge: TrackedCharge, owner: &ChargeAttribution<'_>) {
         let ChargeAttribution::Purchase(owned) = owner else {
             return;
         };
@@ -414,7 +408,7 @@ impl ReconciliationRound<'_> {
     /// Records in the shared charge cache which periods were listed completely, leaving out the latest part of each, in
     /// which charges may still appear. Nothing is recorded while the provider's list lacks a charge that was fetched by
     /// its id.
-    pub fn cache_completely_listed_periods(&mut self) {
+    pub fn cache_listed_periods(&mut self) {
         self.check_list_completeness(self.comparison_window());
         let periods = std::mem::take(&mut self.periods);
         if self.state.list_check.first_missing_charge().is_some() {
@@ -452,7 +446,7 @@ impl ReconciliationRound<'_> {
         (self.state.list_check).check_against_listed_charges(window, listed, &self.listed_ids);
     }
 
-    pub(super) fn incomplete_charge_list_error(&self) -> Option<ReconciliationFailure> {
+    pub(super) fn incomplete_list_error(&self) -> Option<ReconciliationFailure> {
         self.state.list_check.first_missing_charge().map(|id| ReconciliationFailure::Calibration {
             why: format!(
                 "the provider knows the charge {id} but does not list it, so the list may cover \

@@ -4,7 +4,7 @@ use chrono::TimeDelta;
 
 use super::{
     CHARGE_LISTING_OVERLAP, ChargeListingPurpose, ChargePeriodToList, ListingReach,
-    ReconciliationRound, ReconciliationStage, ReconciliationStep,
+    ReconciliationRound, ReconciliationStep, Stage,
 };
 use crate::ids::ProviderAccount;
 use crate::live::coverage::merge_touching_windows;
@@ -33,10 +33,10 @@ const MAX_CHANGES_BEFORE_LISTS: usize = CHARGES_PER_PAGE;
 impl ReconciliationRound<'_> {
     /// Returns the next step, or `None` when the round is complete. The newest charges are handled first.
     pub fn next_step(&mut self) -> Option<ReconciliationStep> {
-        if self.stage == ReconciliationStage::Calibration {
+        if self.stage == Stage::Calibration {
             return Some(ReconciliationStep::Calibrate);
         }
-        if self.stage == ReconciliationStage::Groups {
+        if self.stage == Stage::Groups {
             let from = self.comparison_window().from;
             let since = self
                 .state
@@ -44,17 +44,17 @@ impl ReconciliationRound<'_> {
                 .map_or(from, |stopped| stopped.min(from));
             return Some(ReconciliationStep::ReadGroups(since));
         }
-        if self.stage == ReconciliationStage::Checksums {
+        if self.stage == Stage::Checksums {
             if let Some(run) = self.verifications.pop() {
                 return Some(ReconciliationStep::VerifyRows(run));
             }
-            self.stage = ReconciliationStage::Newest;
+            self.stage = Stage::Newest;
         }
         if self.scope.capabilities.list.is_none() {
             return self.next_step_without_charge_list();
         }
-        if self.stage == ReconciliationStage::Newest {
-            self.stage = ReconciliationStage::Changes;
+        if self.stage == Stage::Newest {
+            self.stage = Stage::Changes;
             let newest = self.next_required_listing().map(ReconciliationStep::List);
             return newest.or(Some(ReconciliationStep::Judge));
         }
@@ -68,14 +68,14 @@ impl ReconciliationRound<'_> {
         if self.needs_judging && !is_reading {
             return Some(ReconciliationStep::Judge);
         }
-        if self.stage == ReconciliationStage::Changes {
+        if self.stage == Stage::Changes {
             if let Some(request) = self.next_change_list() {
                 return Some(ReconciliationStep::ListChanges(request));
             }
-            self.stage = ReconciliationStage::OpenRows;
+            self.stage = Stage::OpenRows;
         }
-        if self.stage == ReconciliationStage::OpenRows {
-            self.stage = ReconciliationStage::Older;
+        if self.stage == Stage::OpenRows {
+            self.stage = Stage::Older;
             return Some(ReconciliationStep::ReadOpenRows(
                 self.comparison_window().from,
             ));

@@ -218,7 +218,7 @@ impl ReconciliationRound<'_> {
     /// Handles a "not found" response from a provider that hides unpaid checkouts. For an open payment row, that
     /// response does not suggest a wrong provider account, so the provider's list of charges decides whether the
     /// payment was abandoned.
-    pub fn handle_empty_checkout_response(&mut self, asked: ChargeId) {
+    pub fn note_empty_checkout(&mut self, asked: ChargeId) {
         let kept = self.state.tracked.get(&asked.id);
         let is_expected = kept.is_some_and(|one| {
             one.presence == ChargePresenceAtProvider::Found || one.finding.is_some()
@@ -279,7 +279,7 @@ impl ReconciliationRound<'_> {
             }
         }
         self.state.resolved.insert(asked.id, resolved);
-        self.add_known_charge_id_aliases(std::slice::from_mut(&mut listed));
+        self.add_known_aliases(std::slice::from_mut(&mut listed));
         let mut charge = TrackedCharge::new(listed.charge, asked.account, self.now);
         charge.source = ChargeFetchMethod::Id;
         charge.is_filtered = !self.scope.filter.accepts(&listed.fields);

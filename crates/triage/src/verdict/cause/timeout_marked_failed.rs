@@ -3,7 +3,7 @@
 
 use super::super::super::case::{PaymentRow, PaymentStatusChange};
 use super::{DoubleChargedPurchase, MAX_INTERNAL_CLOCK_SKEW, format_optional_time};
-use crate::verdict::case_facts::LinkedCharge;
+use crate::verdict::by_purchase::LinkedCharge;
 use crate::verdict::note::mentions_timeout;
 use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::payment::PaymentStatus;

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use super::DoubleChargedPurchase;
-use crate::verdict::case_facts::{LinkedCharge, provider_key_of_charge};
+use crate::verdict::by_purchase::{LinkedCharge, provider_key_of_charge};
 use crate::verdict::cause::{format_delay_suffix, format_optional_time};
 use payments::ids::RecordId;
 

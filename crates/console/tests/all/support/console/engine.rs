@@ -60,7 +60,7 @@ impl Console {
 
     fn propose(&mut self, id: &RecordId) -> Option<(ProposedRecoveryStep, PaymentLookUpResult)> {
         let evidence = self.records.contains_key(id).then(|| self.look_up(id))?;
-        let (record, context) = (self.read(id)?, &self.model.world.setup.context);
+        let (record, context) = (self.read(id)?, &self.model.data.setup.context);
         let proposal =
             ProposedRecoveryStep::new(record.clone(), evidence.clone(), context, self.now);
         let (id, result) = (id.clone(), Ok((record, evidence)));
@@ -68,7 +68,7 @@ impl Console {
     }
 
     fn draft(&self, proposals: &[ProposedRecoveryStep]) -> BulkTaskResponse {
-        let context = &self.model.world.setup.context;
+        let context = &self.model.data.setup.context;
         let origin = PlanOrigin::new("payments", context);
         BulkTaskResponse::Planned(Box::new(DraftPlan::new(
             origin,
@@ -100,7 +100,7 @@ impl Console {
         step: &SavedPlanStep,
     ) -> Result<PlanStepResult, StepRefusal> {
         let (context, start) = (
-            self.model.world.setup.context.clone(),
+            self.model.data.setup.context.clone(),
             FirstOrContinuedRun::First,
         );
         let before = self.read(&step.id).expect("a record");
@@ -153,7 +153,7 @@ impl Console {
         ruling: &ApprovalReviewDecision,
         request: &ApprovalRequest,
     ) -> Result<PlanStepResult, StepRefusal> {
-        let context = self.model.world.setup.context.clone();
+        let context = self.model.data.setup.context.clone();
         ruling.precheck_approval_request(request, &context)?;
         let status = match ruling.verdict() {
             ApprovalVerdict::Approve => {
@@ -184,7 +184,7 @@ impl Console {
             consented(
                 record,
                 action.database_command(),
-                &self.model.world.setup.context.role,
+                &self.model.data.setup.context.role,
                 self.now.0,
             );
         }

@@ -10,11 +10,11 @@ use tokio::sync::watch;
 
 use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::look_up::look_up_idempotency_records;
+use crate::lookup::look_up_idempotency_records;
 use guard::payment_state::PaymentState;
 use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
+use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
-use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
 use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
 use payments::live::LiveReconciliationStatus;
@@ -48,7 +48,7 @@ const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 
 /// Passes the open payments of each snapshot to the background task that looks them up at their providers, and returns
 /// the task's results.
-pub struct BackgroundProviderLookUpHandle {
+pub struct LookupTask {
     wanted: watch::Sender<Vec<Target>>,
     results: watch::Receiver<Arc<BackgroundProviderLookups>>,
     store: Arc<PgStore>,
@@ -57,7 +57,7 @@ pub struct BackgroundProviderLookUpHandle {
     incident: Mutex<Option<TimeWindow>>,
 }
 
-impl BackgroundProviderLookUpHandle {
+impl LookupTask {
     /// Starts the background task that looks up open payments at their providers. The task ends when the feed is
     /// dropped.
     pub fn start(
@@ -67,7 +67,7 @@ impl BackgroundProviderLookUpHandle {
     ) -> Self {
         let (wanted, open) = watch::channel(Vec::new());
         let (published, results) = watch::channel(Arc::default());
-        let surveyor = BackgroundLookUpTask {
+        let surveyor = LookupWorker {
             store: Arc::clone(&store),
             providers,
             context,
@@ -161,7 +161,7 @@ fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
     all
 }
 
-struct BackgroundLookUpTask {
+struct LookupWorker {
     store: Arc<PgStore>,
     providers: Vec<Arc<ProviderAccountContext>>,
     context: OperatorContext,
@@ -170,7 +170,7 @@ struct BackgroundLookUpTask {
     known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
 }
 
-impl BackgroundLookUpTask {
+impl LookupWorker {
     async fn run(mut self, mut wanted: watch::Receiver<Vec<Target>>) {
         let mut size = FIRST_BATCH_SIZE;
         let mut repeats_from = clock::now().0;
@@ -228,16 +228,16 @@ impl BackgroundLookUpTask {
         .await;
         let now = clock::now().0;
         let mut results = BTreeMap::new();
-        for facts in looked_up
+        for record in looked_up
             .into_iter()
-            .map(crate::look_up::RecordWithLookUp::merge_look_up_into_record)
+            .map(crate::lookup::RecordWithLookup::into_record)
         {
             if let Some(result) =
-                PaymentLookupSummary::from_newest_lookup(&facts, &self.context, facts.at)
+                PaymentLookupSummary::from_newest_lookup(&record, &self.context, record.at)
             {
                 results.insert(
                     result.id.clone(),
-                    (result, age(facts.detail.record.created_at, now)),
+                    (result, age(record.detail.record.created_at, now)),
                 );
             }
         }

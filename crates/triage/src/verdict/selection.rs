@@ -1,6 +1,6 @@
 //! Selects the purchases that a support question is about.
 
-use super::case_facts::{EvidenceByPurchase, Purchase};
+use super::by_purchase::{EvidenceByPurchase, Purchase};
 use crate::search_term::extract_possible_ids;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 

@@ -14,7 +14,7 @@ use crate::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::clock;
 use crate::missed_event::add_missed_webhook_event;
 use crate::paid_siblings::add_charges_of_paid_siblings;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
@@ -26,7 +26,7 @@ const MAX_CONCURRENT_EVENT_SEARCHES: usize = 8;
 
 /// The reason why a provider look-up could not be made.
 #[derive(Debug, thiserror::Error)]
-pub enum LookUpNotMadeError {
+pub enum LookupError {
     #[error("{0}.")]
     Store(#[from] StoreError),
     #[error("the record does not exist.")]
@@ -49,48 +49,48 @@ pub enum LookUpNotMadeError {
 }
 
 /// A payment to look up at its provider.
-pub struct LookUpRequest<'a> {
+pub struct LookupRequest<'a> {
     pub provider: Option<ProviderName>,
     pub query: ProviderLookUpQuery,
     /// The payment's idempotency record, if it has one. It is read again if the provider look-up reveals a new id.
-    pub facts: Option<&'a mut RecordWithHistory>,
+    pub record: Option<&'a mut RecordWithHistory>,
 }
 
-impl<'a> LookUpRequest<'a> {
+impl<'a> LookupRequest<'a> {
     pub fn for_idempotency_record(
         store: &PgStore,
-        facts: &'a mut RecordWithHistory,
+        record: &'a mut RecordWithHistory,
         operator: &Operator,
     ) -> Self {
         Self {
-            provider: facts.detail.record.provider.clone(),
-            query: provider_query_for_record(store, facts, operator),
-            facts: Some(facts),
+            provider: record.detail.record.provider.clone(),
+            query: provider_query_for_record(store, record, operator),
+            record: Some(record),
         }
     }
 }
 
 /// An idempotency record, and the provider look-up that was just made for it.
 #[derive(Debug)]
-pub struct RecordWithLookUp {
-    pub facts: RecordWithHistory,
-    pub evidence: Result<Evidence, LookUpNotMadeError>,
+pub struct RecordWithLookup {
+    pub record: RecordWithHistory,
+    pub evidence: Result<Evidence, LookupError>,
 }
 
-impl RecordWithLookUp {
+impl RecordWithLookup {
     /// Returns the idempotency record with this provider look-up as its newest evidence. If no look-up was made, all
     /// its evidence is removed, so that an older look-up is not mistaken for a current one.
-    pub fn merge_look_up_into_record(mut self) -> RecordWithHistory {
+    pub fn into_record(mut self) -> RecordWithHistory {
         match self.evidence {
             Ok(evidence) => {
-                self.facts
+                self.record
                     .evidence
                     .retain(|old| old.started_at < evidence.started_at);
-                self.facts.evidence.insert(0, evidence);
+                self.record.evidence.insert(0, evidence);
             }
-            Err(_) => self.facts.evidence.clear(),
+            Err(_) => self.record.evidence.clear(),
         }
-        self.facts
+        self.record
     }
 }
 
@@ -106,9 +106,9 @@ pub fn has_adapter(providers: &[Arc<ProviderAccountContext>], name: Option<&Prov
 pub async fn look_up_payments(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
-    requests: Vec<LookUpRequest<'_>>,
-    basis: EvidenceFreshness,
-) -> Vec<Result<Evidence, LookUpNotMadeError>> {
+    requests: Vec<LookupRequest<'_>>,
+    freshness: EvidenceFreshness,
+) -> Vec<Result<Evidence, LookupError>> {
     let mut results = Vec::with_capacity(requests.len());
     let mut rest: Vec<_> = requests.into_iter().enumerate().collect();
     for provider in providers {
@@ -118,7 +118,8 @@ pub async fn look_up_payments(
             })
             .unzip();
         // Without the concrete type, callers stay within the compiler's recursion limit.
-        let asking: BoxFuture<'_, _> = Box::pin(look_up_at_provider(store, provider, own, basis));
+        let asking: BoxFuture<'_, _> =
+            Box::pin(look_up_at_provider(store, provider, own, freshness));
         let found = asking.await;
         results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
     }
@@ -138,78 +139,76 @@ pub async fn look_up_idempotency_records(
     providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     mut records: Vec<RecordWithHistory>,
-    basis: EvidenceFreshness,
-) -> Vec<RecordWithLookUp> {
+    freshness: EvidenceFreshness,
+) -> Vec<RecordWithLookup> {
     let elapsed = clock::stopwatch();
     let requests = records
         .iter_mut()
-        .map(|facts| LookUpRequest::for_idempotency_record(store, facts, operator))
+        .map(|record| LookupRequest::for_idempotency_record(store, record, operator))
         .collect();
-    let results = look_up_payments(store, providers, requests, basis).await;
+    let results = look_up_payments(store, providers, requests, freshness).await;
     // A look-up must not seem to lie in the future of the record that it is judged with.
     let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
-    let advance = |(mut facts, evidence): (RecordWithHistory, _)| {
-        facts.at = facts.at.checked_add_signed(passed).unwrap_or(facts.at);
-        RecordWithLookUp { facts, evidence }
+    let advance = |(mut record, evidence): (RecordWithHistory, _)| {
+        record.at = record.at.checked_add_signed(passed).unwrap_or(record.at);
+        RecordWithLookup { record, evidence }
     };
     records.into_iter().zip(results).map(advance).collect()
 }
 
 async fn look_up_in_settlement_reports(
     store: &PgStore,
-    request: LookUpRequest<'_>,
-) -> Result<Evidence, LookUpNotMadeError> {
-    let name = request
-        .provider
-        .ok_or(LookUpNotMadeError::ProviderNotKnown)?;
+    request: LookupRequest<'_>,
+) -> Result<Evidence, LookupError> {
+    let name = request.provider.ok_or(LookupError::ProviderNotKnown)?;
     match store
         .look_up_in_settlement_reports(&request.query, &name)
         .await
     {
         Ok(Some(evidence)) => Ok(evidence),
-        Ok(None) => Err(LookUpNotMadeError::NoAdapter(name)),
-        Err(why) => Err(LookUpNotMadeError::ReportsUnreadable(name, why)),
+        Ok(None) => Err(LookupError::NoAdapter(name)),
+        Err(why) => Err(LookupError::ReportsUnreadable(name, why)),
     }
 }
 
 /// An idempotency record and the result so far of its provider look-up.
-type LookUpInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
+type LookupInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
 
 async fn look_up_at_provider(
     store: &PgStore,
     account: &ProviderAccountContext,
-    mut requests: Vec<LookUpRequest<'_>>,
-    basis: EvidenceFreshness,
+    mut requests: Vec<LookupRequest<'_>>,
+    freshness: EvidenceFreshness,
 ) -> Vec<Evidence> {
     let queries: Vec<ProviderLookUpQuery> = requests.iter().map(|one| one.query.clone()).collect();
-    let mut results = ask_provider_about_payments(store, account, &queries, basis).await;
-    repeat_look_ups_with_new_ids(
+    let mut results = ask_provider_about_payments(store, account, &queries, freshness).await;
+    repeat_with_new_ids(
         store,
         account,
         pair_results_with_records(&mut requests, &mut results),
-        basis,
+        freshness,
     )
     .await;
     let provider = account.provider();
     for (request, evidence) in requests.iter().zip(&mut results) {
-        if let Some(facts) = &request.facts {
+        if let Some(record) = &request.record {
             let query = &request.query;
             Box::pin(add_charges_of_paid_siblings(
                 provider,
                 query,
-                &facts.detail,
+                &record.detail,
                 evidence,
             ))
             .await;
         }
     }
     let mut searches = Vec::new();
-    for (facts, evidence) in pair_results_with_records(&mut requests, &mut results) {
-        evidence.drop_charges_of_other_records(&facts.detail);
+    for (record, evidence) in pair_results_with_records(&mut requests, &mut results) {
+        evidence.drop_charges_of_other_records(&record.detail);
         searches.push(add_missed_webhook_event(
             store,
             provider,
-            &facts.detail,
+            &record.detail,
             evidence,
         ));
     }
@@ -222,29 +221,29 @@ async fn look_up_at_provider(
 
 /// Pairs each provider look-up result with its idempotency record, and leaves out the payments that have none.
 fn pair_results_with_records<'a>(
-    requests: &'a mut [LookUpRequest<'_>],
+    requests: &'a mut [LookupRequest<'_>],
     results: &'a mut [Evidence],
-) -> Vec<LookUpInProgress<'a>> {
+) -> Vec<LookupInProgress<'a>> {
     requests
         .iter_mut()
         .zip(results)
-        .filter_map(|(request, evidence)| Some((request.facts.as_deref_mut()?, evidence)))
+        .filter_map(|(request, evidence)| Some((request.record.as_deref_mut()?, evidence)))
         .collect()
 }
 
 /// Repeats the provider look-ups whose response has revealed an id that our rows lack, such as the order's.
-async fn repeat_look_ups_with_new_ids(
+async fn repeat_with_new_ids(
     store: &PgStore,
     account: &ProviderAccountContext,
-    all: Vec<LookUpInProgress<'_>>,
-    basis: EvidenceFreshness,
+    all: Vec<LookupInProgress<'_>>,
+    freshness: EvidenceFreshness,
 ) {
     let mut repeated = reread_payments_with_new_ids(store, all).await;
     let queries: Vec<ProviderLookUpQuery> = repeated
         .iter()
-        .map(|(facts, first)| provider_query_for_record(store, facts, &first.operator))
+        .map(|(record, first)| provider_query_for_record(store, record, &first.operator))
         .collect();
-    let results = ask_provider_about_payments(store, account, &queries, basis).await;
+    let results = ask_provider_about_payments(store, account, &queries, freshness).await;
     for ((_, evidence), second) in repeated.iter_mut().zip(results) {
         if second.charges().is_empty() {
             let why = format!("a second request gave: {}", second.outcome.as_str());
@@ -258,38 +257,38 @@ async fn repeat_look_ups_with_new_ids(
 
 fn provider_query_for_record(
     store: &PgStore,
-    facts: &RecordWithHistory,
+    record: &RecordWithHistory,
     operator: &Operator,
 ) -> ProviderLookUpQuery {
-    ProviderLookUpQuery::for_idempotency_record(&facts.detail, operator.clone())
-        .extend_window_to_last_attempt(&facts.detail, store.policy())
+    ProviderLookUpQuery::for_idempotency_record(&record.detail, operator.clone())
+        .extend_window_to_last_attempt(&record.detail, store.policy())
 }
 
 /// Rereads from the database each idempotency record for which its provider look-up has revealed new ids, and returns
 /// those records with their look-ups. If a record cannot be read, its look-up is marked as incomplete.
 async fn reread_payments_with_new_ids<'a>(
     store: &PgStore,
-    mut all: Vec<LookUpInProgress<'a>>,
-) -> Vec<LookUpInProgress<'a>> {
-    all.retain(|(facts, evidence)| store.cache_ids_from_provider_lookup(&facts.detail, evidence));
+    mut all: Vec<LookupInProgress<'a>>,
+) -> Vec<LookupInProgress<'a>> {
+    all.retain(|(record, evidence)| store.cache_ids_from_provider_lookup(&record.detail, evidence));
     if all.is_empty() {
         return all;
     }
     let ids: Vec<RecordId> = all
         .iter()
-        .map(|(facts, _)| facts.detail.record.id.clone())
+        .map(|(record, _)| record.detail.record.id.clone())
         .collect();
     let (read, why) = match store.load_records_with_history(&ids).await {
         Ok(read) => (read, "the record no longer exists".to_owned()),
         Err(error) => (Vec::new(), error.to_string()),
     };
     let mut read = read.into_iter();
-    all.retain_mut(|(facts, evidence)| {
+    all.retain_mut(|(record, evidence)| {
         let Some(newer) = read.next().flatten() else {
             evidence.mark_incomplete(&why);
             return false;
         };
-        **facts = newer;
+        **record = newer;
         true
     });
     all

@@ -12,7 +12,7 @@ use crate::keys::keymap::{self, AppCommand, Command, KeyBindingScope, RowCommand
 use crate::list::position_after_motion;
 use crate::model::Model;
 use crate::msg::Msg;
-use crate::place::{ConsolePage, ScreenId};
+use crate::navigation::{ConsolePage, ScreenId};
 use crate::update::pending_tab::{self, PendingTabSwitch};
 use crate::update::update;
 use monitor::snapshot::OperatorAttentionLevel;
@@ -74,7 +74,7 @@ impl MultiDatabaseConsole {
         let are_few = self.consoles.len() <= MAX_FULL_RATE_DATABASES;
         for (place, console) in self.consoles.iter_mut().enumerate() {
             let is_close = are_few || (shown == MultiDatabaseView::One && place == self.at);
-            console.world.attention = if is_close {
+            console.data.attention = if is_close {
                 self.near
             } else {
                 OperatorAttentionLevel::Distant
@@ -99,7 +99,7 @@ impl MultiDatabaseConsole {
         let Some(console) = self.visible_console().filter(|_| place == self.at) else {
             return true;
         };
-        let polls = console.world.snapshot().zip(polled.result.as_ref().ok());
+        let polls = console.data.snapshot().zip(polled.result.as_ref().ok());
         console.has_no_dialog_or_prompt()
             && console.place == ConsolePage::Screen(ScreenId::OVERVIEW)
             && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
@@ -151,7 +151,7 @@ impl MultiDatabaseConsole {
             (Msg::Resized(width, height), _) => {
                 self.consoles
                     .iter_mut()
-                    .for_each(|one| one.world.size = (*width, *height));
+                    .for_each(|one| one.data.size = (*width, *height));
             }
             (Msg::Key(chord), MultiDatabaseView::All) => {
                 return self.on_summary_page_key(*chord, now);

@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 
 use super::summary::{describe_lease, provider_key_time_left_text};
+use crate::data::ConsoleData;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
@@ -14,29 +14,29 @@ use payments::time::{format_time_dated_unless_today, format_time_of_day};
 
 /// Returns the lines that show the payment's progress and its main ids, such as the order number.
 pub fn progress_and_id_lines(
-    world: &ConsoleData,
+    data: &ConsoleData,
     id: &RecordId,
     width: usize,
     now: Now,
 ) -> Vec<Line> {
-    let Some(record) = world.newest_known_record(id) else {
+    let Some(record) = data.newest_known_record(id) else {
         return Vec::new();
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
         Line::new(StyleRole::Dim, format!("{name} ")).append_plain(format!("{value}   "))
     };
-    let whose = match world.customer_label_of_record(record) {
+    let whose = match data.customer_label_of_record(record) {
         Some(customer) => fact("customer", customer.to_owned()),
         None => fact(
             "payment",
             or(record.payment.as_ref().map(ToString::to_string)),
         ),
     };
-    let order = fact("order", or(world.order_number_of_record(record))).append_line(whose);
+    let order = fact("order", or(data.order_number_of_record(record))).append_line(whose);
     let key = fact(
         "provider remembers the key for",
-        provider_key_retention_text(world, id, now),
+        provider_key_retention_text(data, id, now),
     );
     let mut lines = match (
         payment_progress_lines(record),
@@ -54,26 +54,26 @@ pub fn progress_and_id_lines(
                 Line::plain("   ").append_line(key),
             ]
         }
-        (None, _) if !world.has_idempotency_table() => vec![Line::plain("   ").append_line(order)],
+        (None, _) if !data.has_idempotency_table() => vec![Line::plain("   ").append_line(order)],
         (None, _) => vec![Line::plain("   ").append_line(order).append_line(key)],
     };
     let attempt = record
         .attempt
         .map(|attempt| ("attempt", attempt.0.to_string()));
     let tries = attempt.into_iter().chain([
-        ("last error", last_error_text(world, id)),
+        ("last error", last_error_text(data, id)),
         (
             "next automatic try",
-            next_recovery_worker_run_text(world, now),
+            next_recovery_worker_run_text(data, now),
         ),
     ]);
-    if record.status != RecordStatus::Done && world.has_idempotency_table() {
+    if record.status != RecordStatus::Done && data.has_idempotency_table() {
         lines.push(tries.fold(Line::plain("   "), |line, (name, value)| {
             line.append_line(fact(name, value))
         }));
     }
     lines.extend(
-        configured_links_for_record(world, id)
+        configured_links_for_record(data, id)
             .map(|(name, link)| Line::plain("   ").append_line(fact(name, link))),
     );
     lines
@@ -82,18 +82,18 @@ pub fn progress_and_id_lines(
 /// Returns the name and URL of each link that the team has configured, filled in for one payment record. A link is left
 /// out if the record lacks a value that its URL template needs.
 pub fn configured_links_for_record<'w>(
-    world: &'w ConsoleData,
+    data: &'w ConsoleData,
     id: &'w RecordId,
 ) -> impl Iterator<Item = (&'w String, String)> {
-    world.setup.team.links.iter().filter_map(|(name, link)| {
-        Some((name, link.url_for_record(world.newest_known_record(id)?)?))
+    data.setup.team.links.iter().filter_map(|(name, link)| {
+        Some((name, link.url_for_record(data.newest_known_record(id)?)?))
     })
 }
 
-fn last_error_text(world: &ConsoleData, id: &RecordId) -> String {
-    let facts = world.records.get(id);
+fn last_error_text(data: &ConsoleData, id: &RecordId) -> String {
+    let record = data.records.get(id);
     let Some((timeline, read_at)) =
-        facts.and_then(|facts| Some((facts.timeline.value()?, facts.at)))
+        record.and_then(|record| Some((record.timeline.value()?, record.at)))
     else {
         return "not known".into();
     };
@@ -113,8 +113,8 @@ fn last_error_text(world: &ConsoleData, id: &RecordId) -> String {
 }
 
 /// Returns the time of the next run of the service's recovery worker as text, if the service reports it.
-fn next_recovery_worker_run_text(world: &ConsoleData, now: Now) -> String {
-    let Some(snapshot) = world.snapshot() else {
+fn next_recovery_worker_run_text(data: &ConsoleData, now: Now) -> String {
+    let Some(snapshot) = data.snapshot() else {
         return "not known".into();
     };
     match (
@@ -125,10 +125,10 @@ fn next_recovery_worker_run_text(world: &ConsoleData, now: Now) -> String {
             .and_then(|recoverer| recoverer.next_at),
     ) {
         (Some(_), _) => "none, the recoverer is off".into(),
-        (None, Some(at)) if at < world.database_time_for_ages(now) => {
+        (None, Some(at)) if at < data.database_time_for_ages(now) => {
             format!(
                 "was due at {}",
-                format_time_dated_unless_today(at, world.database_time_for_ages(now))
+                format_time_dated_unless_today(at, data.database_time_for_ages(now))
             )
         }
         (None, next) => next.map_or_else(|| "not known".into(), format_time_of_day),
@@ -189,23 +189,23 @@ fn payment_progress_lines(record: &Record) -> Option<[Line; 2]> {
     Some([marks, names])
 }
 
-fn provider_key_retention_text(world: &ConsoleData, id: &RecordId, now: Now) -> String {
-    let Some(record) = world.newest_known_record(id) else {
+fn provider_key_retention_text(data: &ConsoleData, id: &RecordId, now: Now) -> String {
+    let Some(record) = data.newest_known_record(id) else {
         return "NOT KNOWN".into();
     };
-    match provider_key_time_left_text(world, record, now).as_str() {
+    match provider_key_time_left_text(data, record, now).as_str() {
         "?" => "NOT KNOWN: the provider's key retention or the key's first use is unknown".into(),
         "expired" => "no longer (it has expired)".into(),
         left => format!("{left} more"),
     }
 }
 
-pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.newest_known_record(id) else {
+pub fn record_field_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(record) = data.newest_known_record(id) else {
         return Vec::new();
     };
-    let at = world.database_time_for_ages(now);
-    let facts = world.records.get(id);
+    let at = data.database_time_for_ages(now);
+    let history = data.records.get(id);
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
         Line::new(StyleRole::Dim, format!("   {name:<12} "))
@@ -216,7 +216,7 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
             "payment",
             or(record.payment.as_ref().map(ToString::to_string)),
         ),
-        fact("order", or(world.order_number_of_record(record))),
+        fact("order", or(data.order_number_of_record(record))),
         fact("amount", or(record.money.as_ref().map(ToString::to_string))),
         fact(
             "provider",
@@ -230,7 +230,7 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
                 .map_or_else(|| "none stored".into(), ToString::to_string),
         ),
     ];
-    if world.has_idempotency_table() {
+    if data.has_idempotency_table() {
         let point = record.recovery_point.as_ref().map(ToString::to_string);
         lines.extend([
             fact("scope", record.id.scope.to_string()),
@@ -238,11 +238,11 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
             fact("stuck at", or(point)),
             fact("lease", describe_lease(record, at)),
             fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
-            fact("key kept for", provider_key_retention_text(world, id, now)),
+            fact("key kept for", provider_key_retention_text(data, id, now)),
         ]);
     }
-    let Some(facts) = facts else { return lines };
-    let detail = &facts.detail;
+    let Some(history) = history else { return lines };
+    let detail = &history.detail;
     let stored = [
         (
             "provider key",
@@ -274,7 +274,7 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
             .as_ref()
             .map_or_else(|| "amount not known".into(), ToString::to_string);
         let mut text = format!("{} {} {money}", sibling.payment, sibling.status);
-        if world.has_idempotency_table() {
+        if data.has_idempotency_table() {
             text = format!("{text} under {}/{}", sibling.scope, sibling.key);
         }
         lines.push(fact("same order", text));
@@ -283,9 +283,9 @@ pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<L
 }
 
 /// Returns the record's raw data as JSON lines.
-pub fn raw_json_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
-    let text = match (world.records.get(id), world.newest_known_record(id)) {
-        (Some(facts), _) => serde_json::to_string_pretty(facts),
+pub fn raw_json_lines(data: &ConsoleData, id: &RecordId) -> Vec<Line> {
+    let text = match (data.records.get(id), data.newest_known_record(id)) {
+        (Some(history), _) => serde_json::to_string_pretty(history),
         (None, Some(record)) => serde_json::to_string_pretty(record),
         (None, None) => Ok("nothing was read".to_owned()),
     };

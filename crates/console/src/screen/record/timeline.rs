@@ -1,9 +1,9 @@
 //! A record's timeline table and its provider look-ups.
 
-use crate::place::TimeDisplayMode;
+use crate::data::ConsoleData;
+use crate::navigation::TimeDisplayMode;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::RecordId;
 use payments::record::{Record, RecordDetail, RecoveryPoint};
@@ -12,21 +12,21 @@ use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use payments::time::{Instant, Now, age, format_duration, format_time_of_day};
 
 /// Returns the record's timeline: its events, oldest first, followed by the recovery points that were not reached.
-pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
-    let Some(facts) = world.records.get(id) else {
-        return vec![match world.record_read_error(id) {
+pub fn timeline_lines(data: &ConsoleData, id: &RecordId) -> Vec<Line> {
+    let Some(record) = data.records.get(id) else {
+        return vec![match data.record_read_error(id) {
             Some(why) => data_unavailable_line("the timeline", why),
             None => Line::new(StyleRole::Dim, "   reading…"),
         }];
     };
-    let Some(entries) = facts.timeline.value() else {
+    let Some(entries) = record.timeline.value() else {
         return vec![data_unavailable_line(
             "the timeline",
-            facts.timeline.missing_value_reason().unwrap_or_default(),
+            record.timeline.missing_value_reason().unwrap_or_default(),
         )];
     };
-    let charset = world.setup.look.charset();
-    let (happened, failed, not_reached) = world.setup.look.glyphs.steps;
+    let charset = data.setup.look.charset();
+    let (happened, failed, not_reached) = data.setup.look.glyphs.steps;
     let start = entries.first().map(|e| e.at);
     let rows = entries.iter().map(|entry| {
         let (mark, role) = if entry.is_error() {
@@ -34,7 +34,7 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
         } else {
             (happened, StyleRole::Normal)
         };
-        let when = format_event_time(world, entry.at, start);
+        let when = format_event_time(data, entry.at, start);
         let lane = fit_to_width(
             &entry.lane,
             10,
@@ -62,7 +62,7 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
         if let Some(reference) = entry
             .reference
             .as_ref()
-            .filter(|r| !is_id_of_record(&facts.detail.record, r))
+            .filter(|r| !is_id_of_record(&record.detail.record, r))
         {
             line.push(
                 StyleRole::Dim,
@@ -73,7 +73,7 @@ pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
     });
     let mut lines = vec![Line::new(StyleRole::Heading, " TIMELINE (UTC)")];
     lines.extend(rows);
-    for step in unreached_recovery_points(facts.detail.record.recovery_point.as_ref()) {
+    for step in unreached_recovery_points(record.detail.record.recovery_point.as_ref()) {
         let text = format!(
             " {not_reached} {:<20} {:<10} {step}: not reached",
             "--:--:--", "?"
@@ -99,7 +99,7 @@ fn is_id_of_record(record: &Record, id: &str) -> bool {
         || record.order.as_ref().is_some_and(|o| o.as_str() == id)
 }
 
-fn format_event_time(world: &ConsoleData, at: Instant, start: Option<Instant>) -> String {
+fn format_event_time(data: &ConsoleData, at: Instant, start: Option<Instant>) -> String {
     let after = start.map_or_else(String::new, |start| {
         let tenths = at.signed_duration_since(start).num_milliseconds() / 100;
         // Show tenths of a second in the first minute, where the order of events matters most.
@@ -109,7 +109,7 @@ fn format_event_time(world: &ConsoleData, at: Instant, start: Option<Instant>) -
             format!("+{}", format_duration(age(start, at)))
         }
     });
-    match world.zone {
+    match data.zone {
         TimeDisplayMode::Ages => format!("{:<12}{:>8}", at.format("%H:%M:%S%.3f"), after),
         TimeDisplayMode::Utc => format!("{:<20}", at.format("%m-%dT%H:%M:%S%.3f")),
     }
@@ -148,15 +148,15 @@ fn found_charge_line(hit: &ObservedCharge, detail: &RecordDetail) -> Line {
 }
 
 /// Returns the record's provider look-ups, newest first, with the charges that each one found.
-pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(facts) = world.records.get(id) else {
+pub fn provider_lookup_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(record) = data.records.get(id) else {
         return Vec::new();
     };
-    let at = world.database_time_for_ages(now);
-    let mut all: Vec<&Evidence> = facts.evidence.iter().collect();
+    let at = data.database_time_for_ages(now);
+    let mut all: Vec<&Evidence> = record.evidence.iter().collect();
     all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
     if all.is_empty() {
-        let text = match world.payment_state_at_provider(&facts.detail.record) {
+        let text = match data.payment_state_at_provider(&record.detail.record) {
             Some(_) => "  was asked in the background. Press l to see its response.",
             None => "  has not been asked yet. Press l to look up this record.",
         };
@@ -208,7 +208,7 @@ pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Ve
                 lines.extend(
                     observed
                         .iter()
-                        .map(|hit| found_charge_line(hit, &facts.detail)),
+                        .map(|hit| found_charge_line(hit, &record.detail)),
                 );
             }
             LookupOutcome::NotFound { why, .. } => {

@@ -8,12 +8,12 @@ use super::batches::Batches;
 use super::form::{FieldName, REASON_FIELD, TICKET_FIELD};
 use super::review::decided_request;
 use super::steps::{DialogPhase, DialogWizardState, StopRequest, refusal_needing_new_plan};
+use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
-use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
-use crate::place::{ConsolePage, ScreenId};
-use crate::world::ConsoleData;
+use crate::navigation::{ConsolePage, ScreenId};
+use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
 use guard::action::RequestedAction;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan::{ConfirmationPhrase, PLAN_EXPIRED_MESSAGE, StepRefusal, plan_requested_action};
@@ -111,10 +111,10 @@ impl ResumeDialog {
         &mut self,
         why: Option<&'static str>,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        if let Some(blocked) = world.action_planning_blocked_reason(RequestedAction::Resume, now) {
+        if let Some(blocked) = data.action_planning_blocked_reason(RequestedAction::Resume, now) {
             let why = why.map_or_else(|| blocked.clone(), |why| format!("{why} {blocked}"));
             return UiRequests::show_caution_notice(why, now);
         }
@@ -128,7 +128,7 @@ impl ResumeDialog {
         &mut self,
         why: &'static str,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         steps.show_refusal(refusal_needing_new_plan(why));
@@ -136,7 +136,7 @@ impl ResumeDialog {
             return UiRequests::none();
         }
         self.unattended_redraws += 1;
-        self.redraw(Some(why), steps, world, now)
+        self.redraw(Some(why), steps, data, now)
     }
 
     /// Returns the payment that the operator has named.
@@ -205,7 +205,7 @@ impl ResumeDialog {
     pub(super) fn on_command(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         command: Command,
         now: Now,
     ) -> Option<UiRequests> {
@@ -218,7 +218,7 @@ impl ResumeDialog {
             }
             (Command::Row(RowCommand::Back), _) if steps.has_ended() => self.close(steps),
             (Command::Row(RowCommand::Back), DialogPhase::Awaiting) => {
-                self.withdraw(steps, world, now)
+                self.withdraw(steps, data, now)
             }
             (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => {
                 let again = self
@@ -230,12 +230,12 @@ impl ResumeDialog {
                 UiRequests::info_notice(notice, now).with_close_dialog_request()
             }
             (Command::App(AppCommand::Copy), DialogPhase::Awaiting) => {
-                Effect::Copy(self.message_for_approver(world)?).into()
+                Effect::Copy(self.message_for_approver(data)?).into()
             }
             (Command::App(AppCommand::Actions), _) => {
                 DialogToOpen::Menu(self.named()?.clone()).into()
             }
-            (Command::Guard(PlanDialogCommand::Again), _) => self.plan_the_rest(steps, world, now),
+            (Command::Guard(PlanDialogCommand::Again), _) => self.plan_the_rest(steps, data, now),
             (Command::Guard(PlanDialogCommand::TakeBack), _) => match self.waiting_request() {
                 Some(request) => DialogToOpen::Review(self.subject_of(request)).into(),
                 None => UiRequests::show_caution_notice(NO_REQUEST_NOTICE, now),
@@ -243,7 +243,7 @@ impl ResumeDialog {
             (Command::Guard(PlanDialogCommand::BreakGlass), _)
                 if steps.on_screen.is_visible_long_enough(now) =>
             {
-                self.break_glass(steps, world, now)
+                self.break_glass(steps, data, now)
             }
             _ => return None,
         })
@@ -264,30 +264,30 @@ impl ResumeDialog {
     fn plan_the_rest(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         if let Selection::Many(ids) = &mut self.selection {
-            let finished = world.correction_candidates();
+            let finished = data.correction_candidates();
             ids.retain(|id| {
-                world.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
+                data.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
             });
             if ids.is_empty() {
                 return UiRequests::info_notice("None of these payments is left.", now)
                     .with_close_dialog_request();
             }
         }
-        self.redraw(None, steps, world, now)
+        self.redraw(None, steps, data, now)
     }
 
     /// Opens the form for going on without approval. This sends nothing.
     fn break_glass(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        let at = world.latest_poll.estimated_database_time(now);
+        let at = data.latest_poll.estimated_database_time(now);
         let refusal = match (self.named().and(self.only_step()), self.waiting_request()) {
             (None, _) => Some(
                 "Break-glass is for one payment. Close this plan, open the payment and press a."
@@ -300,12 +300,12 @@ impl ResumeDialog {
                 .map(|why| why.to_string()),
         };
         if let Some(why) =
-            refusal.or_else(|| world.action_blocked_reason(RequestedAction::Resume, now))
+            refusal.or_else(|| data.action_blocked_reason(RequestedAction::Resume, now))
         {
             return UiRequests::show_caution_notice(why, now);
         }
         if steps.phase == DialogPhase::Awaiting {
-            return self.redraw(Some("Break-glass needs a new look-up."), steps, world, now);
+            return self.redraw(Some("Break-glass needs a new look-up."), steps, data, now);
         }
         self.intent = Intent::BreakGlass;
         steps.show_reason_form(&[
@@ -323,10 +323,10 @@ impl ResumeDialog {
     pub(super) fn next(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        let context = &world.setup.context;
+        let context = &data.setup.context;
         match (&steps.phase, &self.draft) {
             _ if self.phrase.is_none() => return DialogToOpen::Nothing.into(),
             (DialogPhase::Plan, Some(draft)) => {
@@ -345,8 +345,8 @@ impl ResumeDialog {
                     steps.go_to_phase(DialogPhase::Phrase);
                 }
             }
-            (DialogPhase::Phrase, _) => return self.confirm(steps, world, now),
-            (DialogPhase::Approved, _) => return self.run_approved(steps, world, now),
+            (DialogPhase::Phrase, _) => return self.confirm(steps, data, now),
+            (DialogPhase::Approved, _) => return self.run_approved(steps, data, now),
             _ => {}
         }
         UiRequests::none()
@@ -356,11 +356,11 @@ impl ResumeDialog {
     pub(super) fn on_time_passed(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         // The database's clock keeps running while the snapshot is stale.
-        let at = world.latest_poll.estimated_database_time(now);
+        let at = data.latest_poll.estimated_database_time(now);
         let has_lapsed = |request: &ApprovalRequest| request.act_until.is_some_and(|end| at > end);
         match (&self.draft, &self.awaiting) {
             (_, Some(awaiting)) if steps.phase == DialogPhase::Approved => {
@@ -371,7 +371,7 @@ impl ResumeDialog {
             }
             _ if !steps.is_awaiting_confirmation() || self.phrase.is_none() => UiRequests::none(),
             (Some(draft), _) if draft.plan.is_expired(now) => {
-                self.replace_outdated(PLAN_EXPIRED_MESSAGE, steps, world, now)
+                self.replace_outdated(PLAN_EXPIRED_MESSAGE, steps, data, now)
             }
             (Some(draft), _)
                 if draft
@@ -379,7 +379,7 @@ impl ResumeDialog {
                     .request_in(ApprovalState::Approved)
                     .is_some_and(has_lapsed) =>
             {
-                self.replace_outdated(APPROVAL_EXPIRED_MESSAGE, steps, world, now)
+                self.replace_outdated(APPROVAL_EXPIRED_MESSAGE, steps, data, now)
             }
             _ => UiRequests::none(),
         }
@@ -388,17 +388,17 @@ impl ResumeDialog {
     pub(super) fn on_poll(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         if steps.phase == DialogPhase::Awaiting {
-            return self.follow_approval(steps, world, now);
+            return self.follow_approval(steps, data, now);
         }
         let subject = self.waiting_request().map(|one| self.subject_of(one));
         if steps.is_awaiting_confirmation()
-            && subject.is_some_and(|one| decided_request(&one, world).is_some())
+            && subject.is_some_and(|one| decided_request(&one, data).is_some())
         {
-            return self.replace_outdated("The request is no longer waiting.", steps, world, now);
+            return self.replace_outdated("The request is no longer waiting.", steps, data, now);
         }
         UiRequests::none()
     }
@@ -413,7 +413,7 @@ impl ResumeDialog {
     pub(super) fn on_response(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         msg: BulkTaskResponse,
         now: Now,
     ) -> UiRequests {
@@ -422,7 +422,7 @@ impl ResumeDialog {
                 self.batches.progress = progress;
             }
             (BulkTaskResponse::Planned(draft), DialogPhase::Preparing, _) => {
-                self.show_plan(draft, steps, world, now);
+                self.show_plan(draft, steps, data, now);
             }
             (BulkTaskResponse::Failed(why), DialogPhase::Preparing, _) => {
                 steps.show_refusal(refusal_needing_new_plan(why));
@@ -433,7 +433,7 @@ impl ResumeDialog {
                     && !self.batches.has_stopped() =>
             {
                 steps.go_to_phase(DialogPhase::Awaiting);
-                return self.reread_requests(steps, world);
+                return self.reread_requests(steps, data);
             }
             (msg, DialogPhase::Acting, _) => {
                 let mark = match &msg {
@@ -457,7 +457,7 @@ impl ResumeDialog {
                     .collect();
                 read.requests.retain(|one| own.contains(&one.plan_hash));
                 awaiting.review = Some(read);
-                return self.follow_approval(steps, world, now);
+                return self.follow_approval(steps, data, now);
             }
             (BulkTaskResponse::Failed(why), DialogPhase::Awaiting, Some(awaiting)) => {
                 awaiting.read_at = None;
@@ -472,12 +472,12 @@ impl ResumeDialog {
         &mut self,
         draft: Box<DraftPlan>,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) {
         let has_steps = !draft.plan.steps().is_empty();
         if let Some(id) = self.named().filter(|_| !has_steps) {
-            return steps.show_refusal(why_no_step(id, &draft, world, now));
+            return steps.show_refusal(why_no_step(id, &draft, data, now));
         }
         let standing = &draft.standing;
         if let Some(request) = standing
@@ -492,7 +492,7 @@ impl ResumeDialog {
                 request.ticket.as_deref().unwrap_or_default(),
             );
         }
-        self.phrase = has_steps.then(|| draft.plan.confirmation_phrase(&world.setup.context));
+        self.phrase = has_steps.then(|| draft.plan.confirmation_phrase(&data.setup.context));
         self.intent = ordinary_intent(&draft);
         self.draft = Some(draft);
         steps.go_to_phase(DialogPhase::Plan);
@@ -511,10 +511,10 @@ fn ordinary_intent(draft: &DraftPlan) -> Intent {
 }
 
 /// Returns why a named payment cannot be resumed, in the guard's words if its look-up succeeded.
-fn why_no_step(id: &RecordId, draft: &DraftPlan, world: &ConsoleData, now: Now) -> StepRefusal {
-    let record = world.records.get(id).filter(|_| draft.gaps.is_empty());
+fn why_no_step(id: &RecordId, draft: &DraftPlan, data: &ConsoleData, now: Now) -> StepRefusal {
+    let record = data.records.get(id).filter(|_| draft.gaps.is_empty());
     let refusal = record.and_then(|record| {
-        plan_requested_action(RequestedAction::Resume, record, &world.setup.context, now).err()
+        plan_requested_action(RequestedAction::Resume, record, &data.setup.context, now).err()
     });
     refusal.unwrap_or_else(|| {
         let reasons = draft

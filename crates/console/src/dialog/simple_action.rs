@@ -4,16 +4,16 @@ use super::form::{FieldName, LabelledField, REASON_FIELD, TICKET_FIELD};
 use super::steps::{
     DialogPhase, DialogWizardState, FinishedAction, StopRequest, refusal_needing_new_plan,
 };
+use crate::data::ConsoleData;
 use crate::effect::Effect;
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::OperatorActionResult;
-use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
-use crate::world::ConsoleData;
+use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Plan, StepRefusal, plan_requested_action};
 use guard::plan_line::{PlanEffectVerification, PlanLine};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::time::Now;
@@ -101,10 +101,10 @@ impl SingleRecordDialog {
     pub(super) fn next(
         &self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        let context = &world.setup.context;
+        let context = &data.setup.context;
         if steps.phase == DialogPhase::Reason {
             let input = steps.form.operator_input();
             let verdict = match &self.plan {
@@ -121,7 +121,7 @@ impl SingleRecordDialog {
                 steps.go_to_phase(DialogPhase::Phrase);
             }
             _ if steps.on_screen.is_visible_long_enough(now) => {
-                return match world.action_blocked_reason(steps.request, now) {
+                return match data.action_blocked_reason(steps.request, now) {
                     Some(why) => UiRequests::show_caution_notice(why, now),
                     None => self.reread(steps).into(),
                 };
@@ -140,12 +140,12 @@ impl SingleRecordDialog {
     pub(super) fn on_record_read(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
-        facts: RecordReadOrRefusal,
+        data: &ConsoleData,
+        record: RecordReadOrRefusal,
         now: Now,
     ) -> UiRequests {
-        match facts.and_then(|facts| {
-            plan_requested_action(steps.request, &facts, &world.setup.context, now)
+        match record.and_then(|record| {
+            plan_requested_action(steps.request, &record, &data.setup.context, now)
         }) {
             Ok(plan) => {
                 self.plan = Some(plan);
@@ -159,12 +159,12 @@ impl SingleRecordDialog {
     pub(super) fn on_final_record_reread(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
-        facts: RecordReadOrRefusal,
+        data: &ConsoleData,
+        record: RecordReadOrRefusal,
         now: Now,
     ) -> UiRequests {
-        let armed = facts.and_then(|facts| {
-            self.run_final_safety_check(steps, &facts, &world.setup.context, now)
+        let armed = record.and_then(|record| {
+            self.run_final_safety_check(steps, &record, &data.setup.context, now)
         });
         steps.go_to_phase(armed.as_ref().map_or_else(
             |refused| DialogPhase::Refused(refused.clone()),
@@ -177,14 +177,14 @@ impl SingleRecordDialog {
     fn run_final_safety_check(
         &mut self,
         steps: &DialogWizardState,
-        facts: &RecordWithHistory,
+        record: &RecordWithHistory,
         context: &OperatorContext,
         now: Now,
     ) -> Result<Effect, StepRefusal> {
         let plan = match self.plan.take() {
             Some(plan) => plan,
             None if steps.request == RequestedAction::Escalate => {
-                plan_requested_action(steps.request, facts, context, now)?
+                plan_requested_action(steps.request, record, context, now)?
             }
             None => return Err(refusal_needing_new_plan("There is no plan.")),
         };
@@ -193,12 +193,12 @@ impl SingleRecordDialog {
         Ok(if steps.request == RequestedAction::Withdraw {
             Effect::ApprovalAction(
                 steps.run,
-                Box::new(plan.into_retry_withdrawal(facts, input, context, now)?),
+                Box::new(plan.into_retry_withdrawal(record, input, context, now)?),
             )
         } else {
             Effect::Act(
                 steps.run,
-                Box::new(plan.authorise(facts, input, context, now)?),
+                Box::new(plan.authorise(record, input, context, now)?),
             )
         })
     }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::{self, ChargeStateSource, Contradiction, MergedCharge};
+use super::grouping::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
 use super::instalments::split_into_lowercase_words;
 use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
-use super::place::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
 use super::purchase::balance_of;
 use crate::case::{
     Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
@@ -228,7 +228,7 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
     }
     contradictions.sort();
     contradictions.dedup();
-    let mut facts = EvidenceByPurchase {
+    let mut evidence = EvidenceByPurchase {
         case,
         purchases: purchases.into_values().collect(),
         names,
@@ -236,13 +236,13 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         contradictions,
         loose_events,
     };
-    let balances: Vec<Balance> = (facts.purchases.iter())
-        .map(|purchase| balance_of(&facts, purchase))
+    let balances: Vec<Balance> = (evidence.purchases.iter())
+        .map(|purchase| balance_of(&evidence, purchase))
         .collect();
-    for (purchase, balance) in facts.purchases.iter_mut().zip(balances) {
+    for (purchase, balance) in evidence.purchases.iter_mut().zip(balances) {
         purchase.set_balance(balance);
     }
-    facts
+    evidence
 }
 
 /// Assigns the purchase's only idempotency key to the charges that name none.

@@ -1,13 +1,13 @@
 //! Draws the pages of an action that moves no money.
 
 use super::{SingleRecordDialog, needs_phrase, result};
+use crate::data::ConsoleData;
 use crate::decision;
 use crate::dialog::plan_text::{effects_line, step_lines};
 use crate::dialog::steps::step_name::{PHRASE, PLAN, REASON, RESULT};
 use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, StopRequest};
 use crate::texts::NOTHING_SENT_NOTICE;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::Plan;
@@ -16,13 +16,13 @@ use payments::time::{Now, format_duration, time_until};
 impl SingleRecordDialog {
     pub(in crate::dialog) fn outline(
         &self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         request: RequestedAction,
     ) -> Outline {
-        let what = decision::operator_action_title(world, &self.id, request);
+        let what = decision::operator_action_title(data, &self.id, request);
         Outline {
             title: match self.count() {
-                1 => format!("{what} · {}", world.payment_display_label(&self.id)),
+                1 => format!("{what} · {}", data.payment_display_label(&self.id)),
                 count => format!("{what} · {count} marked payments"),
             },
             frame: StyleRole::Dialog,
@@ -37,11 +37,11 @@ impl SingleRecordDialog {
     pub(in crate::dialog) fn page(
         &self,
         steps: &DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         width: usize,
         now: Now,
     ) -> Vec<Line> {
-        let context = &world.setup.context;
+        let context = &data.setup.context;
         let heading = |plan: &Plan| {
             vec![
                 effects_line(plan.hash(), plan.planned_effects()),
@@ -101,18 +101,18 @@ impl SingleRecordDialog {
                 Line::plain("Waiting for the response and verification. It is too late to cancel."),
             ],
             _ => self.finished.as_ref().map_or_else(Vec::new, |finished| {
-                let title = decision::operator_action_title(world, &self.id, steps.request);
+                let title = decision::operator_action_title(data, &self.id, steps.request);
                 result::result_page_lines(title, finished, &context.environment, width)
             }),
         };
         if self.count() > 1 && steps.phase != DialogPhase::Reason {
-            lines.splice(0..0, [self.tally_line(world), Line::empty()]);
+            lines.splice(0..0, [self.tally_line(data), Line::empty()]);
         }
         lines
     }
 
     /// Says how many of the marked payments are escalated, and which one the rest of the page is about.
-    fn tally_line(&self, world: &ConsoleData) -> Line {
+    fn tally_line(&self, data: &ConsoleData) -> Line {
         let is_done = self
             .finished
             .as_ref()
@@ -124,7 +124,7 @@ impl SingleRecordDialog {
         )
         .append_plain(format!(
             " The last one tried is {}.",
-            world.payment_display_label(&self.id)
+            data.payment_display_label(&self.id)
         ))
     }
 }

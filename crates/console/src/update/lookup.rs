@@ -1,11 +1,11 @@
 //! Starts the operator's look-ups and takes their results. They update the pages and open no dialog.
 
+use crate::data::lookup::{MAX_PAYMENTS_PER_LOOK_UP, RunningProviderLookUp};
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use crate::model::Model;
 use crate::msg::{BulkTaskResponse, PaymentLookUpResult};
-use crate::out::UiRequests;
+use crate::requests::UiRequests;
 use crate::texts::LOOK_UP_DONE_NOTICE_PREFIX;
-use crate::world::look_up::{MAX_PAYMENTS_PER_LOOK_UP, RunningProviderLookUp};
 use guard::action::RequestedAction;
 use guard::payment_state::PaymentState;
 use payments::evidence::LookupOutcome;
@@ -15,7 +15,7 @@ use payments::time::Now;
 
 pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -> UiRequests {
     if let Some(why) = model
-        .world
+        .data
         .action_planning_blocked_reason(RequestedAction::LookUp, now)
     {
         return UiRequests::show_caution_notice(why, now);
@@ -24,7 +24,7 @@ pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -
         return UiRequests::info_notice("There are no payments to look up here.", now);
     }
     model.notice = None;
-    model.world.look_up = Some(RunningProviderLookUp::new(
+    model.data.look_up = Some(RunningProviderLookUp::new(
         model.last_run.increment(),
         ids,
         now,
@@ -34,20 +34,20 @@ pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -
 
 /// Sends the queued provider look-up once its start delay has passed.
 pub fn send_look_up_if_due(model: &mut Model, now: Now) -> Option<Effect> {
-    let look_up = model.world.look_up.as_mut()?;
+    let look_up = model.data.look_up.as_mut()?;
     let ids = look_up.unsent.take_if(|_| look_up.starts_at <= now.0)?;
     Some(Effect::Group(look_up.run, BulkPaymentTask::LookUp(ids)))
 }
 
 /// Stops a provider look-up of several payments after its current batch.
 pub fn stop_bulk_look_up(model: &Model) -> Option<UiRequests> {
-    let look_up = model.world.look_up.as_ref()?;
+    let look_up = model.data.look_up.as_ref()?;
     (look_up.progress.all > 1).then(|| Effect::Group(look_up.run, BulkPaymentTask::Stop).into())
 }
 
 pub fn is_current_look_up(model: &Model, run: DialogRunNumber) -> bool {
     model
-        .world
+        .data
         .look_up
         .as_ref()
         .is_some_and(|one| one.run == run)
@@ -55,7 +55,7 @@ pub fn is_current_look_up(model: &Model, run: DialogRunNumber) -> bool {
 
 /// Handles a message from the running provider look-up. The payment records in the message have already been cached.
 pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -> UiRequests {
-    let failure = match (msg, &mut model.world.look_up) {
+    let failure = match (msg, &mut model.data.look_up) {
         (BulkTaskResponse::LookedUp(progress, reports), Some(look_up)) => {
             look_up.progress = progress;
             look_up
@@ -66,20 +66,20 @@ pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -
         (BulkTaskResponse::Failed(why), _) => Some(why),
         _ => None,
     };
-    let Some(look_up) = model.world.look_up.take() else {
+    let Some(look_up) = model.data.look_up.take() else {
         return UiRequests::none();
     };
     look_up_finished_notice(&look_up, failure, now).with_effects([Effect::PollNow])
 }
 
 fn summarise_provider_response(report: PaymentLookUpResult) -> Result<String, String> {
-    let (facts, evidence) = report.result?;
+    let (record, evidence) = report.result?;
     let word = evidence.outcome.as_str();
     match &evidence.outcome {
         LookupOutcome::Unreachable { why, .. } => Err(format!("{word}: {why}")),
         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-            let is_open = facts.detail.record.status != RecordStatus::Done;
-            let state = PaymentState::from_newest_look_up(&facts).filter(|_| is_open);
+            let is_open = record.detail.record.status != RecordStatus::Done;
+            let state = PaymentState::from_newest_look_up(&record).filter(|_| is_open);
             Ok(state.map_or(word, PaymentState::label).to_owned())
         }
     }

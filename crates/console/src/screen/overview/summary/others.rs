@@ -1,10 +1,10 @@
 //! The alarms that neither the headline nor the checklist shows, and the result of live reconciliation.
 
-use super::{OverviewSummaryBuilder, link_target_for_alarm};
+use super::{SummaryBuilder, link_target_for_alarm};
+use crate::data::ConsoleData;
+use crate::data::checklist::Checklist;
 use crate::screen::overview::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::checklist::Checklist;
 use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
@@ -18,7 +18,7 @@ const MAX_OTHER_ALARMS_SHOWN: usize = 4;
 /// The rules that find candidates for the balance. The checklist says more about a purchase than they do.
 const CANDIDATE_RULES: [&str; 2] = ["I1", "I17"];
 
-impl OverviewSummaryBuilder {
+impl SummaryBuilder {
     pub(super) fn add_other_alarms(
         &mut self,
         snapshot: &Snapshot,
@@ -53,9 +53,9 @@ impl OverviewSummaryBuilder {
     /// Adds a line that says which period was reconciled with the provider, if every enabled rule of live
     /// reconciliation holds. An open payment can be newer or older than that period, so the line leaves out those of
     /// the checklist.
-    pub(super) fn add_reconciliation_all_clear(
+    pub(super) fn add_all_clear(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         snapshot: &Snapshot,
         list: &Checklist,
         at: Instant,
@@ -76,7 +76,7 @@ impl OverviewSummaryBuilder {
         let extent = extent
             .map(|one| format!(" (last {one})"))
             .unwrap_or_default();
-        let mut names = world.setup.context.terms.keys();
+        let mut names = data.setup.context.terms.keys();
         let provider = match (names.next(), names.next()) {
             (Some(one), None) => one.as_str(),
             _ => "the providers",

@@ -10,7 +10,7 @@ use super::ConsoleData;
 use crate::decision;
 use crate::notice::Notice;
 use ::guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, ResumeRequestState};
-use ::guard::record_facts::RecordWithHistory;
+use ::guard::record_history::RecordWithHistory;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Operator, RecordId, ResumeId};
 use payments::time::{Instant, Now, Seconds, age, format_time_of_day};
@@ -105,15 +105,15 @@ impl RetryRequests {
     }
 
     /// Updates the tracked retry requests from the full details of a payment record.
-    pub fn update_from_record(&mut self, facts: &RecordWithHistory, me: &Operator) {
-        for request in &facts.resumes {
-            self.track_request(request, facts.at, me);
+    pub fn update_from_record(&mut self, record: &RecordWithHistory, me: &Operator) {
+        for request in &record.resumes {
+            self.track_request(request, record.at, me);
         }
-        let id = &facts.detail.record.id;
+        let id = &record.detail.record.id;
         let gone = |seen: &ResumeRequest| {
-            seen.id == *id && !facts.resumes.iter().any(|r| r.number == seen.number)
+            seen.id == *id && !record.resumes.iter().any(|r| r.number == seen.number)
         };
-        self.flag_missing_requests(facts.at, gone);
+        self.flag_missing_requests(record.at, gone);
     }
 
     fn track_request(&mut self, request: &ResumeRequest, at: Instant, me: &Operator) {

@@ -2,19 +2,19 @@
 
 use super::super::OverviewLinkTarget;
 use super::super::next_step::is_plan_under_way;
-use super::OverviewSummaryBuilder;
+use super::SummaryBuilder;
+use crate::data::ConsoleData;
+use crate::data::checklist::{Checklist, Exit, LineKey, Purchases, Subject};
+use crate::data::open_payments::OverviewPaymentGroup;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::checklist::{Checklist, Exit, LineKey, Purchases, Subject};
-use crate::world::open_payments::OverviewPaymentGroup;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::Snapshot;
 
 /// The columns that a line needs besides its count, its state and its money.
 const OTHER_COLUMNS_WIDTH: usize = 35;
 
-impl OverviewSummaryBuilder {
-    pub(super) fn add_checklist(&mut self, world: &ConsoleData, list: &Checklist) {
+impl SummaryBuilder {
+    pub(super) fn add_checklist(&mut self, data: &ConsoleData, list: &Checklist) {
         if list.lines.is_empty() {
             return;
         }
@@ -34,7 +34,7 @@ impl OverviewSummaryBuilder {
         });
         for (key, all) in &list.lines {
             let mut money = money_rows(all, room).into_iter();
-            let (press, does) = exit_words(world, list, *key, all);
+            let (press, does) = exit_words(data, list, *key, all);
             let line = Line::new(StyleRole::Heading, format!("{:>digits$} ", all.count))
                 .append_styled(
                     style(key.subject),
@@ -86,26 +86,26 @@ fn money_rows(all: &Purchases, room: usize) -> Vec<String> {
 
 /// Returns the key of a line's exit, if it has one, and what it does.
 fn exit_words(
-    world: &ConsoleData,
+    data: &ConsoleData,
     list: &Checklist,
     key: LineKey,
     all: &Purchases,
 ) -> (&'static str, &'static str) {
     let has_ordinary_steps = list.count(|exit| matches!(exit, Exit::Resume(_))) > 0;
     match key.exit {
-        Exit::Correct(_) if has_ordinary_steps && is_plan_under_way(world) => {
+        Exit::Correct(_) if has_ordinary_steps && is_plan_under_way(data) => {
             ("", "in a second plan")
         }
         Exit::Correct(_) if has_ordinary_steps => ("F", "in a second plan"),
-        Exit::Resume(_) | Exit::Correct(_) if is_plan_under_way(world) => {
+        Exit::Resume(_) | Exit::Correct(_) if is_plan_under_way(data) => {
             ("", "a plan is under way")
         }
         Exit::Resume(mark) | Exit::Correct(mark) => ("F", mark.label()),
-        Exit::Refund if world.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
+        Exit::Refund if data.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
         Exit::Refund => ("Enter", "refund list"),
         Exit::Decide => ("Enter", "open and decide"),
-        Exit::Ask if world.asks_in_background() => ("", "asking"),
-        Exit::Ask if world.setup.context.terms.is_empty() => ("", "no provider is set up"),
+        Exit::Ask if data.asks_in_background() => ("", "asking"),
+        Exit::Ask if data.setup.context.terms.is_empty() => ("", "no provider is set up"),
         Exit::Ask => ("L", "ask the provider"),
         Exit::Wait => ("", "wait"),
         Exit::Escalated => ("", "escalated"),

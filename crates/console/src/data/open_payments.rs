@@ -6,8 +6,8 @@ use super::ConsoleData;
 use guard::action::CORRECTION_STEP_NAME;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
+use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::{Signal, Snapshot};
-use monitor::survey::PaymentLookupSummary;
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
@@ -53,17 +53,19 @@ impl ConsoleData {
     /// Returns a payment's state at the provider and its next recovery step. Both come from the payment's newest
     /// provider look-up, whether it ran in the background or the operator made it. Without a look-up they come from
     /// live reconciliation.
-    pub fn payment_state_and_recovery_step(&self, record: &Record) -> Option<PaymentLookupSummary> {
+    pub fn state_and_step(&self, record: &Record) -> Option<PaymentLookupSummary> {
         let background = self
             .snapshot()
             .and_then(|snapshot| snapshot.survey.as_ref()?.result_for_record(record).cloned());
         let read = self
             .records
             .get(&record.id)
-            .filter(|facts| facts.detail.record.version == record.version);
-        let own = read.and_then(|facts| {
-            let now = self.snapshot().map_or(facts.at, |snapshot| snapshot.db_now);
-            PaymentLookupSummary::from_newest_lookup(facts, &self.setup.context, now)
+            .filter(|history| history.detail.record.version == record.version);
+        let own = read.and_then(|history| {
+            let now = self
+                .snapshot()
+                .map_or(history.at, |snapshot| snapshot.db_now);
+            PaymentLookupSummary::from_newest_lookup(history, &self.setup.context, now)
         });
         let newest = background.into_iter().chain(own).max_by_key(|one| one.at);
         newest.or_else(|| {
@@ -77,8 +79,7 @@ impl ConsoleData {
     }
 
     pub fn payment_state_at_provider(&self, record: &Record) -> Option<PaymentState> {
-        self.payment_state_and_recovery_step(record)
-            .map(|one| one.state)
+        self.state_and_step(record).map(|one| one.state)
     }
 
     /// Returns the states that the listed open payments have.
@@ -96,7 +97,7 @@ impl ConsoleData {
     }
 
     pub fn allows_corrections(&self) -> bool {
-        (self.facts.as_ref()).is_some_and(|server| server.allows_corrections)
+        (self.server.as_ref()).is_some_and(|server| server.allows_corrections)
     }
 
     /// Whether each of these payments is on a refund sheet that this console has written.
@@ -142,11 +143,9 @@ impl ConsoleData {
         declined.retain(|record| self.is_bulk_resumable(record));
         let open = [self.unresolved_records(), declined].concat();
         let has_ordinary_step = |record: &&Record| {
-            self.payment_state_and_recovery_step(record)
-                .is_some_and(|one| {
-                    one.is_finishable
-                        && !matches!(one.next.as_str(), CORRECTION_STEP_NAME | "reversed")
-                })
+            self.state_and_step(record).is_some_and(|one| {
+                one.is_finishable && !matches!(one.next.as_str(), CORRECTION_STEP_NAME | "reversed")
+            })
         };
         let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
         if !open.iter().any(has_ordinary_step) {
@@ -175,14 +174,14 @@ impl ConsoleData {
     }
 
     pub fn is_bulk_resumable(&self, record: &Record) -> bool {
-        self.payment_state_and_recovery_step(record)
+        self.state_and_step(record)
             .is_some_and(|one| one.is_finishable)
     }
 
     /// Whether a payment needs manual attention: the provider has responded about it, no bulk plan can resume it, and
     /// nobody is handling it yet.
     pub fn needs_manual_attention(&self, record: &Record) -> bool {
-        let Some(surveyed) = self.payment_state_and_recovery_step(record) else {
+        let Some(surveyed) = self.state_and_step(record) else {
             return false;
         };
         // Proving that there is no charge takes a second look-up, which only a person can store.
@@ -223,8 +222,8 @@ impl ConsoleData {
 
     /// Like [`Self::order_number`], but it also works for a payment record that is in no list.
     pub fn order_number_of_record(&self, record: &Record) -> Option<String> {
-        let facts = self.records.get(&record.id);
-        let code = facts.and_then(|facts| facts.detail.terms.step_facts.order_code.clone());
+        let history = self.records.get(&record.id);
+        let code = history.and_then(|history| history.detail.terms.step_facts.order_code.clone());
         code.or_else(|| self.order_number(record.order.as_ref()))
     }
 

@@ -3,6 +3,7 @@
 
 use ratatui::Frame;
 
+use crate::data::ConsoleData;
 use crate::keys::keymap::{self, KeyBindingScope};
 use crate::model::Model;
 use crate::screen::overview::style_for_alarm_level;
@@ -12,7 +13,6 @@ use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::view::{data_age_label, environment_label_style};
-use crate::world::ConsoleData;
 use monitor::alarm::{AlarmAssessment, Level};
 use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
@@ -29,25 +29,24 @@ const DATABASE_COLUMNS: &[Column] = &[
 /// The current state of one database, as a row of the summary page shows it. If the database's snapshot is stale, its
 /// state counts as not known.
 struct DatabaseSummaryRow<'w> {
-    world: &'w ConsoleData,
+    data: &'w ConsoleData,
     assessment: Option<&'w AlarmAssessment>,
     causes: &'w [RecordsWithSameCause],
 }
 
-fn alarm_assessment_if_fresh(world: &ConsoleData, now: Now) -> Option<&AlarmAssessment> {
-    world
-        .snapshot_with_alarms()
-        .filter(|_| !world.data_freshness(now).is_outdated())
+fn alarm_assessment_if_fresh(data: &ConsoleData, now: Now) -> Option<&AlarmAssessment> {
+    data.snapshot_with_alarms()
+        .filter(|_| !data.data_freshness(now).is_outdated())
         .map(|(_, assessment)| assessment)
 }
 
 impl<'w> DatabaseSummaryRow<'w> {
-    fn new(world: &'w ConsoleData, now: Now) -> Self {
-        let assessment = alarm_assessment_if_fresh(world, now);
+    fn new(data: &'w ConsoleData, now: Now) -> Self {
+        let assessment = alarm_assessment_if_fresh(data, now);
         Self {
-            world,
+            data,
             causes: if assessment.is_some_and(|all| all.waiting.is_some()) {
-                world.payments_grouped_by_cause()
+                data.payments_grouped_by_cause()
             } else {
                 &[]
             },
@@ -57,19 +56,19 @@ impl<'w> DatabaseSummaryRow<'w> {
 
     fn status(&self) -> DatabaseStatus<'_> {
         DatabaseStatus {
-            name: &self.world.setup.context.environment.name,
+            name: &self.data.setup.context.environment.name,
             assessment: self.assessment,
             causes: self.causes,
         }
     }
 
     fn table_cells(&self, now: Now) -> Vec<Span> {
-        let (world, part) = (self.world, self.status());
-        let failed = world
+        let (data, part) = (self.data, self.status());
+        let failed = data
             .latest_poll
             .errors
             .back()
-            .filter(|_| world.latest_poll.consecutive_failures() > 0);
+            .filter(|_| data.latest_poll.consecutive_failures() > 0);
         let what = match (&self.assessment, failed) {
             (Some(all), _) => match all.alarms_to_show().as_slice() {
                 [] => all.all_clear.clone(),
@@ -83,13 +82,13 @@ impl<'w> DatabaseSummaryRow<'w> {
             }
             (None, None) => format!(
                 "NOT KNOWN. Last seen: {}",
-                world.latest_poll.as_of_time_label()
+                data.latest_poll.as_of_time_label()
             ),
         };
         let (role, kind, (age, age_role)) = (
             style_for_alarm_level(part.level()),
-            world.setup.context.environment.kind,
-            data_age_label(world.data_freshness(now)),
+            data.setup.context.environment.kind,
+            data_age_label(data.data_freshness(now)),
         );
         let name = [
             styled_span(role, part.level().line_marker()),
@@ -136,7 +135,7 @@ fn summary_header_lines(all: &[DatabaseSummaryRow<'_>]) -> Vec<Line> {
 pub fn summary_page_text(consoles: &[Model], now: Now) -> String {
     let all: Vec<DatabaseSummaryRow<'_>> = consoles
         .iter()
-        .map(|console| DatabaseSummaryRow::new(&console.world, now))
+        .map(|console| DatabaseSummaryRow::new(&console.data, now))
         .collect();
     let row = |one: &DatabaseSummaryRow<'_>| {
         one.table_cells(now)
@@ -151,9 +150,9 @@ pub fn summary_page_text(consoles: &[Model], now: Now) -> String {
 pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
     let all: Vec<DatabaseSummaryRow<'_>> = consoles
         .iter()
-        .map(|console| DatabaseSummaryRow::new(&console.world, now))
+        .map(|console| DatabaseSummaryRow::new(&console.data, now))
         .collect();
-    let Some(setup) = all.get(at).map(|one| &one.world.setup) else {
+    let Some(setup) = all.get(at).map(|one| &one.data.setup) else {
         return;
     };
     let page = ScreenAreas::for_area(frame.area());
@@ -195,7 +194,7 @@ pub fn draw_other_databases_hint(
     let others = consoles.iter().filter(|other| !std::ptr::eq(*other, shown));
     let worst = others
         .map(|other| {
-            alarm_assessment_if_fresh(&other.world, now).map_or(Level::NotKnown, |all| all.level)
+            alarm_assessment_if_fresh(&other.data, now).map_or(Level::NotKnown, |all| all.level)
         })
         .max()
         .unwrap_or(Level::Ok);
@@ -206,10 +205,10 @@ pub fn draw_other_databases_hint(
     .append_styled(StyleRole::Key, "0 ");
     let page = ScreenAreas::for_area(frame.area());
     // Do not cover the banner about stale data.
-    let place = if shown.world.data_freshness(now).is_outdated() {
+    let place = if shown.data.data_freshness(now).is_outdated() {
         page.footer
     } else {
         page.rule
     };
-    Canvas::new(frame.buffer_mut(), &shown.world.setup.look).draw_right_aligned(place, &line);
+    Canvas::new(frame.buffer_mut(), &shown.data.setup.look).draw_right_aligned(place, &line);
 }

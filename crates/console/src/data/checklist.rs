@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashSet};
 use super::ConsoleData;
 use guard::action::{CORRECTION_STEP_NAME, recovery_step_label};
 use guard::payment_state::PaymentState;
+use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::Snapshot;
-use monitor::survey::PaymentLookupSummary;
 use payments::balance::{FindingKind, State};
 use payments::ids::{OrderId, RecordId};
 use payments::live::ReconciliationFinding;
@@ -18,10 +18,10 @@ use payments::record::Record;
 /// What ends the state of a line's purchases. The lines are worked through in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Exit {
-    Resume(Mark),
+    Resume(ResumeKind),
     Refund,
     /// A correction, which is planned only when no other step but reversals is left.
-    Correct(Mark),
+    Correct(ResumeKind),
     /// A person opens the purchase, and takes the step that its page names.
     Decide,
     /// The provider has to be asked.
@@ -35,14 +35,14 @@ pub enum Exit {
 
 /// What a resume does to a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mark {
+pub enum ResumeKind {
     Paid,
     Failed,
     Reversed,
     OrderPaid,
 }
 
-impl Mark {
+impl ResumeKind {
     pub fn label(self) -> &'static str {
         match self {
             Self::Paid => recovery_step_label("adopt"),
@@ -75,11 +75,13 @@ impl Subject {
         }
     }
 
-    fn correction(self) -> Mark {
+    fn correction(self) -> ResumeKind {
         match self {
-            Self::Payment(PaymentState::Refunded) => Mark::Reversed,
-            Self::Finding(FindingKind::NoOrder) => Mark::OrderPaid,
-            Self::Payment(_) | Self::Finding(_) | Self::Unasked | Self::Unlisted => Mark::Paid,
+            Self::Payment(PaymentState::Refunded) => ResumeKind::Reversed,
+            Self::Finding(FindingKind::NoOrder) => ResumeKind::OrderPaid,
+            Self::Payment(_) | Self::Finding(_) | Self::Unasked | Self::Unlisted => {
+                ResumeKind::Paid
+            }
         }
     }
 }
@@ -145,7 +147,7 @@ impl Checklist {
 
     /// Moves the reversals to the corrections' lines if nothing else can be resumed, because one plan then has both.
     fn join_reversals_to_corrections(&mut self) {
-        let reversal = Exit::Resume(Mark::Reversed);
+        let reversal = Exit::Resume(ResumeKind::Reversed);
         let has_others = self.count(|exit| matches!(exit, Exit::Resume(_)) && exit != reversal) > 0;
         if has_others || self.count(|exit| matches!(exit, Exit::Correct(_))) == 0 {
             return;
@@ -155,7 +157,7 @@ impl Checklist {
             .extract_if(.., |key, _| key.exit == reversal)
             .collect();
         for (key, all) in moved {
-            let exit = Exit::Correct(Mark::Reversed);
+            let exit = Exit::Correct(ResumeKind::Reversed);
             let line = self.lines.entry(LineKey { exit, ..key }).or_default();
             line.count += all.count;
             line.ids.extend(all.ids);
@@ -189,7 +191,7 @@ impl ConsoleData {
         let listed = self.unresolved_records();
         let mut doubled: HashSet<&OrderId> = HashSet::new();
         for record in &listed {
-            let known = self.payment_state_and_recovery_step(record);
+            let known = self.state_and_step(record);
             let is_twice = known.as_ref().map(|one| one.state) == Some(PaymentState::ChargedTwice);
             // Two open payments of one order are one double charge.
             if is_twice
@@ -204,7 +206,7 @@ impl ConsoleData {
             }
         }
         for record in self.risk_free_open_payments() {
-            let known = self.payment_state_and_recovery_step(record);
+            let known = self.state_and_step(record);
             if known.as_ref().is_some_and(|one| one.is_finishable) {
                 self.add_open_payment(&mut list, record, known.as_ref());
             }
@@ -313,9 +315,9 @@ impl ConsoleData {
 fn finishing_exit(known: &PaymentLookupSummary, subject: Subject) -> Exit {
     match known.next.as_str() {
         CORRECTION_STEP_NAME => Exit::Correct(subject.correction()),
-        "adopt" => Exit::Resume(Mark::Paid),
-        "fail" => Exit::Resume(Mark::Failed),
-        _ => Exit::Resume(Mark::Reversed),
+        "adopt" => Exit::Resume(ResumeKind::Paid),
+        "fail" => Exit::Resume(ResumeKind::Failed),
+        _ => Exit::Resume(ResumeKind::Reversed),
     }
 }
 

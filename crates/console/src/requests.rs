@@ -2,8 +2,8 @@
 //! applies.
 
 use crate::effect::{Effect, RefundScope, ReviewSubject};
+use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::notice::Notice;
-use crate::place::{ConsolePage, ScreenFocusTarget, ScreenId};
 use guard::action::RequestedAction;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::Now;

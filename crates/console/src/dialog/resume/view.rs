@@ -1,6 +1,7 @@
 //! Draws the pages of a resume.
 
 use super::{Intent, ResumeDialog};
+use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::dialog::plan_text::{
     approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
     exclusion_reason_lines, no_charge_line, step_lines, subtotal_lines, truncated_list_lines,
@@ -10,7 +11,6 @@ use crate::dialog::steps::step_name::{APPROVAL, PHRASE, PLAN, REASON, RESULT};
 use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row};
 use crate::effect::ReviewSubject;
 use crate::ui::{Line, StyleRole};
-use crate::world::{ApproverConsoleAvailability, ConsoleData};
 use crate::{decision, retry_text};
 use guard::action::recovery_step_label;
 use guard::approval::ApprovalState;
@@ -20,9 +20,9 @@ use guard::saved_plan::{DraftPlan, PlanStepStatus, SavedPlanStep};
 use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
 impl ResumeDialog {
-    pub(in crate::dialog) fn outline(&self, world: &ConsoleData) -> Outline {
+    pub(in crate::dialog) fn outline(&self, data: &ConsoleData) -> Outline {
         let title = match self.named() {
-            Some(id) => format!("Resume · {}", world.payment_display_label(id)),
+            Some(id) => format!("Resume · {}", data.payment_display_label(id)),
             None => "Resume payments".to_owned(),
         };
         let waits = self
@@ -52,16 +52,16 @@ impl ResumeDialog {
     pub(in crate::dialog) fn page(
         &self,
         steps: &DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         width: usize,
         now: Now,
     ) -> Vec<Line> {
         match (&steps.phase, &self.draft, &self.phrase) {
             (DialogPhase::Preparing, ..) => self.preparing_page(),
-            (DialogPhase::Plan, Some(draft), _) => self.plan_page(draft, world, now),
+            (DialogPhase::Plan, Some(draft), _) => self.plan_page(draft, data, now),
             (DialogPhase::Reason, Some(draft), _) => [
                 self.form_heading(draft),
-                steps.form.lines(&world.setup.context),
+                steps.form.lines(&data.setup.context),
             ]
             .concat(),
             (DialogPhase::Phrase, Some(draft), Some(phrase)) => {
@@ -84,9 +84,9 @@ impl ResumeDialog {
                 };
                 self.batches.progress_page(banner, steps.wish)
             }
-            (DialogPhase::Awaiting, ..) => self.awaiting_page(world),
+            (DialogPhase::Awaiting, ..) => self.awaiting_page(data),
             (DialogPhase::Approved, Some(draft), _) => self.approved_page(draft),
-            (DialogPhase::Result, ..) => self.result_page(world, width, now),
+            (DialogPhase::Result, ..) => self.result_page(data, width, now),
             _ => Vec::new(),
         }
     }
@@ -112,7 +112,7 @@ impl ResumeDialog {
         lines
     }
 
-    fn plan_page(&self, draft: &DraftPlan, world: &ConsoleData, now: Now) -> Vec<Line> {
+    fn plan_page(&self, draft: &DraftPlan, data: &ConsoleData, now: Now) -> Vec<Line> {
         let summary = draft.plan.summary();
         let mut lines = Vec::from_iter(self.redrawn_line());
         lines.extend(standing_line(draft));
@@ -145,13 +145,13 @@ impl ResumeDialog {
             lines.extend(approval_reason_lines(&summary.reasons_for_approval));
         }
         match draft.plan.only_step().zip(draft.assumptions.as_ref()) {
-            Some((step, wording)) => lines.extend(one_step_lines(draft, step, wording, world, now)),
+            Some((step, wording)) => lines.extend(one_step_lines(draft, step, wording, data, now)),
             None if draft.plan.steps().is_empty() => {}
             None => lines.extend(many_step_lines(draft)),
         }
         lines.extend(exclusion_reason_lines(summary));
         lines.extend(truncated_list_lines(&draft.gaps, StyleRole::Unknown));
-        lines.extend(setup_notes::configuration_caveat_lines(world));
+        lines.extend(setup_notes::configuration_caveat_lines(data));
         lines
     }
 
@@ -189,14 +189,14 @@ impl ResumeDialog {
     }
 
     /// Returns the line that the operator sends to an approver.
-    pub(super) fn message_for_approver(&self, world: &ConsoleData) -> Option<String> {
+    pub(super) fn message_for_approver(&self, data: &ConsoleData) -> Option<String> {
         let (awaiting, plan) = (self.awaiting.as_ref()?, &self.draft.as_ref()?.plan);
         let (count, money) = plan.summary().planned_count_and_amount();
         let what = match plan.only_step() {
             Some(step) => format!(
                 "{} ({}, {money})",
                 recovery_step_label(&step.step),
-                world.payment_display_label(&step.id)
+                data.payment_display_label(&step.id)
             ),
             None => format!("resume {count} payments ({money})"),
         };
@@ -207,14 +207,13 @@ impl ResumeDialog {
         Some(format!(
             "Please approve my plan to {what} on {}, {}. Open `unstuck --act` and press Enter, or run \
              `unstuck resume --approve {id} --act`.",
-            world.setup.context.environment.name,
+            data.setup.context.environment.name,
             awaiting.input.ticket.trim(),
         ))
     }
 
-    fn awaiting_page(&self, world: &ConsoleData) -> Vec<Line> {
-        let Some((awaiting, message)) =
-            self.awaiting.as_ref().zip(self.message_for_approver(world))
+    fn awaiting_page(&self, data: &ConsoleData) -> Vec<Line> {
+        let Some((awaiting, message)) = self.awaiting.as_ref().zip(self.message_for_approver(data))
         else {
             return Vec::new();
         };
@@ -253,7 +252,7 @@ impl ResumeDialog {
             lines.push(Line::plain(format!("So far: {}", self.batches.summary())));
         }
         lines.extend(self.break_glass_line());
-        if let ApproverConsoleAvailability::Free(command) = &world.setup.second {
+        if let ApproverConsoleAvailability::Free(command) = &data.setup.second {
             let practice = format!(" i In this demo, the approver's console is: {command}");
             lines.push(Line::new(StyleRole::Info, practice));
         }
@@ -283,7 +282,7 @@ impl ResumeDialog {
         lines
     }
 
-    fn result_page(&self, world: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
+    fn result_page(&self, data: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
         let mut lines = vec![self.batches.headline()];
         if self.intent == Intent::BreakGlass && !self.batches.has(PlanStepStatus::Skipped) {
             lines.push(Line::new(
@@ -294,7 +293,7 @@ impl ResumeDialog {
         let left = self.left_to_service();
         if let Some(left) = left {
             lines.extend(retry_text::new_retry_request_lines(
-                world, left.id, left.after, width, now,
+                data, left.id, left.after, width, now,
             ));
         }
         // The state above is current, and what was read back would go on saying that the request waits.
@@ -303,7 +302,7 @@ impl ResumeDialog {
             .as_ref()
             .is_some_and(|draft| draft.plan.summary().command.is_some());
         if left.is_none() || has_command || !self.batches.has(PlanStepStatus::WaitingForService) {
-            lines.extend(self.batches.result_lines(world));
+            lines.extend(self.batches.result_lines(data));
         }
         if self.named().is_none() {
             lines.extend([
@@ -343,7 +342,7 @@ fn one_step_lines(
     draft: &DraftPlan,
     step: &SavedPlanStep,
     wording: &PlanAssumptions,
-    world: &ConsoleData,
+    data: &ConsoleData,
     now: Now,
 ) -> Vec<Line> {
     let mut lines = vec![Line::empty()];
@@ -357,12 +356,12 @@ fn one_step_lines(
         lines.extend(retry_lines(draft));
     }
     if decision::plan_leaves_resume_to_service(&step.promises) {
-        let own = decision::application_instruction_lines(world, &step.id, now);
+        let own = decision::application_instruction_lines(data, &step.id, now);
         if own.is_empty() {
             lines.extend(application_step_line(draft));
         }
         lines.extend(own);
-        lines.extend(decision::enable_direct_writes_hint_line(world, &step.id));
+        lines.extend(decision::enable_direct_writes_hint_line(data, &step.id));
     }
     lines
 }

@@ -1,16 +1,16 @@
-//! Reads all current facts about one operation.
+//! Reads one operation with its look-ups, its timeline and its approvals.
 
 use std::time::Duration;
 
 use super::connect::{DatabaseInspection, QueryTransaction};
-use super::known::DiscoveredPaymentIds;
+use super::discovered_ids::DiscoveredPaymentIds;
 use super::postgres::PgStore;
 use super::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 use super::rows::{Field, ResultRowReader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use mapping::Relation;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, ResumeFunctionWrites};
@@ -97,8 +97,8 @@ impl IdempotencyRecordRow {
         if self.detail.record.payment_status != Some(PaymentStatus::Failed) {
             return writes;
         }
-        let facts = self.rows.final_payment.as_ref();
-        let has_record = facts.is_some_and(|facts| facts.has_record);
+        let final_payment = self.rows.final_payment.as_ref();
+        let has_record = final_payment.is_some_and(|final_payment| final_payment.has_record);
         let is_written = |relation: Relation| relation == Relation::Payments || has_record;
         RowWritesOnResume {
             raises_attempt: effects.attempt_on.is_some_and(is_written),
@@ -225,22 +225,22 @@ impl PgStore {
         let bound = self.get_or_inspect_database().await?;
         let mut all = Vec::with_capacity(ids.len());
         for ids in ids.chunks(RECORDS_PER_TRANSACTION) {
-            let mut facts = self.read_record_batch(&bound, ids).await?;
+            let mut record = self.read_record_batch(&bound, ids).await?;
             // A stored look-up may name the order, which changes what is read about its record.
             let mut has_learned = false;
-            for one in facts.iter().flatten() {
+            for one in record.iter().flatten() {
                 has_learned |= one
                     .evidence
                     .first()
                     .is_some_and(|newest| self.cache_ids_from_provider_lookup(&one.detail, newest));
             }
             if has_learned {
-                facts = self.read_record_batch(&bound, ids).await?;
+                record = self.read_record_batch(&bound, ids).await?;
             }
-            for one in facts.iter_mut().flatten() {
+            for one in record.iter_mut().flatten() {
                 self.rewind_to_simulated_crash(one);
             }
-            all.append(&mut facts);
+            all.append(&mut record);
         }
         Ok(all)
     }

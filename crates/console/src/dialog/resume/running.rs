@@ -2,10 +2,10 @@
 
 use super::awaiting::{ApprovalTracker, ApprovalWaitAction};
 use super::{Intent, ResumeDialog};
+use crate::data::ConsoleData;
 use crate::dialog::steps::{DialogPhase, DialogWizardState, refusal_needing_new_plan};
 use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
-use crate::out::UiRequests;
-use crate::world::ConsoleData;
+use crate::requests::UiRequests;
 use guard::action::{RequestedAction, records_a_charge};
 use guard::plan::{OperatorInput, StepRefusal};
 use guard::saved_plan::{ApprovalVerdict, ConfirmedPlan};
@@ -21,10 +21,10 @@ impl ResumeDialog {
     fn confirmed(
         &self,
         input: OperatorInput,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
-        if let Some(why) = world.action_blocked_reason(RequestedAction::Resume, now) {
+        if let Some(why) = data.action_blocked_reason(RequestedAction::Resume, now) {
             return Err(StepRefusal::new(why, "Nothing was sent."));
         }
         let draft = self
@@ -34,7 +34,7 @@ impl ResumeDialog {
         draft
             .plan
             .clone()
-            .confirm_by_phrase(input, &world.setup.context, now)
+            .confirm_by_phrase(input, &data.setup.context, now)
     }
 
     fn apply(&mut self, plan: ConfirmedPlan, steps: &mut DialogWizardState) -> UiRequests {
@@ -47,11 +47,11 @@ impl ResumeDialog {
     pub(super) fn confirm(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let input = steps.form.operator_input();
-        let plan = match self.confirmed(input.clone(), world, now) {
+        let plan = match self.confirmed(input.clone(), data, now) {
             Ok(plan) => plan,
             Err(refused) => {
                 steps.show_refusal(refused);
@@ -63,7 +63,7 @@ impl ResumeDialog {
         self.awaiting = Some(ApprovalTracker::new(subject, input));
         if self.intent == Intent::Follow {
             steps.go_to_phase(DialogPhase::Awaiting);
-            return self.reread_requests(steps, world);
+            return self.reread_requests(steps, data);
         }
         self.apply(plan, steps)
     }
@@ -72,7 +72,7 @@ impl ResumeDialog {
     pub(super) fn run_approved(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let Some(awaiting) = &mut self.awaiting else {
@@ -81,7 +81,7 @@ impl ResumeDialog {
         awaiting.mark_approvals_as_started();
         let input = awaiting.input.clone();
         self.intent = Intent::Run;
-        match self.confirmed(input, world, now) {
+        match self.confirmed(input, data, now) {
             Ok(plan) => self.apply(plan, steps),
             Err(refused) => {
                 steps.show_refusal(refused);
@@ -93,26 +93,26 @@ impl ResumeDialog {
     pub(super) fn follow_approval(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let Some(awaiting) = &self.awaiting else {
             return UiRequests::none();
         };
-        let is_blocked = world
+        let is_blocked = data
             .action_blocked_reason(RequestedAction::Resume, now)
             .is_some();
-        match awaiting.next_action(world.latest_poll.estimated_database_time(now)) {
+        match awaiting.next_action(data.latest_poll.estimated_database_time(now)) {
             ApprovalWaitAction::Run if !self.starts_by_itself() => {
                 self.intent = Intent::Run;
                 steps.go_to_phase(DialogPhase::Approved);
             }
-            ApprovalWaitAction::Run if !is_blocked => return self.run_approved(steps, world, now),
+            ApprovalWaitAction::Run if !is_blocked => return self.run_approved(steps, data, now),
             ApprovalWaitAction::End(why) => {
                 steps.show_refusal(StepRefusal::new(why, "Talk to the approver."));
             }
             ApprovalWaitAction::Run | ApprovalWaitAction::Wait => {
-                return self.reread_requests(steps, world);
+                return self.reread_requests(steps, data);
             }
         }
         UiRequests::none()
@@ -122,9 +122,9 @@ impl ResumeDialog {
     pub(super) fn reread_requests(
         &mut self,
         steps: &DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
     ) -> UiRequests {
-        let Some(snapshot) = world.snapshot() else {
+        let Some(snapshot) = data.snapshot() else {
             return UiRequests::none();
         };
         let listed = snapshot.approvals.value().into_iter().flatten();
@@ -163,7 +163,7 @@ impl ResumeDialog {
     pub(super) fn withdraw(
         &mut self,
         steps: &mut DialogWizardState,
-        world: &ConsoleData,
+        data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
         let Some(review) = self.awaiting.as_ref().and_then(|one| one.review.clone()) else {
@@ -175,7 +175,7 @@ impl ResumeDialog {
         match review.approve_refuse_or_withdraw(
             ApprovalVerdict::Withdraw,
             &OperatorInput::default(),
-            &world.setup.context,
+            &data.setup.context,
         ) {
             Ok(ruling) => {
                 (self.awaiting, self.intent) = (None, Intent::Withdraw);

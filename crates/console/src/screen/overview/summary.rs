@@ -1,15 +1,15 @@
 //! The Overview's summary: the headline, the checklist, what to do, what was done, and why.
 
-use super::next_step::{provider_name_of_open_payments, suggest_next_action};
+use super::next_step::{provider_of_open_payments, suggest_next_action};
 use super::{OverviewLinkTarget, OverviewRow, style_for_alarm_level};
+use crate::data::ConsoleData;
+use crate::data::checklist::{Checklist, Exit};
+use crate::data::latest_poll::DataFreshness;
+use crate::data::open_payments::OverviewPaymentGroup;
 use crate::msg::ReportStatus;
-use crate::place::ScreenId;
+use crate::navigation::ScreenId;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
-use crate::world::ConsoleData;
-use crate::world::checklist::{Checklist, Exit};
-use crate::world::latest_poll::DataFreshness;
-use crate::world::open_payments::OverviewPaymentGroup;
 use guard::payment_state::PaymentState;
 use monitor::alarm::{
     self, Alarm, AlarmAssessment, Level, MAY_BE_CHARGED_WARNING, UNKNOWN_OUTCOME_SUFFIX,
@@ -42,12 +42,12 @@ const LABEL_WIDTH: usize = 14;
 const MAX_DATABASE_TEXT_CHARS: usize = 110;
 
 /// Returns everything that Enter can open from the Overview, in screen order.
-pub fn overview_link_targets(world: &ConsoleData) -> Vec<OverviewLinkTarget> {
-    let Some(snapshot) = world.snapshot() else {
+pub fn overview_link_targets(data: &ConsoleData) -> Vec<OverviewLinkTarget> {
+    let Some(snapshot) = data.snapshot() else {
         return vec![];
     };
     let mut items = Vec::new();
-    for item in overview_summary_rows(world, usize::MAX, Now(snapshot.db_now))
+    for item in overview_summary_rows(data, usize::MAX, Now(snapshot.db_now))
         .into_iter()
         .filter_map(|row| row.item)
     {
@@ -83,39 +83,37 @@ pub(super) fn link_target_for_alarm(alarm: &Alarm) -> Option<OverviewLinkTarget>
 }
 
 /// Returns all rows of the Overview's summary, wrapped to `width`.
-pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec<OverviewRow> {
-    let Some((snapshot, assessment)) = world.snapshot_with_alarms() else {
-        return no_data_rows(world);
+pub fn overview_summary_rows(data: &ConsoleData, width: usize, now: Now) -> Vec<OverviewRow> {
+    let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
+        return no_data_rows(data);
     };
-    let at = world.database_time_for_ages(now);
-    let old = stale_data_advice(world, snapshot, now);
-    let list = world.checklist();
-    let mut story = OverviewSummaryBuilder {
+    let at = data.database_time_for_ages(now);
+    let old = stale_data_advice(data, snapshot, now);
+    let list = data.checklist();
+    let mut story = SummaryBuilder {
         rows: Vec::new(),
         width,
     };
     let alarms = assessment.alarms_to_show();
     match alarms.first() {
-        None => story.add_all_clear_line(world, assessment, old),
+        None => story.add_all_clear_line(data, assessment, old),
         Some(first) => {
-            if old.is_none() && assessment.waiting.is_some() && is_asking_first(world, &list) {
-                story.add_asking_headline(world, first);
+            if old.is_none() && assessment.waiting.is_some() && is_asking_first(data, &list) {
+                story.add_asking_headline(data, first);
             } else {
-                story.add_headline(&reword_alarm_after_look_ups(
-                    world, assessment, first, &list,
-                ));
+                story.add_headline(&reword_alarm_after_look_ups(data, assessment, first, &list));
             }
             story.add_amount_start_and_trend(
                 assessment,
                 first,
                 at,
-                describe_trend(world, first, at).filter(|_| old.is_none()),
+                describe_trend(data, first, at).filter(|_| old.is_none()),
             );
         }
     }
-    story.add_checklist(world, &list);
+    story.add_checklist(data, &list);
     story.add_row_with_link_target(Line::empty(), None);
-    let step = suggest_next_action(world, &list).filter(|_| old.is_none());
+    let step = suggest_next_action(data, &list).filter(|_| old.is_none());
     if let Some(old) = old {
         story.add_labelled_line("DO", Line::plain(old), None);
     } else if let Some(step) = &step {
@@ -123,12 +121,12 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
         let item = (step.item.as_ref()).filter(|item| !matches!(item, OverviewLinkTarget::Line(_)));
         story.add_labelled_line("DO", step.to_styled_line(), item);
     }
-    story.add_runbook_lines(world, assessment);
+    story.add_runbook_lines(data, assessment);
     if let Some(done) = snapshot.details.work.sentence(at) {
         let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
         story.add_labelled_line("DONE", Line::plain(done), Some(&item));
     }
-    if let Some((ReportStatus::Closed, written)) = world.report.filter(|_| list.lines.is_empty()) {
+    if let Some((ReportStatus::Closed, written)) = data.report.filter(|_| list.lines.is_empty()) {
         let text = format!(
             "The report of {} says Closed.",
             time::format_hh_mm_dated_unless_today(written, at)
@@ -136,7 +134,7 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
         story.add_labelled_line("", Line::new(StyleRole::Heading, text), None);
     }
     match alarms.first() {
-        Some(_) if assessment.waiting.is_some() => story.add_causes_section(world, snapshot, at),
+        Some(_) if assessment.waiting.is_some() => story.add_causes_section(data, snapshot, at),
         Some(first) if !first.is_waiting_for_service() => {
             story.add_change_events_before_alarm(first, snapshot, &list);
         }
@@ -154,7 +152,7 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
     // A clean reconciliation is hidden when stale, and goes last so that it pushes no alarm off a
     // small screen.
     if old.is_none() {
-        story.add_reconciliation_all_clear(world, snapshot, &list, at);
+        story.add_all_clear(data, snapshot, &list, at);
     }
     story.add_payments_not_at_risk(snapshot, &list);
     for remark in &snapshot.remarks {
@@ -169,10 +167,10 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
             Some(item),
         );
     }
-    if let Some(line) = retry_text::open_retries_summary_line(world, snapshot, now) {
+    if let Some(line) = retry_text::open_retries_summary_line(data, snapshot, now) {
         story.add_row_with_link_target(line, None);
     }
-    if let Some(line) = excess_privilege_line(world) {
+    if let Some(line) = excess_privilege_line(data) {
         story.add_wrapped_line(&line, 3, None);
     }
     story.rows.pop_if(|last| last.line.plain_text().is_empty());
@@ -180,15 +178,15 @@ pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec
 }
 
 /// Whether the provider is being asked, and has not answered about any payment yet.
-fn is_asking_first(world: &ConsoleData, list: &Checklist) -> bool {
-    world.asks_in_background()
+fn is_asking_first(data: &ConsoleData, list: &Checklist) -> bool {
+    data.asks_in_background()
         && list.count(|exit| exit == Exit::Ask) > 0
         && list.count(|exit| !matches!(exit, Exit::Ask | Exit::Later)) == 0
 }
 
 /// Brings the alarm about stuck payments up to date with what the provider has said about them.
 fn reword_alarm_after_look_ups(
-    world: &ConsoleData,
+    data: &ConsoleData,
     assessment: &AlarmAssessment,
     alarm: &Alarm,
     list: &Checklist,
@@ -197,7 +195,7 @@ fn reword_alarm_after_look_ups(
     if assessment.waiting.is_none() {
         return alarm;
     }
-    if list.has_state(|_| true) || !world.has_idempotency_table() {
+    if list.has_state(|_| true) || !data.has_idempotency_table() {
         alarm.what = alarm
             .what
             .replace(&format!(" or {UNKNOWN_OUTCOME_SUFFIX}"), "");
@@ -211,9 +209,9 @@ fn reword_alarm_after_look_ups(
     alarm
 }
 
-fn no_data_rows(world: &ConsoleData) -> Vec<OverviewRow> {
+fn no_data_rows(data: &ConsoleData) -> Vec<OverviewRow> {
     let unfit = matches!(
-        world.latest_poll.errors.back().map(|last| &last.why),
+        data.latest_poll.errors.back().map(|last| &last.why),
         Some(StoreError::CannotAnswer { .. })
     );
     let next = if unfit {
@@ -233,8 +231,8 @@ fn no_data_rows(world: &ConsoleData) -> Vec<OverviewRow> {
 }
 
 /// Returns the advice for a stale snapshot, which replaces the advice of its alarms.
-fn stale_data_advice(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Option<&'static str> {
-    match world.data_freshness(now) {
+fn stale_data_advice(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Option<&'static str> {
+    match data.data_freshness(now) {
         DataFreshness::Lost(_) => {
             Some("check the database first. The console keeps reconnecting; press r to try now.")
         }
@@ -247,12 +245,12 @@ fn stale_data_advice(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Opti
     }
 }
 
-struct OverviewSummaryBuilder {
+struct SummaryBuilder {
     rows: Vec<OverviewRow>,
     width: usize,
 }
 
-impl OverviewSummaryBuilder {
+impl SummaryBuilder {
     fn add_row_with_link_target(&mut self, line: Line, item: Option<OverviewLinkTarget>) {
         self.rows.push(OverviewRow { line, item });
     }
@@ -274,8 +272,8 @@ impl OverviewSummaryBuilder {
         );
     }
 
-    fn add_asking_headline(&mut self, world: &ConsoleData, first: &Alarm) {
-        let provider = provider_name_of_open_payments(world).to_uppercase();
+    fn add_asking_headline(&mut self, data: &ConsoleData, first: &Alarm) {
+        let provider = provider_of_open_payments(data).to_uppercase();
         let line = Line::new(StyleRole::BadgeUnknown, format!(" ? ASKING {provider} "))
             .append_plain("   ")
             .append_styled(StyleRole::Heading, format!("{}.", first.what));
@@ -354,7 +352,7 @@ impl OverviewSummaryBuilder {
 
     fn add_all_clear_line(
         &mut self,
-        world: &ConsoleData,
+        data: &ConsoleData,
         assessment: &AlarmAssessment,
         old: Option<&str>,
     ) {
@@ -363,7 +361,7 @@ impl OverviewSummaryBuilder {
             // A stale snapshot without alarms says nothing about the present.
             Some(_) => Line::new(StyleRole::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
                 "   The data is not current. At {}: {calm}",
-                world.latest_poll.as_of_time_label()
+                data.latest_poll.as_of_time_label()
             )),
             None => {
                 Line::new(StyleRole::Good, "ok   ").append_styled(StyleRole::Heading, calm.clone())
@@ -372,8 +370,8 @@ impl OverviewSummaryBuilder {
         self.add_wrapped_line(&line, 5, None);
     }
 
-    fn add_causes_section(&mut self, world: &ConsoleData, snapshot: &Snapshot, at: Instant) {
-        let groups = world.payments_grouped_by_cause();
+    fn add_causes_section(&mut self, data: &ConsoleData, snapshot: &Snapshot, at: Instant) {
+        let groups = data.payments_grouped_by_cause();
         let Some(first) = groups.first() else { return };
         let changes = cause::change_events_before_incident(first.since, snapshot);
         let off = cause::recovery_worker_off_event(snapshot);
@@ -485,11 +483,11 @@ impl OverviewSummaryBuilder {
     }
 
     /// Adds the team's runbooks for the alarms, with the worst alarm first.
-    fn add_runbook_lines(&mut self, world: &ConsoleData, assessment: &AlarmAssessment) {
+    fn add_runbook_lines(&mut self, data: &ConsoleData, assessment: &AlarmAssessment) {
         let mut texts: Vec<&String> = assessment
             .alarms
             .iter()
-            .filter_map(|alarm| world.setup.team.runbooks.get(&alarm.key))
+            .filter_map(|alarm| data.setup.team.runbooks.get(&alarm.key))
             .collect();
         texts.dedup();
         for text in texts.into_iter().take(2) {
@@ -527,17 +525,17 @@ fn truncate_database_text(text: &str) -> String {
 
 /// Describes whether the number of stuck or unknown payments is rising or falling, or returns `None` if that is not
 /// known.
-fn describe_trend(world: &ConsoleData, first: &Alarm, at: Instant) -> Option<String> {
+fn describe_trend(data: &ConsoleData, first: &Alarm, at: Instant) -> Option<String> {
     let signal = first
         .signal
         .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
-    if let Some((peak_at, peak)) = world
+    if let Some((peak_at, peak)) = data
         .histories
         .get(&signal)
         .and_then(SignalCountHistory::recent_peak_if_count_has_fallen)
     {
         // The headline may count both signals together, so the peak says which one it is of.
-        let counted = if signal == Signal::Stuck || !world.has_idempotency_table() {
+        let counted = if signal == Signal::Stuck || !data.has_idempotency_table() {
             "stuck"
         } else {
             "unknown"
@@ -547,8 +545,8 @@ fn describe_trend(world: &ConsoleData, first: &Alarm, at: Instant) -> Option<Str
             format_time_of_day(peak_at)
         ));
     }
-    let snapshot = world.snapshot()?;
-    let waiting = world.unresolved_records();
+    let snapshot = data.snapshot()?;
+    let waiting = data.unresolved_records();
     let counted = snapshot.signal_count(signal)?.count.lower_bound();
     if u64::try_from(waiting.len()).is_ok_and(|listed| listed < counted) {
         return None;
@@ -570,11 +568,11 @@ fn describe_trend(world: &ConsoleData, first: &Alarm, at: Instant) -> Option<Str
 }
 
 /// Names the privileges that the console's role has and does not need.
-fn excess_privilege_line(world: &ConsoleData) -> Option<Line> {
-    let excess = world
-        .facts
+fn excess_privilege_line(data: &ConsoleData) -> Option<Line> {
+    let excess = data
+        .server
         .as_ref()
-        .and_then(|facts| facts.excess_rights.value())
+        .and_then(|server| server.excess_rights.value())
         .filter(|excess| !excess.is_empty())?;
     let text = format!(
         " ! the role has more privileges than it needs: {}",

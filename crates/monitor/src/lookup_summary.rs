@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use guard::action::recovery_step_short_name;
 use guard::payment_state::PaymentState;
 use guard::plan::decide_recovery_for_lease_holder;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
 use payments::live::ReconciliationFinding;
@@ -39,15 +39,15 @@ impl PaymentLookupSummary {
     /// The step is that of the time when the payment was read, because a plan repeats an old look-up by itself. Only a
     /// lease that has expired between then and `now` changes it.
     pub fn from_newest_lookup(
-        facts: &RecordWithHistory,
+        history: &RecordWithHistory,
         context: &OperatorContext,
         now: Instant,
     ) -> Option<Self> {
-        let record = &facts.detail.record;
+        let record = &history.detail.record;
         let expired_at = record.lease.until.filter(|until| *until <= now);
-        let at = expired_at.map_or(facts.at, |until| until.max(facts.at));
+        let at = expired_at.map_or(history.at, |until| until.max(history.at));
         let holder = context.operator_as_lease_holder();
-        let step = decide_recovery_for_lease_holder(facts, context, &holder, at).step;
+        let step = decide_recovery_for_lease_holder(history, context, &holder, at).step;
         let is_leased_to_another = record.lease.is_live(at) && record.lease.holder != Some(holder);
         let next = if is_leased_to_another {
             WAIT_STEP_NAME
@@ -61,18 +61,18 @@ impl PaymentLookupSummary {
                 | RecoveryStep::FinishAsReversed { .. }
                 | RecoveryStep::Correct { .. }
         );
-        let balance = facts.balance()?;
+        let balance = history.balance()?;
         let twice =
             (balance.discrepancies.iter()).filter(|one| one.kind == FindingKind::ChargedTwice);
         let extra = twice.filter_map(|one| one.money.clone());
         Some(Self {
             id: record.id.clone(),
             version: record.version.clone(),
-            at: facts.newest_provider_look_up()?.started_at,
+            at: history.newest_provider_look_up()?.started_at,
             state: PaymentState::from_balance(&balance),
             too_much: extra.reduce(|sum, one| sum.checked_add(&one).unwrap_or(sum)),
             next: next.to_owned(),
-            is_finishable: is_final && facts.open_resume_request().is_none(),
+            is_finishable: is_final && history.open_resume_request().is_none(),
         })
     }
 
@@ -162,11 +162,11 @@ mod tests {
     fn a_charged_payment_waits_for_its_lease_and_can_then_be_resumed() {
         let charge = charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded);
         let look_up = sample_lookup_with_charges(1, vec![charge]);
-        let mut facts = sample_record_with_look_ups(stuck_record_detail(), vec![look_up]);
-        facts.detail.record.lease.until = Some(Seconds(5).after(facts.at));
+        let mut record = sample_record_with_look_ups(stuck_record_detail(), vec![look_up]);
+        record.detail.record.lease.until = Some(Seconds(5).after(record.at));
         let step_after = |seconds| {
-            let now = Seconds(seconds).after(facts.at);
-            PaymentLookupSummary::from_newest_lookup(&facts, &sample_operator_context(), now)
+            let now = Seconds(seconds).after(record.at);
+            PaymentLookupSummary::from_newest_lookup(&record, &sample_operator_context(), now)
                 .map(|summary| (summary.next, summary.is_finishable))
         };
 

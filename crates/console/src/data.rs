@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::keys::keymap::Command;
 use crate::msg::{BulkTaskResponse, PlanDialogResponse, ReportStatus};
-use crate::place::TimeDisplayMode;
+use crate::navigation::TimeDisplayMode;
 use crate::texts::READ_ONLY_NOTICE;
 use crate::ui::Appearance;
 use guard::action::RequestedAction;
 use guard::plan::decide_recovery_for_lease_holder;
-use guard::record_facts::RecordWithHistory;
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::PlanId;
 use guard::server::DatabaseServerInfo;
 use monitor::alarm::{AlarmAssessment, AlarmThresholds};
@@ -29,7 +29,7 @@ use payments::time::{Instant, Now, Seconds};
 pub mod checklist;
 pub mod latest_poll;
 pub mod lesson;
-pub mod look_up;
+pub mod lookup;
 pub mod marks;
 pub mod open_payments;
 pub mod retry_requests;
@@ -37,7 +37,7 @@ pub mod team;
 
 use latest_poll::{DataFreshness, LatestPoll};
 use lesson::PracticeDrillCatalogue;
-use look_up::RunningProviderLookUp;
+use lookup::RunningProviderLookUp;
 use marks::MarkedRecords;
 use retry_requests::RetryRequests;
 use team::TeamSettings;
@@ -96,7 +96,7 @@ pub struct ConsoleSettings {
 pub struct ConsoleData {
     pub setup: ConsoleSettings,
     /// The details of the database server, such as its version and the login role, which are read on connecting.
-    pub facts: Option<DatabaseServerInfo>,
+    pub server: Option<DatabaseServerInfo>,
     /// The latest snapshot of the database, and its age.
     pub latest_poll: LatestPoll,
     pub attention: OperatorAttentionLevel,
@@ -128,7 +128,7 @@ impl ConsoleData {
     pub fn new(setup: ConsoleSettings) -> Self {
         Self {
             setup,
-            facts: None,
+            server: None,
             latest_poll: LatestPoll::default(),
             attention: OperatorAttentionLevel::Close,
             histories: BTreeMap::new(),
@@ -184,12 +184,12 @@ impl ConsoleData {
 
     /// Returns the next recovery step for a payment record whose full details have been loaded.
     pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<RecoveryStep> {
-        let facts = self.records.get(id)?;
+        let record = self.records.get(id)?;
         let context = &self.setup.context;
-        let at = self.database_time_for_ages(now).max(facts.at);
+        let at = self.database_time_for_ages(now).max(record.at);
         Some(
             decide_recovery_for_lease_holder(
-                facts,
+                record,
                 context,
                 &context.operator_as_lease_holder(),
                 at,
@@ -267,12 +267,12 @@ impl ConsoleData {
         if self.setup.acting == WriteMode::Off {
             return Some(READ_ONLY_NOTICE.into());
         }
-        match &self.facts {
+        match &self.server {
             None => Some(
                 "Your privileges in this database are not known yet. Wait for the connection."
                     .into(),
             ),
-            Some(facts) => facts.read_only.clone(),
+            Some(record) => record.read_only.clone(),
         }
     }
 
@@ -284,7 +284,7 @@ impl ConsoleData {
         now: Now,
     ) -> Option<String> {
         self.action_blocked_reason(request, now)
-            .or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
+            .or_else(|| self.server.as_ref()?.closed.get(&request).cloned())
     }
 
     /// Returns how many rows of a list fit on the screen at once.
@@ -298,22 +298,22 @@ impl ConsoleData {
             PlanDialogResponse::Prepared(read) | PlanDialogResponse::Checked(read) => {
                 read.iter_mut()
                     .flatten()
-                    .for_each(|facts| self.cache_record(facts));
+                    .for_each(|record| self.cache_record(record));
             }
             PlanDialogResponse::Acted(acted) => acted
                 .after
                 .iter_mut()
                 .flatten()
-                .for_each(|facts| self.cache_record(facts)),
+                .for_each(|record| self.cache_record(record)),
             PlanDialogResponse::Group(BulkTaskResponse::LookedUp(_, reports)) => {
-                for (facts, evidence) in reports.iter_mut().flat_map(|report| &mut report.result) {
+                for (record, evidence) in reports.iter_mut().flat_map(|report| &mut report.result) {
                     if evidence.id.is_none() {
                         self.keep_look_up_in_memory(
-                            facts.detail.record.id.clone(),
+                            record.detail.record.id.clone(),
                             evidence.clone(),
                         );
                     }
-                    self.cache_record(facts);
+                    self.cache_record(record);
                 }
             }
             PlanDialogResponse::ReadBack(_) | PlanDialogResponse::Group(_) => {}
@@ -321,26 +321,29 @@ impl ConsoleData {
     }
 
     /// Adds this session's provider look-ups to a fully loaded payment record, and caches the record.
-    pub fn cache_record(&mut self, facts: &mut RecordWithHistory) {
-        let id = facts.detail.record.id.clone();
+    pub fn cache_record(&mut self, record: &mut RecordWithHistory) {
+        let id = record.detail.record.id.clone();
         if let Some(own) = self.session_evidence.get(&id) {
-            let stored: Vec<_> = facts.evidence.iter().map(|e| e.started_at).collect();
-            facts.evidence.extend(
+            let stored: Vec<_> = record.evidence.iter().map(|e| e.started_at).collect();
+            record.evidence.extend(
                 own.iter()
                     .filter(|e| !stored.contains(&e.started_at))
                     .cloned(),
             );
-            facts
+            record
                 .evidence
                 .sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
         }
         self.retry_requests
-            .update_from_record(facts, &self.setup.context.operator);
-        let newer_is_kept = self.records.get(&id).is_some_and(|kept| kept.at > facts.at);
+            .update_from_record(record, &self.setup.context.operator);
+        let newer_is_kept = self
+            .records
+            .get(&id)
+            .is_some_and(|kept| kept.at > record.at);
         if !newer_is_kept {
-            self.records.insert(id, facts.clone());
+            self.records.insert(id, record.clone());
         }
-        evict_oldest_if_over_limit(&mut self.records, MAX_CACHED_RECORDS, |facts| facts.at);
+        evict_oldest_if_over_limit(&mut self.records, MAX_CACHED_RECORDS, |record| record.at);
     }
 
     /// Keeps in memory the result of a provider look-up that the database did not store.
@@ -372,8 +375,9 @@ impl ConsoleData {
             CACHE_TTL_AFTER_RECORD_LEAVES_LISTS.before(self.database_time_for_ages(now)),
             &self.latest_poll,
         );
-        self.records
-            .retain(|id, facts| facts.at > oldest || latest_poll.find_listed_record(id).is_some());
+        self.records.retain(|id, record| {
+            record.at > oldest || latest_poll.find_listed_record(id).is_some()
+        });
     }
 }
 
