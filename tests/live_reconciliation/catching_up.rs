@@ -1,5 +1,6 @@
 //! A window that one round cannot cover.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use engine::account::ProviderAccountContext;
@@ -7,21 +8,22 @@ use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
 
-use super::{HOUR, Shop, findings, setup};
+use super::{HOUR, Shop, findings, reconciler, setup};
+use crate::support::stripe::Fault;
 
 /// Updates once, with rounds that are out of time after their first list.
 async fn update_once(shop: &Shop, cadence: ReconciliationRunMode) -> LiveReconciliationSummary {
     let databases = vec![("shop".to_owned(), shop.store())];
     let account = ProviderAccountContext::new(setup(&shop.stripe, databases));
-    let mut reconciler = Reconciler::new(account, cadence).with_round_time_limit(Duration::ZERO);
-    reconciler
+    Reconciler::new(account, cadence)
+        .with_round_time_limit(Duration::ZERO)
         .reconcile_if_due_and_summarise(clock::now().0)
         .await
         .remove(0)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
+/// A shop that takes several lists to compare, with an unrecorded charge in the last of them.
+async fn busy_shop_with_an_old_incident() -> Shop {
     let mut shop = Shop::open().await;
     let sales = "INSERT INTO pays (cart, intent, state, made)
         SELECT 'ord-' || n, 'pi_' || n, 'paid', now() - n * interval '10 s' FROM generate_series(100, 1300) n";
@@ -32,7 +34,12 @@ async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
     }
     shop.row(9_000, "", "open", 10 * HOUR).await;
     shop.pay("9000", Some(9_000), 10 * HOUR);
+    shop
+}
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
+    let shop = busy_shop_with_an_old_incident().await;
     let partial = update_once(&shop, ReconciliationRunMode::Once).await;
     assert_eq!(partial.status, LiveReconciliationStatus::CatchingUp);
     assert!(
@@ -50,4 +57,17 @@ async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
         found.len() == 1 && found[0].starts_with("pi_9000 "),
         "{found:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_comparison_that_stays_incomplete_leaves_no_payment_out_of_a_plan() {
+    let shop = busy_shop_with_an_old_incident().await;
+    shop.stripe
+        .set_fault(Some(Fault::Forbidden("/v1/disputes")));
+    let store = shop.store();
+    let comparison = reconciler(&shop.stripe, vec![("shop".to_owned(), Arc::clone(&store))]);
+    Box::pin(comparison.set_aside_payments_without_money(clock::now().0)).await;
+    let snapshot = Box::pin(store.poll_all_rows()).await.unwrap();
+    assert_eq!(snapshot.set_aside, None);
+    assert_eq!(snapshot.unknown.value().map(Vec::len), Some(1));
 }

@@ -265,7 +265,7 @@ impl Reconciler {
         self.load_earlier_runs(now).await;
         self.reconcile_or_recheck(now, true).await;
         let is_current = *self.state.phase() == LiveReconciliationPhase::Current;
-        for (index, store) in self.databases.stores().enumerate().filter(|_| is_current) {
+        for (index, store) in self.databases.stores().enumerate() {
             let unfinished = PartialReconciliationPolicy::HoldsSoFar;
             let open = (self.state).criteria_for_payments_not_at_risk(
                 &self.scope,
@@ -274,6 +274,8 @@ impl Reconciler {
                 unfinished,
                 now,
             );
+            // The round's partial results have set aside every payment that it had not reached.
+            let open = open.filter(|_| is_current);
             store.set_criteria_for_payments_not_at_risk(&self.scope.provider, open);
         }
     }
