@@ -109,6 +109,8 @@ class StripeMock(ThreadingHTTPServer):
             "events": self.sales.event,
         }
         render = renderers.get(collection)
+        if collection == "events" and query.get("types[]", "payment_intent.succeeded") != "payment_intent.succeeded":
+            render = None
         if not item:
             # There are no refunds, disputes, sessions, invoices or payouts.
             numbers, more = self.list_page(query) if render else (range(0), False)
