@@ -75,24 +75,23 @@ impl PgStore {
         range: TimeWindow,
         ticket: Option<&str>,
     ) -> Result<Vec<LogEntry>, StoreError> {
-        let given = [
-            SqlParameter::At(range.from),
-            SqlParameter::At(range.to),
-            ticket.map_or(SqlParameter::Null, |ticket| {
-                SqlParameter::Text(ticket.to_owned())
-            }),
-            SqlParameter::int(MAX_ACTIONS_PER_REPORT),
-        ];
         let (actions, _) = self
-            .run_interactive_query(NamedQuery::Actions, &given)
+            .run_interactive_query(NamedQuery::Actions, &action_parameters(range, ticket))
             .await?;
-        if actions.len() >= MAX_ACTIONS_PER_REPORT {
-            let what = format!(
-                "the range has {MAX_ACTIONS_PER_REPORT} or more actions. Choose a shorter one"
-            );
-            return Err(StoreError::TimedOut { what });
-        }
-        Ok(actions)
+        ensure_all_actions_read(actions)
+    }
+
+    /// Reads the same as [`Self::logged_actions_in_range`] for a screen that does not wait for it, without opening a
+    /// connection for that.
+    pub async fn logged_actions_in_background(
+        &self,
+        range: TimeWindow,
+    ) -> Result<Vec<LogEntry>, StoreError> {
+        let given = action_parameters(range, None);
+        ensure_all_actions_read(
+            self.run_background_query(NamedQuery::Actions, &given)
+                .await?,
+        )
     }
 
     /// Returns every unfinished payment, also those that live reconciliation has set aside.
@@ -125,4 +124,24 @@ impl PgStore {
             .await?
             .0)
     }
+}
+
+fn action_parameters(range: TimeWindow, ticket: Option<&str>) -> [SqlParameter; 4] {
+    [
+        SqlParameter::At(range.from),
+        SqlParameter::At(range.to),
+        ticket.map_or(SqlParameter::Null, |ticket| {
+            SqlParameter::Text(ticket.to_owned())
+        }),
+        SqlParameter::int(MAX_ACTIONS_PER_REPORT),
+    ]
+}
+
+fn ensure_all_actions_read(actions: Vec<LogEntry>) -> Result<Vec<LogEntry>, StoreError> {
+    if actions.len() >= MAX_ACTIONS_PER_REPORT {
+        let what =
+            format!("the range has {MAX_ACTIONS_PER_REPORT} or more actions. Choose a shorter one");
+        return Err(StoreError::TimedOut { what });
+    }
+    Ok(actions)
 }

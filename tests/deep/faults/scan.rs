@@ -155,6 +155,11 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "lists the payments before there is a plan",
     ),
     (
+        "crates/store/src/history.rs",
+        "run_background_query",
+        "reads the day's work for a screen, which is no action",
+    ),
+    (
         "crates/store/src/names.rs",
         "run_background_query",
         "reads names for a screen, which is no action",
