@@ -29,3 +29,9 @@ async fn obeying_the_product_ends_an_incident_at_mollie() {
 async fn obeying_the_product_ends_an_incident_at_razorpay() {
     obey_until_the_incident_ends(Shop::with_every_story(Provider::Razorpay, 4)).await;
 }
+
+/// This shop has a hold on a placed order that was made while other payments went wrong.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_healthy_hold_during_an_incident_does_not_keep_its_report_open() {
+    judge_shops([Shop::draw(1_064)]).await;
+}

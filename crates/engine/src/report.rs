@@ -233,11 +233,16 @@ async fn add_declined_and_abandoned_payments(
     for one in &mut report.payments {
         one.is_set_aside = ids.contains(&one.record.id);
     }
-    // A charge that is still processing, such as a bank debit, is no part of the incident.
+    // A charge that is still processing, such as a bank debit or a hold on a placed order, is no part of the incident.
+    let is_not_final = |one: &AffectedPayment| {
+        one.outcome == AffectedPaymentOutcome::Open(PaymentState::NotKnown)
+            || (one.outcome == AffectedPaymentOutcome::Open(PaymentState::Held)
+                && one.state == State::NotFinal)
+    };
     let count = report.payments.len();
-    report.payments.retain(|one| {
-        !one.is_set_aside || one.outcome != AffectedPaymentOutcome::Open(PaymentState::NotKnown)
-    });
+    report
+        .payments
+        .retain(|one| !(one.is_set_aside && is_not_final(one)));
     let left_out = count - report.payments.len();
     if left_out > 0 {
         report.limits.push(format!(
