@@ -715,10 +715,26 @@ impl<'s> MappedRelation<'s> {
         )
     }
 
+    fn amount_source(&self) -> Option<&'s ColumnRoleSource> {
+        self.column_role_source("amount")
+            .or_else(|| self.column_role_source("total"))
+    }
+
+    /// Returns the SQL of an order's total in minor units of a payment's currency, because many orders store none. It is
+    /// NULL if the order names another currency, or if the total is not positive.
+    pub(super) fn total_sql(&self, alias: &str, currency: &str) -> String {
+        let mut minor = format!("{alias}.total_raw");
+        if self.uses_major_units() {
+            minor = format!("{minor} * {}", sql::minor_units_per_major_sql(currency));
+        }
+        format!(
+            "CASE WHEN (upper({alias}.currency) = upper({currency})) IS NOT FALSE AND {alias}.total_raw > 0 \
+             AND {alias}.total_raw < 1e14 THEN round({minor})::bigint END"
+        )
+    }
+
     fn stored_amount_sql(&self) -> String {
-        let amount = self
-            .column_role_source("amount")
-            .and_then(column_or_expression_sql);
+        let amount = self.amount_source().and_then(column_or_expression_sql);
         amount.map_or_else(
             || "NULL::numeric".to_owned(),
             |amount| format!("{amount}::numeric"),
@@ -728,7 +744,7 @@ impl<'s> MappedRelation<'s> {
     /// Returns the SQL of the amount in minor units.
     fn amount_in_minor_units_sql(&self) -> String {
         let Some((source, amount)) = self
-            .column_role_source("amount")
+            .amount_source()
             .and_then(|source| Some((source, column_or_expression_sql(source)?)))
         else {
             return "NULL::bigint".to_owned();
@@ -747,7 +763,7 @@ impl<'s> MappedRelation<'s> {
 
     /// Whether the table stores amounts in major units, such as euros instead of cents.
     pub(super) fn uses_major_units(&self) -> bool {
-        let Some(amount) = self.column_role_source("amount") else {
+        let Some(amount) = self.amount_source() else {
             return false;
         };
         match self.table.column_name_for_role("amount_unit") {

@@ -166,6 +166,14 @@ impl<'s> QueryTemplates<'s> {
         if place == "worker life" {
             return Some(self.schema.max_worker_seconds_past_lease().to_string());
         }
+        if let Some(rest) = place.strip_prefix("total of ") {
+            let (alias, currency) = rest.split_once(" in ")?;
+            return Some(
+                self.schema
+                    .mapped_relation(Relation::Orders)
+                    .total_sql(alias, currency),
+            );
+        }
         if let Some(condition) = place.strip_prefix("has ") {
             return Some(self.check_template_condition(condition).is_ok().to_string());
         }

@@ -250,6 +250,20 @@ const ORDER_COLUMN_ROLES: ColumnRoleDescriptions = &[
         "The cart or checkout that the order came from, for support searches.",
     ),
     (
+        "total",
+        "What the order costs, however it is paid. Payments that add up to it are no double charge, \
+         and a resume never pays the order for less.",
+    ),
+    (
+        "amount_unit",
+        "Whether `total` is in minor units (1250) or in major units (12.50).",
+    ),
+    (
+        "waiting",
+        "The order only waits for its payment, so a correction may pay it. Common names such as \
+         `new`, `pending`, `unpaid` and `awaiting_payment` count without it.",
+    ),
+    (
         "cancelled",
         "The order is cancelled, so a resume never marks it as paid. Common names such as \
          `cancelled` and `void` count without it.",
