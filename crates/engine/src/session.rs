@@ -17,9 +17,9 @@ use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
 use monitor::backlog::UnresolvedPaymentBacklog;
 use monitor::store_error::StoreError;
+use payments::balance::is_offline_payment_method;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::RecordId;
-use payments::live::is_offline_payment_method;
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::postgres::PgStore;
@@ -151,8 +151,7 @@ impl OperatorSession {
     /// is no provider to ask.
     pub fn is_offline_payment(&self, record: &Record) -> bool {
         record.provider.as_ref().is_some_and(|method| {
-            !self.context.terms.contains_key(method)
-                && is_offline_payment_method(&method.as_str().to_lowercase())
+            !self.context.terms.contains_key(method) && is_offline_payment_method(method.as_str())
         })
     }
 

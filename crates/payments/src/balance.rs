@@ -1,14 +1,16 @@
 //! The balance of a purchase: the one place where its money is judged.
 //!
 //! [`Purchase::judge`] settles whose each charge is, and then compares what is due, booked and kept. Findings,
-//! tickets, the Overview, plans and reports build a [`Purchase`] from what they have read, and only word the result.
+//! tickets, the Overview, plans and reports get their input from [`Purchase::new`], and only format the result.
 //! Nothing changes a [`Balance`] afterwards, so doubts about the evidence are part of the input.
 
 mod count;
+mod decisions;
 mod discrepancy;
 mod holds;
 mod limits;
 mod look_alike;
+mod method;
 mod open_ends;
 mod operation;
 mod owner;
@@ -17,14 +19,17 @@ mod purchase;
 mod refunds;
 mod rows;
 mod state;
+mod stored;
 
 pub use count::{Charged, RefundObstacle};
+pub use decisions::{Choice, ChoiceReach, Decisions};
 pub use discrepancy::{Discrepancy, FindingKind};
 pub use limits::{
     CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, MAX_PROVIDER_CLOCK_SKEW, ORDER_UPDATE_GRACE,
     REFUND_SENDING_GRACE,
 };
 pub use look_alike::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
+pub use method::is_offline_payment_method;
 pub use open_ends::OpenEnd;
 pub use owner::{Owner, Tie};
 pub use purchase::{
@@ -33,6 +38,7 @@ pub use purchase::{
     UncapturedOrderState, UnpaidAttemptState,
 };
 pub use state::State;
+pub use stored::{ReadCharges, ReadRow, StoredPurchases, StoredRow};
 
 use crate::evidence::ObservedCharge;
 use crate::money::{Money, Totals};

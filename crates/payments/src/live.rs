@@ -57,8 +57,8 @@ pub use round::{
     ListedPeriod, ListingReach, ReconciliationRound, ReconciliationStep,
 };
 pub use rows::{
-    BookedRefund, BookedRefundSelection, ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup,
-    PaymentRow, RowMatchStrength, is_offline_payment_method,
+    BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,
+    PaymentMethodGroup, PaymentRow, RowMatchStrength,
 };
 pub use rule_candidates::{CandidateProgress, MoneyRule, RuleCandidate, report_decided_by_balance};
 pub use state::{

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use chrono::SecondsFormat;
+use payments::balance::StoredPurchases;
 use serde::Serialize;
 
 use super::options::ConnectionTarget;
 use super::postgres::PgStore;
 use super::reading::SqlParameter;
+use super::rows::{Field, ResultRowReader};
 use super::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
@@ -15,7 +17,7 @@ use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
-    BookedRefund, BookedRefundSelection, DatabaseRowMatches, FindingAcknowledgementKey,
+    BookedRefund, BookedRefundSelection, ChargeTie, DatabaseRowMatches, FindingAcknowledgementKey,
     HarmlessOpenPaymentCriteria, PaidRowChecksum, PaymentMethodGroup, PaymentRow,
     PaymentRowSelection,
 };
@@ -44,6 +46,22 @@ struct ChargeIdsForRowMatching<'c> {
     refs: Vec<&'c ProviderRef>,
     payment: Option<&'c PaymentId>,
     order: Option<&'c OrderId>,
+}
+
+/// The one row of the query `get_booked`.
+#[derive(Default)]
+struct Booked {
+    ties: Vec<ChargeTie>,
+    purchases: StoredPurchases,
+}
+
+impl Field for Booked {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok(Self {
+            ties: reader.read_json_column("ties")?,
+            purchases: reader.read_json_column("purchases")?,
+        })
+    }
 }
 
 impl PgStore {
@@ -89,19 +107,14 @@ impl PgStore {
                 order: charge.order.as_ref(),
             });
         let wanted: Vec<ChargeIdsForRowMatching<'_>> = wanted.collect();
-        let given = [
-            SqlParameter::json(&wanted),
-            SqlParameter::int(MAX_RECONCILIATION_ROWS),
-        ];
-        let (rows, at) = self
-            .run_interactive_query(NamedQuery::Booked, &given)
+        let given = [SqlParameter::json(&wanted)];
+        let (mut answer, at) = self
+            .run_interactive_query::<Booked>(NamedQuery::Booked, &given)
             .await?;
-        let matches = DatabaseRowMatches {
-            rows: ensure_below_row_limit(rows, "belong to these charges")?,
-            paid_once: self.get_or_inspect_database().await?.profile.order_paid
-                == PaymentsAllowedPerOrder::Once,
-        };
-        Ok((matches, at))
+        let Booked { ties, purchases } = answer.pop().unwrap_or_default();
+        let order_paid = self.get_or_inspect_database().await?.profile.order_paid;
+        let paid_once = order_paid == PaymentsAllowedPerOrder::Once;
+        Ok((DatabaseRowMatches::new(&ties, purchases, paid_once), at))
     }
 
     /// Returns the newest paid payments in a time window, up to `most` rows.

@@ -18,7 +18,7 @@ use monitor::snapshot::{
 };
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
-use payments::live::{BookedRefund, ChargeRowMatch, PaymentMethodGroup, PaymentRow};
+use payments::live::{BookedRefund, PaymentMethodGroup, PaymentRow};
 use payments::rates::ResponseCounts;
 use payments::record::{Lease, Record};
 use payments::rule::RuleViolation;
@@ -56,7 +56,6 @@ rows! {
     ProviderIdempotencyKeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
-    ChargeRowMatch { charge: "nth", tie, row, changed_at, books, order_state, placement }
     BookedRefund { row, at }
     PaymentMethodGroup { method, account, is_recent, oldest_unfinished, newest, oldest_paid }
     Environment { name, kind }

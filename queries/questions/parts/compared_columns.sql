@@ -1,5 +1,5 @@
 -- A payment `p` as live reconciliation compares it.
   p.scope, p.key, p.id AS payment_id, p.order_id, lower(coalesce(p.provider, '')) AS method, nullif(p.provider_account, '') AS account, p.provider_ref,
-  CASE WHEN p.is_unfinished THEN 'unfinished' WHEN p.status = 'succeeded' THEN 'paid' WHEN p.status = 'refunded' THEN 'refunded'
-    WHEN p.status = 'failed' THEN 'failed' ELSE 'unrecognised' END AS state,
+  {row_state}
+  AS state,
   p.amount, p.currency, p.created_at

@@ -107,7 +107,7 @@ impl ReconciliationWorker<'_> {
                 .max_by_key(|hit| hit.tie);
             rows.extend(best.map(|hit| PaymentRowToLookUp {
                 database,
-                row: hit.row,
+                row: std::sync::Arc::unwrap_or_clone(hit.row),
             }));
         }
         self.look_up_and_match_rows(rows, round).await?;

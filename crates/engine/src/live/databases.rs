@@ -197,6 +197,7 @@ impl SharedDatabases {
                     let mut found = match_charges_and_check_clock(&store, piece).await?;
                     found.drop_coincidental_row_number_matches(piece, &links);
                     all.paid_once = found.paid_once;
+                    all.decisions.merge(found.decisions);
                     all.rows
                         .extend(found.rows.into_iter().map(|hit| ChargeRowMatch {
                             charge: first + hit.charge,

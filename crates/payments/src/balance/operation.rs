@@ -51,6 +51,8 @@ impl Purchase {
             order: detail.record.order.clone(),
             order_state: order.map_or(OrderState::Served, |order| order.standing.into()),
             rows: [own_row(detail)].into_iter().chain(siblings).collect(),
+            total: None,
+            decisions: super::Decisions::default(),
             charges: Vec::new(),
             key_owners: terms.key_owners.clone(),
             terms: Terms::mapped(match terms.orders {

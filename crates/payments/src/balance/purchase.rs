@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Decisions;
 use crate::evidence::{AbsenceProof, ObservedCharge};
 use crate::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
 use crate::money::Money;
@@ -13,6 +14,9 @@ use crate::time::Instant;
 pub struct Purchase {
     pub order: Option<OrderId>,
     pub order_state: OrderState,
+    /// What the order costs, if that is mapped and the order is paid once.
+    pub total: Option<Money>,
+    pub decisions: Decisions,
     pub rows: Vec<Row>,
     /// The charges that may be the purchase's. The ids on them are our own, and not the values that were sent.
     pub charges: Vec<ObservedCharge>,
@@ -22,18 +26,16 @@ pub struct Purchase {
     pub coverage: Coverage,
 }
 
-/// What our database says about the order of a paid row.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString)]
+/// What our database says about an order, the most serious last.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum OrderState {
-    /// The order is paid, or nothing shows that it is not.
+    /// The order is paid, or nothing shows that it should be and is not.
     #[default]
-    #[strum(serialize = "served")]
     Served,
-    #[strum(serialize = "unpaid")]
+    #[serde(rename = "unpaid")]
     Waiting,
-    #[strum(serialize = "cancelled")]
     Cancelled,
-    #[strum(serialize = "missing")]
     Missing,
 }
 
@@ -103,7 +105,8 @@ impl Row {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumString)]
+#[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum PaymentRowState {
     Paid,
@@ -156,8 +159,8 @@ pub enum UnpaidAttemptState {
 
 /// Whether the application has placed an order although its payment is unfinished. Shops that capture the payment when
 /// they ship do this.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum UncapturedOrderState {
     /// The payment is already finished, or there is no sign that its order was placed before the capture.
     None,
@@ -167,7 +170,7 @@ pub enum UncapturedOrderState {
     HoldRecorded,
 }
 
-/// What other tables say about a payment row. `queries/questions/parts/books.sql` reads it.
+/// What other rows and tables say about a payment row.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Books {
@@ -181,6 +184,15 @@ pub struct Books {
     /// Numbers the customers that share the row's order id. It is `None` if an order's own row proves that the id
     /// names one order.
     pub buyer: Option<u32>,
+    /// The order's total, in minor units of the row's currency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_total: Option<i64>,
+    /// Whether another payment has the same id, so that a charge which names it may be a stranger's.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_id_shared: bool,
+    /// Whether the order has so many payments that some were not read, although they have not failed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_order_cut: bool,
 }
 
 /// The refunds that a shop's tables can show.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::capabilities::ListingCapabilities;
 use super::finding::ReconciliationFinding;
-use super::purchases::{ChargeAttribution, build_purchase, in_our_ids, match_to_purchases};
+use super::purchases::{ChargeAttribution, MatchedPurchase, in_our_ids, match_to_purchases};
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use super::rule_candidates::MoneyRule;
 use super::tracked::{
@@ -80,10 +80,8 @@ impl ChargeComparer<'_> {
         databases: &[Option<DatabaseRowMatches>],
     ) -> ChargeComparisonResults {
         let mut judgement = ChargeComparisonResults::default();
-        let mut purchases: BTreeMap<
-            PurchaseKey,
-            (Vec<ChargeWithMatchingRows<'_>>, Vec<&ChargeRowMatch>),
-        > = BTreeMap::new();
+        let mut purchases: BTreeMap<PurchaseKey, MatchedPurchase<'_>> = BTreeMap::new();
+        let mut members: BTreeMap<PurchaseKey, Vec<ChargeWithMatchingRows<'_>>> = BTreeMap::new();
         let owners = match_to_purchases(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
             let outcome = match owner {
@@ -98,13 +96,18 @@ impl ChargeComparer<'_> {
                 ChargeAttribution::Nobody => self.evaluate_unattributed(charge),
                 ChargeAttribution::Purchase(owned) => {
                     let best = owned.best;
-                    let (members, rows) = purchases.entry(owned.purchase).or_default();
-                    rows.extend(owned.rows);
-                    members.push(ChargeWithMatchingRows {
-                        index,
-                        charge,
-                        best,
-                    });
+                    members.entry(owned.purchase.clone()).or_default().push(
+                        ChargeWithMatchingRows {
+                            index,
+                            charge,
+                            best,
+                        },
+                    );
+                    if let Some(known) = purchases.get_mut(&owned.purchase) {
+                        known.rows.extend(owned.rows);
+                    } else {
+                        purchases.insert(owned.purchase.clone(), owned);
+                    }
                     continue;
                 }
             };
@@ -114,10 +117,10 @@ impl ChargeComparer<'_> {
             .iter()
             .flat_map(|one| one.charge.aliases.iter().chain([one.id()]))
             .collect();
-        for (purchase, (members, mut rows)) in purchases {
-            rows.sort_by_key(|hit| &hit.row.payment);
-            rows.dedup_by_key(|hit| &hit.row.payment);
-            self.compare_purchase(&purchase, &members, &rows, &at_hand, &mut judgement);
+        for (mut matched, members) in purchases.into_values().zip(members.into_values()) {
+            matched.rows.sort_by_key(|hit| &hit.row.payment);
+            matched.rows.dedup_by_key(|hit| &hit.row.payment);
+            self.compare_purchase(&matched, &members, &at_hand, &mut judgement);
         }
         judgement
     }
@@ -160,12 +163,12 @@ impl ChargeComparer<'_> {
 
     fn compare_purchase(
         &self,
-        purchase: &PurchaseKey,
+        matched: &MatchedPurchase<'_>,
         members: &[ChargeWithMatchingRows<'_>],
-        rows: &[&ChargeRowMatch],
         at_hand: &BTreeSet<&ProviderRef>,
         judgement: &mut ChargeComparisonResults,
     ) {
+        let MatchedPurchase { purchase, rows, .. } = matched;
         let wanted = self.charge_ids_to_fetch(members, rows, at_hand);
         if !wanted.is_empty() {
             judgement.wanted.extend(wanted);
@@ -181,8 +184,7 @@ impl ChargeComparer<'_> {
             .iter()
             .map(|one| in_our_ids(&one.charge.charge, purchase, one.best));
         let reading = |hit: &ChargeRowMatch| self.reading_of(hit, members);
-        let balance =
-            build_purchase(purchase, rows, charges.collect(), reading).judge(Some(self.now));
+        let balance = matched.judge(charges.collect(), reading, self.now);
 
         let database = purchase.database_index();
         let entries = (0..found.len())
@@ -396,7 +398,7 @@ fn answered_rules(balance: &Balance, rows: &[&ChargeRowMatch]) -> Vec<(MoneyRule
     let is_paid_twice = paid().count() > 1;
     let answers = |(_, hit): (usize, &&ChargeRowMatch)| {
         let twice = is_paid_twice.then_some(MoneyRule::PaidTwice);
-        let no_order = (hit.order_state != OrderState::Served).then_some(MoneyRule::NoOrder);
+        let no_order = (hit.stored.order_state != OrderState::Served).then_some(MoneyRule::NoOrder);
         let payment = hit.row.payment.clone();
         twice
             .into_iter()

@@ -25,7 +25,7 @@ pub(super) struct RecordingDelays(BTreeMap<Instant, Seconds>);
 
 impl RecordingDelays {
     pub fn note(&mut self, charged_at: Instant, paid: &ChargeRowMatch) {
-        let recorded_at = paid.changed_at.unwrap_or(paid.row.created_at);
+        let recorded_at = paid.stored.changed_at.unwrap_or(paid.row.created_at);
         self.note_delay(charged_at, age(charged_at, recorded_at));
     }
 

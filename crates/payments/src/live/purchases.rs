@@ -1,10 +1,10 @@
-//! Finds the purchase that each listed charge has to be judged with, and builds that purchase for the balance.
+//! Finds the purchase that each listed charge has to be judged with.
 
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, RowMatchStrength};
 use super::tracked::{PurchaseKey, TrackedCharge};
 use crate::balance::{
-    Basis, Coverage, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Row, RowReading,
-    State, Terms,
+    Balance, Basis, Coverage, Decisions, OrderState, PaymentRowState, PaymentsPerOrder, Purchase,
+    ReadCharges, ReadRow, RecordState, RowReading, State, StoredRow, Terms,
 };
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::time::Instant;
@@ -26,6 +26,7 @@ pub(super) struct MatchedPurchase<'m> {
     pub best: &'m ChargeRowMatch,
     /// All payment rows of the purchase to which the charge was matched.
     pub rows: Vec<&'m ChargeRowMatch>,
+    pub decisions: &'m Decisions,
 }
 
 /// Returns the purchase that each of `count` charges belongs to. `None` in `databases` stands for a database that
@@ -49,7 +50,7 @@ pub(super) fn match_to_purchases(
 
 fn attribute_one_charge<'m>(
     hits: &[(usize, &'m ChargeRowMatch)],
-    databases: &[Option<DatabaseRowMatches>],
+    databases: &'m [Option<DatabaseRowMatches>],
 ) -> ChargeAttribution<'m> {
     let could_record = |hit: &ChargeRowMatch| {
         hit.row.was_paid()
@@ -75,9 +76,14 @@ fn attribute_one_charge<'m>(
             ChargeAttribution::Nobody
         };
     }
-    let matches = databases.get(database).and_then(Option::as_ref);
-    let order = best.row.order.as_ref();
-    let order = order.filter(|_| matches.is_some_and(|matches| matches.paid_once));
+    let Some(Some(matches)) = databases.get(database) else {
+        return ChargeAttribution::NotKnown;
+    };
+    let order = if matches.paid_once {
+        best.row.order.as_ref()
+    } else {
+        None
+    };
     // Where an order is paid many times, its id does not tell which of its payments a charge is for.
     if order.is_none() && best.tie <= RowMatchStrength::Order {
         return if could_record(best) {
@@ -96,6 +102,7 @@ fn attribute_one_charge<'m>(
             None => PurchaseKey::Payment(database, best.row.payment.clone()),
         },
         best,
+        decisions: &matches.decisions,
         rows: hits
             .iter()
             .filter(|(other, hit)| *other == database && belongs(hit))
@@ -121,13 +128,44 @@ impl MatchedPurchase<'_> {
             .filter(|hit| hit.row.state == PaymentRowState::Paid);
         let judge = || {
             let charges = vec![in_our_ids(&charge.charge, &self.purchase, self.best)];
-            build_purchase(&self.purchase, &self.rows, charges, reading).judge(Some(now))
+            self.judge(charges, reading, now)
         };
         charge.charge.class == ChargeStatusClass::Succeeded
             && self.best.row.was_paid()
             && paid.count() <= 1
-            && self.best.order_state == OrderState::Served
+            && self.best.stored.order_state == OrderState::Served
             && matches!(judge().state, State::Clear(_))
+    }
+
+    /// Judges the purchase by listed charges. A list says nothing about records, keys or attempts without a charge.
+    pub fn judge(
+        &self,
+        charges: Vec<ObservedCharge>,
+        reading: impl Fn(&ChargeRowMatch) -> RowReading,
+        now: Instant,
+    ) -> Balance {
+        let rows = self.rows.iter().map(|hit| ReadRow {
+            stored: StoredRow::clone(&hit.stored),
+            reading: reading(hit),
+            record: RecordState::Closed,
+            attempt: None,
+            provider_key: None,
+            ref_owner: None,
+        });
+        let read = ReadCharges {
+            order: self.purchase.order().cloned(),
+            charges,
+            key_owners: Vec::new(),
+            coverage: Coverage {
+                basis: Some(Basis::Comparison),
+                doubts: Vec::new(),
+            },
+        };
+        let terms = Terms::mapped(match self.purchase {
+            PurchaseKey::Order(..) => PaymentsPerOrder::Once,
+            PurchaseKey::Payment(..) => PaymentsPerOrder::Several,
+        });
+        Purchase::new(rows.collect(), read, self.decisions, terms).judge(Some(now))
     }
 }
 
@@ -144,40 +182,4 @@ pub(super) fn in_our_ids(
         charge.aliases.extend(best.row.provider_ref.clone());
     }
     charge
-}
-
-pub(super) fn build_purchase(
-    purchase: &PurchaseKey,
-    rows: &[&ChargeRowMatch],
-    charges: Vec<ObservedCharge>,
-    reading: impl Fn(&ChargeRowMatch) -> RowReading,
-) -> Purchase {
-    let row = |hit: &&ChargeRowMatch| Row {
-        payment: Some(hit.row.payment.clone()),
-        operation: Some(hit.row.id.clone()),
-        provider_ref: hit.row.provider_ref.clone(),
-        money: hit.row.money.clone(),
-        created_at: Some(hit.row.created_at),
-        changed_at: hit.changed_at,
-        books: hit.books.clone(),
-        placement: hit.placement,
-        reading: reading(hit),
-        ..Row::new(hit.row.state)
-    };
-    let mut order_states = rows.iter().map(|hit| hit.order_state);
-    Purchase {
-        order: purchase.order().cloned(),
-        order_state: (order_states.find(|state| *state != OrderState::Served)).unwrap_or_default(),
-        rows: rows.iter().map(row).collect(),
-        charges,
-        key_owners: Vec::new(),
-        terms: Terms::mapped(match purchase {
-            PurchaseKey::Order(..) => PaymentsPerOrder::Once,
-            PurchaseKey::Payment(..) => PaymentsPerOrder::Several,
-        }),
-        coverage: Coverage {
-            basis: Some(Basis::Comparison),
-            doubts: Vec::new(),
-        },
-    }
 }

@@ -1,10 +1,11 @@
 //! Our side of the comparison: payment rows, and the ids that tie them to charges.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::balance::{Books, OrderState, PaymentRowState, UncapturedOrderState};
+use crate::balance::{Decisions, PaymentRowState, StoredPurchases, StoredRow};
 use crate::evidence::{ObservedCharge, OrderTimeSpan};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
 use crate::links::ChargeFieldLinks;
@@ -27,6 +28,20 @@ pub struct PaymentRow {
 }
 
 impl PaymentRow {
+    fn from_stored(row: &StoredRow) -> Option<Self> {
+        Some(Self {
+            id: row.operation.clone()?,
+            payment: row.payment.clone()?,
+            order: row.order.clone(),
+            method: row.method.clone(),
+            account: row.account.clone(),
+            provider_ref: row.provider_ref.clone(),
+            state: row.state,
+            money: row.money.clone(),
+            created_at: row.created_at.unwrap_or(Instant::UNIX_EPOCH),
+        })
+    }
+
     /// Whether the payment row is marked as paid or refunded, so that money was taken at some time.
     pub fn was_paid(&self) -> bool {
         self.state.was_paid()
@@ -35,8 +50,8 @@ impl PaymentRow {
 
 /// The strength of the match between a payment row and a charge, according to the kind of id that they share, weakest
 /// first. An equal amount and time never count as a match.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum RowMatchStrength {
     /// The charge matches another payment row of the same order.
     Sibling,
@@ -52,12 +67,18 @@ pub struct ChargeRowMatch {
     /// The index of the matched charge in the list of charges whose payment rows were queried.
     pub charge: usize,
     pub tie: RowMatchStrength,
-    pub row: PaymentRow,
-    pub changed_at: Option<Instant>,
-    pub books: Books,
-    /// The state of the order, if the row is paid.
-    pub order_state: OrderState,
-    pub placement: UncapturedOrderState,
+    pub row: Arc<PaymentRow>,
+    /// The same row with all that the balance needs.
+    pub stored: Arc<StoredRow>,
+}
+
+/// An id on a charge that leads to a payment, or only to an order.
+#[derive(Debug, Clone, Deserialize)]
+pub struct ChargeTie {
+    charge: usize,
+    strength: RowMatchStrength,
+    payment: Option<PaymentId>,
+    order: Option<OrderId>,
 }
 
 /// A payment for which the shop has booked a refund, and the time of its newest one.
@@ -83,9 +104,55 @@ pub struct DatabaseRowMatches {
     pub rows: Vec<ChargeRowMatch>,
     /// Whether each order is paid only once, so that a second charge is a duplicate.
     pub paid_once: bool,
+    pub decisions: Decisions,
 }
 
 impl DatabaseRowMatches {
+    /// Gives each charge the rows that its ids lead to and, if an order is paid once, the other rows of their orders.
+    pub fn new(ties: &[ChargeTie], purchases: StoredPurchases, paid_once: bool) -> Self {
+        let mut by_order: BTreeMap<Option<OrderId>, Vec<ChargeRowMatch>> = BTreeMap::new();
+        for stored in purchases.rows {
+            let Some(row) = PaymentRow::from_stored(&stored) else {
+                continue;
+            };
+            by_order
+                .entry(row.order.clone())
+                .or_default()
+                .push(ChargeRowMatch {
+                    charge: 0,
+                    tie: RowMatchStrength::Sibling,
+                    row: Arc::new(row),
+                    stored: Arc::new(stored),
+                });
+        }
+        let mut matches = BTreeMap::new();
+        for tie in ties {
+            for (position, of_order) in by_order.get(&tie.order).into_iter().flatten().enumerate() {
+                let is_named = tie
+                    .payment
+                    .as_ref()
+                    .is_none_or(|id| *id == of_order.row.payment);
+                let is_sibling = paid_once && tie.order.is_some();
+                if !is_named && !is_sibling {
+                    continue;
+                }
+                let place = (tie.charge, of_order.row.created_at, &tie.order, position);
+                let hit = matches.entry(place).or_insert_with(|| ChargeRowMatch {
+                    charge: tie.charge,
+                    ..of_order.clone()
+                });
+                if is_named {
+                    hit.tie = hit.tie.max(tie.strength);
+                }
+            }
+        }
+        Self {
+            rows: matches.into_values().collect(),
+            paid_once,
+            decisions: purchases.decisions,
+        }
+    }
+
     /// Drops a charge's matches with payment rows if it refers to them only by a numeric row id and is older than all
     /// of them. Numeric ids of different tables and applications can be equal by chance.
     pub fn drop_coincidental_row_number_matches(
@@ -131,32 +198,4 @@ pub struct PaymentMethodGroup {
     /// The time of the database's oldest paid payment, in the group that has it.
     #[serde(default)]
     pub oldest_paid: Option<Instant>,
-}
-
-/// Whether a payment method is settled without any provider, so that an open row only waits for the customer.
-pub fn is_offline_payment_method(method: &str) -> bool {
-    const OFFLINE_PAYMENT_METHODS: &[&str] = &[
-        "bacs",
-        "banktransfer",
-        "banktransferpayment",
-        "boxoffice",
-        "cash",
-        "cashondelivery",
-        "check",
-        "checkmo",
-        "cheque",
-        "cod",
-        "free",
-        "giftcard",
-        "invoice",
-        "manual",
-        "offline",
-        "offsetting",
-        "prepayment",
-        "transfer",
-        "wire",
-        "wiretransfer",
-    ];
-    let letters: String = method.chars().filter(|c| c.is_alphanumeric()).collect();
-    OFFLINE_PAYMENT_METHODS.contains(&letters.as_str())
 }

@@ -1,9 +1,9 @@
 //! The balance of a purchase, state by state.
 
 use payments::balance::{
-    Balance, Basis, Books, Charged, Coverage, Doubt, DoubtKind, FindingKind, OrderState,
+    Balance, Basis, Books, Charged, Coverage, Decisions, Doubt, DoubtKind, FindingKind, OrderState,
     PaymentRowState, PaymentsPerOrder, Purchase, RecordState, RefundBooking, RefundObstacle, Row,
-    RowReading, State, Terms,
+    RowReading, State, Terms, UncapturedOrderState,
 };
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
@@ -24,7 +24,15 @@ fn row(number: u64, state: PaymentRowState, cents: i64) -> Row {
         provider_ref: state.was_paid().then(|| id(number)),
         money: Some(Money::new(cents, "EUR")),
         created_at: Some(seconds_before_sample_now(DAY - number)),
-        ..Row::new(state)
+        changed_at: None,
+        provider_key: None,
+        ref_owner: None,
+        state,
+        record: RecordState::Closed,
+        books: Books::default(),
+        placement: UncapturedOrderState::None,
+        reading: RowReading::Read,
+        attempt: None,
     }
 }
 
@@ -69,6 +77,8 @@ fn purchase(rows: &[Row], charges: &[ObservedCharge]) -> Purchase {
     Purchase {
         order: Some(OrderId::new("A1")),
         order_state: OrderState::Served,
+        total: None,
+        decisions: Decisions::default(),
         rows: rows.to_vec(),
         charges: charges.to_vec(),
         key_owners: Vec::new(),

@@ -7,13 +7,12 @@ use serde_json::Value;
 use super::ResultRowReader;
 use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
-use payments::balance::{Books, OrderState, PaymentRowState, UncapturedOrderState};
+use payments::balance::PaymentRowState;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
     ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
 };
-use payments::live::RowMatchStrength;
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
@@ -131,9 +130,6 @@ checked! {
     ResumeDecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
     ResumeRequestState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     PaymentRowState: String, "a payment state" = |word: &String| word.parse().ok();
-    RowMatchStrength: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
-    OrderState: String, "the state of a paid payment's order" = |word: &String| word.parse().ok();
-    UncapturedOrderState: String, "a state of an order" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
 
@@ -177,14 +173,6 @@ impl Column for Totals {
                 .map(|(currency, minor)| Money::new(minor, currency))
                 .collect(),
         ))
-    }
-}
-
-impl Column for Books {
-    const EXPECTED: &'static str = "jsonb";
-
-    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        reader.read_json_column(column)
     }
 }
 

@@ -36,6 +36,8 @@ pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<
             .chain(case.unattributed.iter().map(unattributed_charge))
             .collect(),
         order: Some(order),
+        total: None,
+        decisions: balance::Decisions::default(),
         key_owners: Vec::new(),
         terms: Terms {
             payments_per_order: match case.order_paid {

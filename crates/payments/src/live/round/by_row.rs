@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{ReconciliationRound, ReconciliationStep, Stage};
+use crate::balance::is_offline_payment_method;
 use crate::evidence::ObservedCharge;
 use crate::ids::ProviderRef;
 use crate::live::asked_rows::{
@@ -10,7 +11,7 @@ use crate::live::asked_rows::{
     RECHECK_INTERVALS_BY_PAID_ROW_AGE, RowLookupResponse,
 };
 use crate::live::purchases::{ChargeAttribution, match_to_purchases};
-use crate::live::rows::{DatabaseRowMatches, PaymentRow, is_offline_payment_method};
+use crate::live::rows::{DatabaseRowMatches, PaymentRow};
 use crate::live::state::ReconciliationFailure;
 use crate::live::tracked::{ChargeId, Custody, TrackedCharge};
 use crate::query::TimeWindow;

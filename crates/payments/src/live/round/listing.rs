@@ -4,6 +4,7 @@ use super::{
     CHARGE_LISTING_OVERLAP, ChargeListingPurpose, ChargePeriodToList, ListedCharge, ListingReach,
     ReconciliationRound,
 };
+use crate::balance::is_offline_payment_method;
 use crate::balance::{PaymentRowState, UncapturedOrderState};
 use crate::evidence::ChargeStatusClass;
 use crate::ids::ProviderAccount;
@@ -13,9 +14,7 @@ use crate::live::coverage::CoveredTimeIntervals;
 use crate::live::list_check::{ListCompletenessCheck, charge_id_and_aliases};
 use crate::live::periods::{LateCharge, PaidRowChecksum, Period, Standing};
 use crate::live::purchases::{ChargeAttribution, MatchedPurchase, match_to_purchases};
-use crate::live::rows::{
-    DatabaseRowMatches, PaymentRow, RowMatchStrength, is_offline_payment_method,
-};
+use crate::live::rows::{DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use crate::live::state::{ChargeFilterValidity, MAX_TRACKED_CHARGES, ReconciliationFailure};
 use crate::live::tracked::{ChargeId, TrackedCharge};
 use crate::query::TimeWindow;
@@ -264,9 +263,12 @@ impl ReconciliationRound<'_> {
         } else if let ChargeAttribution::Purchase(owned) = owner
             && owned.best.tie == RowMatchStrength::Stored
             && (owned.best.row.state == PaymentRowState::Paid
-                || owned.best.placement == UncapturedOrderState::HoldRecorded)
+                || owned.best.stored.placement == UncapturedOrderState::HoldRecorded)
         {
-            let row = (owned.purchase.database_index(), owned.best.row.clone());
+            let row = (
+                owned.purchase.database_index(),
+                PaymentRow::clone(&owned.best.row),
+            );
             self.paid_with_declined_id.push(row);
         }
     }

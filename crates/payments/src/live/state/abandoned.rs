@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CachedChargeIdLookup, LiveReconciliationSettings, ReconciliationState};
+use crate::balance::is_offline_payment_method;
 use crate::evidence::ChargeStatusClass;
 use crate::live::accounts::AccountProgress;
 use crate::live::finding::FindingAcknowledgementKey;
 use crate::live::open_payments::{
     AbandonedPeriod, HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime,
 };
-use crate::live::rows::is_offline_payment_method;
 use crate::live::summary::PartialReconciliationPolicy;
 use crate::live::tracked::{ChargePresenceAtProvider, TrackedCharge};
 use crate::time::Instant;
@@ -51,7 +51,9 @@ impl ReconciliationState {
         self.covered.newest_interval()?;
         let methods = || self.groups.iter().map(|group| group.method.clone());
         let is_offline = |method: &String| {
-            is_offline_payment_method(method) && !self.is_payment_method_of_provider(scope, method)
+            is_offline_payment_method(method)
+                && scope.is_provider_unspecified(method)
+                && !self.is_payment_method_of_provider(scope, method)
         };
         let is_unpaid = |one: &CachedChargeIdLookup| {
             matches!(

@@ -1,0 +1,166 @@
+//! What our database holds about a purchase, and the one constructor that makes the balance's input of it.
+//!
+//! `queries/questions/parts/purchases.sql` gives every reader the same [`StoredPurchases`]. Readers differ only in their
+//! evidence: the charges that they have seen, and how far those can be trusted.
+
+use serde::{Deserialize, Deserializer, Serialize};
+
+use super::{
+    Books, Coverage, Decisions, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
+    Purchase, RecordState, Row, RowReading, Terms, UncapturedOrderState, UnpaidAttemptState,
+    is_offline_payment_method,
+};
+use crate::evidence::ObservedCharge;
+use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId};
+use crate::money::Money;
+use crate::terms::ProviderIdempotencyKeyOwner;
+use crate::time::Instant;
+
+/// The rows of one or more purchases, oldest first, and what people have decided since they began.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StoredPurchases {
+    pub rows: Vec<StoredRow>,
+    pub decisions: Decisions,
+}
+
+impl StoredPurchases {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// A payment row, or an idempotency record that has none.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredRow {
+    pub payment: Option<PaymentId>,
+    pub operation: Option<RecordId>,
+    pub order: Option<OrderId>,
+    /// The provider or payment method, in lower case. It is empty if the row names neither.
+    pub method: String,
+    pub account: Option<ProviderAccount>,
+    pub provider_ref: Option<ProviderRef>,
+    pub state: PaymentRowState,
+    pub money: Option<Money>,
+    #[serde(default, deserialize_with = "time_if_valid")]
+    pub created_at: Option<Instant>,
+    #[serde(default, deserialize_with = "time_if_valid")]
+    pub changed_at: Option<Instant>,
+    pub order_state: OrderState,
+    pub placement: UncapturedOrderState,
+    pub books: Books,
+}
+
+/// Reads a time that no calendar has, such as `infinity`, as not known. One odd row must not hide the others.
+fn time_if_valid<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Instant>, D::Error> {
+    let text = Option::<String>::deserialize(from)?;
+    Ok(text.and_then(|text| text.parse().ok()))
+}
+
+/// A stored row, and what one reader has learned about its attempt.
+#[derive(Debug, Clone)]
+pub struct ReadRow {
+    pub stored: StoredRow,
+    pub reading: RowReading,
+    pub record: RecordState,
+    pub attempt: Option<UnpaidAttemptState>,
+    /// The key that ties the reader's charges to this row.
+    pub provider_key: Option<ProviderKey>,
+    /// A payment of any order that stores the same id.
+    pub ref_owner: Option<PaymentId>,
+}
+
+/// The charges that one reader has seen, at all providers.
+#[derive(Debug, Clone)]
+pub struct ReadCharges {
+    /// The order id that ties a charge to the purchase.
+    pub order: Option<OrderId>,
+    pub charges: Vec<ObservedCharge>,
+    pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
+    pub coverage: Coverage,
+}
+
+impl Purchase {
+    pub fn new(rows: Vec<ReadRow>, read: ReadCharges, decisions: &Decisions, terms: Terms) -> Self {
+        let ReadCharges {
+            order,
+            charges,
+            key_owners,
+            mut coverage,
+        } = read;
+        let is_paid_once = terms.payments_per_order == PaymentsPerOrder::Once;
+        let order_state = order_state(&rows);
+        let rows: Vec<Row> = rows.into_iter().map(Row::from).collect();
+        if is_paid_once && rows.iter().any(|row| row.books.is_order_cut) {
+            let why = "The order has too many payments to read them all.";
+            coverage
+                .doubts
+                .push(Doubt::new(DoubtKind::Contradiction, why));
+        }
+        Self {
+            order,
+            order_state,
+            total: if is_paid_once { total(&rows) } else { None },
+            decisions: decisions.about(&rows, &charges),
+            rows,
+            charges,
+            key_owners,
+            terms,
+            coverage,
+        }
+    }
+}
+
+/// Returns the state of the order. A paid row knows best, because its refunds may explain a cancellation.
+fn order_state(rows: &[ReadRow]) -> OrderState {
+    let has_paid_row = rows.iter().any(|row| row.stored.state.was_paid());
+    rows.iter()
+        .filter(|row| row.stored.state.was_paid() == has_paid_row)
+        .map(|row| row.stored.order_state)
+        .max()
+        .unwrap_or_default()
+}
+
+/// Returns the order's total. An order without a currency of its own has none if its rows are in several.
+fn total(rows: &[Row]) -> Option<Money> {
+    let mut totals = rows.iter().filter_map(|row| {
+        Some(Money {
+            minor: row.books.order_total?,
+            currency: row.money.as_ref()?.currency.clone(),
+        })
+    });
+    let first = totals.next()?;
+    totals.all(|other| other == first).then_some(first)
+}
+
+impl From<ReadRow> for Row {
+    fn from(read: ReadRow) -> Self {
+        let ReadRow {
+            stored,
+            mut reading,
+            record,
+            attempt,
+            provider_key,
+            ref_owner,
+        } = read;
+        if reading == RowReading::Unread && is_offline_payment_method(&stored.method) {
+            reading = RowReading::Elsewhere;
+        }
+        Self {
+            payment: stored.payment,
+            operation: stored.operation,
+            provider_key,
+            provider_ref: stored.provider_ref,
+            ref_owner,
+            state: stored.state,
+            record,
+            money: stored.money,
+            created_at: stored.created_at,
+            changed_at: stored.changed_at,
+            books: stored.books,
+            placement: stored.placement,
+            reading,
+            attempt,
+        }
+    }
+}
