@@ -2,6 +2,7 @@
 -- source.
 -- $1 text: scope; $2 text: key; $3 bigint: the row limit per source; $4 text: see its_order.sql.
 -- source: request, record, payment, transition, webhook, settlement. data: one row in the fields of a case (`crates/triage/src/case.rs`);
+-- purchases: the document of purchases.sql, which the balance judges;
 -- nearby: payments with the same customer and amount, for other purchases: paid within a day, or begun within minutes;
 -- retention: how long keys are actually kept, from the latest config event ("keys are kept for 5
 -- seconds"). The promised time may be longer.
@@ -17,35 +18,21 @@ near_payments_by_order AS MATERIALIZED (
   SELECT p.* FROM payments p WHERE p.order_id_raw IN (SELECT {me.order_id as payments.order_id} FROM me)
 ),
 -- end
+wanted AS MATERIALIZED (
+  SELECT p.id AS payment_id, NULL::text AS order_id, p.created_at AS since FROM own_payments p
+  UNION ALL
+  SELECT NULL, me.order_id, (SELECT k.created_at FROM own_key k) FROM me
+),
+{purchases}
+,
 pays AS (
-  SELECT p.* FROM of_order p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
+  SELECT p.* FROM booked_rows p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
 ),
--- if orders.paid
-paid_rows AS MATERIALIZED (
-  SELECT p.id, p.order_id, p.amount, p.created_at, p.changed_at FROM pays p WHERE p.status = 'succeeded'
-  ORDER BY p.created_at DESC, p.id LIMIT $3::bigint
-),
-{order_states}
-,
--- end
-booked_rows AS MATERIALIZED (
-  SELECT p.id, p.order_id, p.status, p.amount, p.changed_at, p.buyer FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint
-),
-{books}
-,
 its_code AS MATERIALIZED (
 -- if orders.code
   SELECT min(o.code) AS code FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id}
 -- else
   SELECT NULL::text AS code
--- end
-),
-not_placed AS MATERIALIZED (
--- if orders.status
-  SELECT count(*) AS many FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id} AND
-  {is_not_placed}
--- else
-  SELECT 0 AS many
 -- end
 ),
 -- if payments.amount, payments.customer_id or payments.email or orders.email
@@ -249,6 +236,8 @@ there AS (
 seen AS (
   SELECT t.source, t.nth, t.at, t.id, t.data FROM there t
   UNION ALL
+  SELECT 'purchases', 1, NULL, NULL, k.document FROM purchases k
+  UNION ALL
   (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'orderless', p.order_id IS NULL, 'scope', $1::text, 'key', p.key,
       'customer', p.customer_id, 'status', p.status, 'amount', p.amount, 'currency', p.currency, 'provider', p.provider, 'provider_ref', p.provider_ref,
       'created_at', p.created_at, 'updated_at', p.changed_at, 'order_code', (SELECT c.code FROM its_code c),
@@ -256,10 +245,6 @@ seen AS (
       'order_state', (SELECT min(s.order_state) FROM order_states s WHERE s.id = p.id),
       'order_status', (SELECT nullif(min(s.order_status), '') FROM order_states s WHERE s.id = p.id),
 -- end
-      'books', (SELECT k.facts FROM books k WHERE k.id = p.id LIMIT 1),
-      'holds_order', (p.status NOT IN ('succeeded', 'failed', 'refunded') AND (SELECT n.many FROM not_placed n) = 0 AND
-      {says_hold}
-      ) IS TRUE,
       'timed_out', (lower(p.failure_reason) LIKE '%time%out%' OR p.key IN (SELECT t.key FROM timed_out t)) IS TRUE)
    FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint)
 -- if payments.amount, payments.customer_id or payments.email or orders.email

@@ -231,6 +231,9 @@ fn support_case_from_rows(rows: Vec<EvidenceSourceRow>) -> SupportCase {
         ..NearbyCustomerOrder::default()
     };
     case.nearby = nearby.into_iter().map(not_judged).collect();
+    for purchases in parse_evidence_source_rows(take("purchases"), &mut cut).unwrap_or_default() {
+        case.add_stored_purchases(purchases);
+    }
     case.cut = cut;
     let kept = sources.remove("retention").unwrap_or_default();
     case.retention_s = kept

@@ -7,6 +7,8 @@
 
 use std::collections::BTreeSet;
 
+use payments::balance::{Decisions, StoredRow};
+use payments::evidence::ObservedCharge;
 use serde::{Deserialize, Serialize};
 
 use crate::next::SupportNextStep;
@@ -26,6 +28,9 @@ mod evidence;
 pub mod file;
 mod masked;
 mod serde_names;
+mod stored;
+
+pub use stored::Original;
 
 /// The default time for which idempotency keys are kept, in hours.
 const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
@@ -95,6 +100,9 @@ pub struct SupportCase {
     /// The time zone for the dates in the reply to the customer. If it is not set, UTC is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<ShopTimeZone>,
+    /// The acknowledgements, and the charges that earlier answers said to keep.
+    #[serde(skip_serializing_if = "Decisions::is_empty")]
+    pub decisions: Decisions,
 }
 
 /// What the provider lists for the customer who paid. It is empty where the provider cannot list by customer.
@@ -226,6 +234,9 @@ pub struct PaymentRow {
     /// authorisation hold.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub holds_order: bool,
+    /// Whether the order is paid although this payment is unfinished.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub order_placed: bool,
     /// Whether the payment has no order, so that `order` repeats its own id.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub orderless: bool,
@@ -258,6 +269,8 @@ pub struct PaymentRow {
     /// lack this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub books: Option<Books>,
+    #[serde(skip)]
+    pub original: Original<StoredRow>,
 }
 
 /// What became of an order that is not in the state `paid` although its payment has succeeded. The
@@ -376,6 +389,11 @@ pub struct Charge {
     /// The URL of the charge in the provider's dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dashboard: Option<String>,
+    /// The provider whose lookup returned the charge.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub provider: Option<ProviderName>,
+    #[serde(skip)]
+    pub original: Original<ObservedCharge>,
 }
 
 impl Charge {
@@ -622,6 +640,7 @@ impl SupportCase {
         self.steps.extend(other.steps);
         self.not_asked.extend(other.not_asked);
         self.cut.extend(other.cut);
+        self.decisions.merge(other.decisions);
         self.nearby.extend(other.nearby);
     }
 

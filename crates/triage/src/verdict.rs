@@ -8,6 +8,7 @@ use payments::balance::State;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
+mod bundle_rows;
 mod by_purchase;
 mod cause;
 mod caveats;

@@ -1,5 +1,6 @@
 //! Finds what may still change in a purchase without anybody's help.
 
+use super::RowReading;
 use super::holds::is_hold_of_placed_order;
 use super::{
     Basis, CHECKOUT_ABANDONED_AFTER, Entry, Ledger, PaymentRowState, RecordState, Row,
@@ -140,7 +141,10 @@ impl Ledger<'_> {
         let mut ends = Vec::new();
         let facts = has_outcome.into_iter().zip(has_money);
         for (index, (row, (has_outcome, has_money))) in rows.iter().zip(facts).enumerate() {
-            if is_over(row) {
+            // An awaited bank transfer is no attempt that could still turn into a charge.
+            let is_offline =
+                row.reading == RowReading::Elsewhere && row.record == RecordState::Closed;
+            if is_over(row) || is_offline {
                 continue;
             }
             if row.record == RecordState::Leased {

@@ -7,8 +7,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{
     Books, Coverage, Decisions, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
-    Purchase, RecordState, Row, RowReading, Terms, UncapturedOrderState, UnpaidAttemptState,
-    is_offline_payment_method,
+    Purchase, RecordState, RefundBooking, Row, RowReading, Terms, UncapturedOrderState,
+    UnpaidAttemptState, is_offline_payment_method,
 };
 use crate::evidence::ObservedCharge;
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId};
@@ -49,6 +49,30 @@ pub struct StoredRow {
     pub order_state: OrderState,
     pub placement: UncapturedOrderState,
     pub books: Books,
+}
+
+impl StoredRow {
+    /// Returns the stand-in for an operation whose payment row does not exist yet. No other table can refer to it.
+    pub fn of_record(operation: RecordId, state: PaymentRowState) -> Self {
+        Self {
+            payment: None,
+            operation: Some(operation),
+            order: None,
+            method: String::new(),
+            account: None,
+            provider_ref: None,
+            state,
+            money: None,
+            created_at: None,
+            changed_at: None,
+            order_state: OrderState::Served,
+            placement: UncapturedOrderState::None,
+            books: Books {
+                refund_booking: RefundBooking::None,
+                ..Books::default()
+            },
+        }
+    }
 }
 
 /// Reads a time that no calendar has, such as `infinity`, as not known. One odd row must not hide the others.

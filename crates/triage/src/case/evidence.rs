@@ -1,5 +1,6 @@
 //! Adds the results of look-ups to a case.
 
+use super::Original;
 use super::file::MAX_LIST_ITEMS_PER_ROW;
 use super::{Charge, SupportCase};
 use payments::evidence::{
@@ -45,6 +46,8 @@ impl SupportCase {
                 for one in observed {
                     let charge = Charge {
                         asked_at: Some(evidence.started_at),
+                        provider: Some(evidence.provider.clone()),
+                        original: Original::new(one.clone()),
                         ..Charge::from(one)
                     };
                     let position = charges
@@ -137,13 +140,36 @@ impl From<&ObservedCharge> for Charge {
             refund_by: seen.details.refund_by.clone(),
             payout: seen.details.is_payout,
             dashboard: seen.details.dashboard.clone(),
+            provider: None,
+            original: Original::default(),
         }
     }
 }
 
 impl Charge {
-    /// Reads a charge of a bundle, under the id `name`. Our own ids are left out, because a bundle spells them freely.
+    /// Returns the charge under the id `name`. Whose it is has been settled for the whole case, so its other ids and its
+    /// payer are left out.
     pub(crate) fn to_observed(&self, name: &str) -> ObservedCharge {
+        let Some(original) = self.original.get() else {
+            return self.read_from_bundle(name);
+        };
+        ObservedCharge {
+            provider_ref: ProviderRef::new(name),
+            aliases: Vec::new(),
+            reference: None,
+            order: None,
+            provider_key: None,
+            details: ChargeDetails {
+                stored_by: Vec::new(),
+                customer: None,
+                card: None,
+                ..original.details.clone()
+            },
+            ..original.clone()
+        }
+    }
+
+    fn read_from_bundle(&self, name: &str) -> ObservedCharge {
         let class = self.class.unwrap_or(ChargeStatusClass::Unrecognised);
         let amount = self.amount.or(self.captured);
         ObservedCharge {

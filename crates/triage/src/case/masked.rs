@@ -2,9 +2,11 @@
 
 use std::borrow::Cow;
 
+use super::Original;
 use super::SupportCase;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
+use payments::live::FindingAcknowledgementKey;
 use payments::mask::SensitiveDataMasker;
 
 /// Masks personal data in ids. Equal ids stay equal.
@@ -101,6 +103,18 @@ impl SupportCase {
     }
 
     fn mask_personal_data_in_ids(&mut self, masks: &mut SensitiveDataMasker) {
+        self.drop_unrelated_decisions();
+        for key in &mut self.decisions.acknowledged {
+            let parts: Vec<_> = key
+                .as_str()
+                .split(':')
+                .map(|part| masks.mask_personal_data_in_id(part).into_owned())
+                .collect();
+            *key = FindingAcknowledgementKey::new(parts.join(":"));
+        }
+        for id in &mut self.decisions.keep {
+            *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
+        }
         for message in &mut self.cut {
             *message = masks.mask_text(message).into_owned();
         }
@@ -125,6 +139,7 @@ impl SupportCase {
         }
         let nearby = self.nearby.iter_mut().map(|nearby| &mut nearby.payment);
         for row in self.payments.iter_mut().flatten().chain(nearby) {
+            row.original = Original::default();
             hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code,
                 Scope row.scope, Key row.key, ProviderRef row.provider_ref);
         }
@@ -140,6 +155,7 @@ impl SupportCase {
         {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
                 ProviderRef row.refund_by);
+            row.original = Original::default();
             row.warning = row
                 .warning
                 .take()

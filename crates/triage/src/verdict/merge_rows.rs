@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use super::super::case::Charge;
 use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
+use crate::case::Original;
 use payments::evidence::ChargeStatusClass;
 
 /// Merges the provider's rows about one charge, and records where they contradict each other.
@@ -67,6 +68,11 @@ pub(super) fn merge_charge_rows<'a>(
             .or_else(|| currencies().min())
             .cloned(),
         created_at: rows.iter().filter_map(|row| row.created_at).min(),
+        original: if rows.len() == 1 {
+            main.original.clone()
+        } else {
+            Original::default()
+        },
         ..main.clone()
     };
     let mut charge = merged.to_observed(name);

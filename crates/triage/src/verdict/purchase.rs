@@ -1,15 +1,15 @@
-//! Gives the balance one purchase of a support case.
+//! Gives the balance the evidence that a ticket has about one purchase.
 
 use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
-use super::doubts;
 use super::instalments::all_keys_name_order_and_purpose;
+use super::{bundle_rows, doubts};
 use crate::case::{
-    Charge, IdempotencyKeyRecord, OrderStateAfterSuccessfulPayment, PaymentRow,
-    PaymentsAllowedPerOrder, SupportCase, money_if_known,
+    Charge, IdempotencyKeyRecord, PaymentRow, PaymentsAllowedPerOrder, ProviderNotQueryableReason,
+    SupportCase,
 };
 use payments::balance::{
-    self, Balance, Books, OrderState, PaymentRowState, PaymentsPerOrder, RecordState,
-    RefundBooking, Row, RowReading, ShortPayment, Terms, UncapturedOrderState,
+    self, Balance, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, RecordState,
+    RowReading, ShortPayment, StoredRow, Terms,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
@@ -23,49 +23,60 @@ pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<
     let case = evidence.case;
     // The case has been sorted into purchases, so the name stands for the order even where there is none.
     let order = OrderId::new(&purchase.name);
-    let own = purchase.charges.iter().map(|one| tied_charge(one, &order));
-    let rows = purchase
-        .payments
+    let own = purchase
+        .charges
         .iter()
-        .map(|row| payment_row(evidence, purchase, row));
-    let says_nothing_of_books = purchase.payments.iter().all(|row| row.books.is_none());
-    let input = balance::Purchase {
-        order_state: order_state(purchase),
-        rows: rows.chain(rows_of_lone_records(case, purchase)).collect(),
+        .map(|linked| tied_charge(evidence, linked, &order));
+    let payments = purchase.payments.iter().chain(&purchase.other_methods);
+    let mut rows: Vec<ReadRow> = payments
+        .map(|row| read_row(evidence, purchase, row))
+        .collect();
+    rows.extend(rows_of_lone_records(case, purchase));
+    let read = ReadCharges {
         charges: own
             .chain(case.unattributed.iter().map(unattributed_charge))
             .collect(),
         order: Some(order),
-        total: None,
-        decisions: balance::Decisions::default(),
         key_owners: Vec::new(),
-        terms: Terms {
-            payments_per_order: match case.order_paid {
-                Some(PaymentsAllowedPerOrder::Once) => PaymentsPerOrder::Once,
-                Some(PaymentsAllowedPerOrder::Several) => PaymentsPerOrder::Several,
-                None if all_keys_name_order_and_purpose(purchase) => {
-                    PaymentsPerOrder::PerhapsInstalments
-                }
-                None => PaymentsPerOrder::Undeclared,
-            },
-            short_payment: if says_nothing_of_books {
-                ShortPayment::Accepted
-            } else {
-                ShortPayment::Reported
-            },
-            has_payment_rows: case.payments.is_some(),
-        },
         coverage: doubts::coverage_of(evidence, purchase),
     };
-    input.judge(case.now)
+    let says_nothing_of_books = purchase.payments.iter().all(|row| row.books.is_none());
+    let terms = Terms {
+        payments_per_order: match case.order_paid {
+            Some(PaymentsAllowedPerOrder::Once) => PaymentsPerOrder::Once,
+            Some(PaymentsAllowedPerOrder::Several) => PaymentsPerOrder::Several,
+            None if all_keys_name_order_and_purpose(purchase) => {
+                PaymentsPerOrder::PerhapsInstalments
+            }
+            None => PaymentsPerOrder::Undeclared,
+        },
+        short_payment: if says_nothing_of_books {
+            ShortPayment::Accepted
+        } else {
+            ShortPayment::Reported
+        },
+        has_payment_rows: case.payments.is_some(),
+    };
+    balance::Purchase::new(rows, read, &case.decisions, terms).judge(case.now)
 }
 
 fn provider_key(operation: &RecordId) -> ProviderKey {
     ProviderKey::new(operation.to_string())
 }
 
-fn tied_charge(linked: &LinkedCharge<'_>, order: &OrderId) -> ObservedCharge {
+fn tied_charge(
+    evidence: &EvidenceByPurchase<'_>,
+    linked: &LinkedCharge<'_>,
+    order: &OrderId,
+) -> ObservedCharge {
     let mut charge = linked.seen.charge.clone();
+    // A decision may name the charge by any of its ids.
+    let ids = linked.seen.row.into_iter().flat_map(Charge::ids);
+    let name = linked.seen.name.as_str();
+    charge.aliases.extend(
+        ids.filter(|id| id.as_str() != name && evidence.names.main(id.as_str()) == name)
+            .cloned(),
+    );
     charge.order = Some(order.clone());
     charge.reference = linked.payment.and_then(|row| row.id.clone());
     charge.provider_key = linked.key.as_ref().map(provider_key);
@@ -79,67 +90,58 @@ fn unattributed_charge(row: &Charge) -> ObservedCharge {
     charge
 }
 
-fn payment_row(
+fn read_row(
     evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     row: &PaymentRow,
-) -> Row {
+) -> ReadRow {
     let case = evidence.case;
-    let operation = row.record_id();
-    let record = (operation.as_ref()).and_then(|id| purchase.idempotency_record_for_key(id));
-    let stored = row
+    let mut stored = match row.original.get() {
+        Some(stored) => stored.clone(),
+        None => bundle_rows::stored_row(case, purchase, row),
+    };
+    stored.provider_ref = stored
         .provider_ref
+        .map(|id| ProviderRef::new(evidence.names.main(id.as_str())));
+    let operation = row.record_id();
+    let record = operation
         .as_ref()
-        .filter(|id| !id.as_str().is_empty());
-    let claims_other_charge = purchase
-        .claims
-        .iter()
-        .any(|(claim, _)| std::ptr::eq(*claim, row));
-    let state = (row.status.as_ref()).map_or(PaymentRowState::Unrecognised, Into::into);
-    let is_open = state == PaymentRowState::Unfinished;
-    Row {
-        payment: row.id.clone(),
-        provider_key: operation.as_ref().map(provider_key),
-        provider_ref: stored.map(|id| ProviderRef::new(evidence.names.main(id.as_str()))),
-        record: record.map_or(RecordState::Closed, |one| record_state(one, case.now)),
-        money: money_if_known(row.amount, row.currency.as_ref()),
-        created_at: row.created_at,
-        changed_at: row.updated_at,
-        books: row
-            .books
-            .clone()
-            .unwrap_or_else(|| assumed_books(case, purchase)),
-        placement: if row.holds_order {
-            UncapturedOrderState::HoldRecorded
-        } else {
-            UncapturedOrderState::None
-        },
-        reading: match doubts::shared_charge(evidence, purchase) {
-            Some(shared) if claims_other_charge && shared.is_same_customer => RowReading::Shared,
-            _ if claims_other_charge || (case.charges.is_none() && !is_open) => RowReading::Unread,
-            _ => RowReading::Read,
-        },
+        .and_then(|id| purchase.idempotency_record_for_key(id));
+    ReadRow {
+        reading: reading(evidence, purchase, row, stored.state),
+        record: record.map_or(RecordState::Closed, |record| record_state(record, case.now)),
         attempt: operation
             .as_ref()
             .and_then(|id| purchase.attempts.get(id).copied()),
-        operation,
-        ..Row::new(state)
+        provider_key: operation.as_ref().map(provider_key),
+        ref_owner: None,
+        stored,
     }
 }
 
-/// Returns the books of a bundle that does not describe them. Its shop books the refund of a whole purchase, by a
-/// status or by importing a settlement report.
-fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
-    let mut lines = case.settlements.iter().flatten();
-    let is_imported = lines.any(|line| line.kind.as_deref() == Some("refund"));
-    Books {
-        refund_booking: if is_imported || purchase.unrefunded_charges().next().is_some() {
-            RefundBooking::None
-        } else {
-            RefundBooking::Whole
-        },
-        ..Books::default()
+fn reading(
+    evidence: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+    row: &PaymentRow,
+    state: PaymentRowState,
+) -> RowReading {
+    if row.coverage == Some(ProviderNotQueryableReason::OtherMethod) {
+        return RowReading::Elsewhere;
     }
+    if purchase
+        .claims
+        .iter()
+        .any(|(claim, _)| std::ptr::eq(*claim, row))
+    {
+        return match doubts::shared_charge(evidence, purchase) {
+            Some(shared) if shared.is_same_customer => RowReading::Shared,
+            Some(_) | None => RowReading::Unread,
+        };
+    }
+    if evidence.case.charges.is_none() && state != PaymentRowState::Unfinished {
+        return RowReading::Unread;
+    }
+    RowReading::Read
 }
 
 fn record_state(record: &IdempotencyKeyRecord, now: Option<Instant>) -> RecordState {
@@ -152,45 +154,30 @@ fn record_state(record: &IdempotencyKeyRecord, now: Option<Instant>) -> RecordSt
 
 /// Returns a row for each unfinished record that has no payment. A charge without a key may be any record's, so such a
 /// record is no attempt of its own.
-fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<Row> {
+fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<ReadRow> {
     if purchase
         .unrefunded_charges()
         .any(|one| one.key.is_none() && one.payment.is_some())
     {
         return Vec::new();
     }
-    let keys: std::collections::HashSet<_> = purchase.payments.iter().map(|row| &row.key).collect();
+    let keys: std::collections::HashSet<_> = purchase
+        .payments
+        .iter()
+        .chain(&purchase.other_methods)
+        .map(|row| &row.key)
+        .collect();
     let row = |record: &&IdempotencyKeyRecord| {
         let state = record_state(record, case.now);
         let operation = record.record_id()?;
-        (state != RecordState::Closed && !keys.contains(&record.key)).then(|| Row {
+        (state != RecordState::Closed && !keys.contains(&record.key)).then(|| ReadRow {
             provider_key: Some(provider_key(&operation)),
             record: state,
             attempt: purchase.attempts.get(&operation).copied(),
-            operation: Some(operation),
-            ..Row::new(PaymentRowState::Unfinished)
+            reading: RowReading::Read,
+            ref_owner: None,
+            stored: StoredRow::of_record(operation, PaymentRowState::Unfinished),
         })
     };
     purchase.records.iter().filter_map(row).collect()
-}
-
-fn order_state(purchase: &Purchase<'_>) -> OrderState {
-    match purchase
-        .payments
-        .iter()
-        .filter_map(|row| row.order_state)
-        .min()
-    {
-        Some(OrderStateAfterSuccessfulPayment::Missing) => OrderState::Missing,
-        Some(OrderStateAfterSuccessfulPayment::Cancelled) => OrderState::Cancelled,
-        Some(OrderStateAfterSuccessfulPayment::Unpaid) => OrderState::Waiting,
-        Some(
-            OrderStateAfterSuccessfulPayment::UnknownStatus
-            | OrderStateAfterSuccessfulPayment::Undecided
-            | OrderStateAfterSuccessfulPayment::Refunded
-            | OrderStateAfterSuccessfulPayment::PartlyPaid
-            | OrderStateAfterSuccessfulPayment::LaterStatus,
-        )
-        | None => OrderState::Served,
-    }
 }
