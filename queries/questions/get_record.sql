@@ -59,11 +59,16 @@ its AS MATERIALIZED (
     coalesce(l.provider_ref, (SELECT d.provider_ref FROM decided d WHERE d.state = 'finished' AND l.status = 'done')) AS provider_ref
   FROM line l
 ),
+wanted AS MATERIALIZED (
+  SELECT i.own_payment AS payment_id, i.order_id, (SELECT l.created_at FROM line l) AS since FROM its i
+),
+{purchases}
+,
 siblings AS MATERIALIZED (
   (SELECT p.id, p.status, p.amount, p.currency, p.provider_ref, p.scope, p.key, p.created_at
-  FROM payments p
-  WHERE p.order_id_raw = {(SELECT i.order_id FROM its i) as payments.order_id} AND p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i)
-  ORDER BY p.created_at, p.id_raw
+  FROM booked_rows p
+  WHERE p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i)
+  ORDER BY p.status <> 'succeeded', p.status = 'failed', p.created_at, p.id_raw
   LIMIT 20)
 -- if payments.last, idempotency_keys.order_id
   UNION ALL
@@ -82,17 +87,6 @@ siblings AS MATERIALIZED (
 -- end
 ),
 {order_standing}
-,
-booked_rows AS MATERIALIZED (
-  SELECT p.id, p.order_id, p.status, p.amount, p.created_at, p.changed_at,
-  {buyer}
-  AS buyer
-  FROM payments p
-  WHERE p.id_raw = {(SELECT i.own_payment FROM its i) as payments.id} OR p.order_id_raw = {(SELECT i.order_id FROM its i) as payments.order_id}
-  ORDER BY p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i), p.created_at, p.id_raw
-  LIMIT 21
-),
-{books}
 ,
 {correction_facts}
 ,
@@ -133,15 +127,12 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
         AND k.created_at_raw <= {(l.created_at + interval '5 seconds') as idempotency_keys.created_at}
         AND NOT EXISTS (SELECT 1 FROM payments p WHERE {payments p of k.scope, k.key})) END,
 -- end
-    'books', (
-      SELECT jsonb_object_agg(b.id, jsonb_build_object('created_at', b.created_at, 'books', k.facts)) FROM booked_rows b JOIN books k ON k.id = b.id),
+    'purchases', (SELECT k.document FROM purchases k),
+-- if orders.total
+    'order_total', (SELECT {total of o in l.currency} FROM purchase_orders o WHERE o.id_raw = {i.order_id as orders.id}),
+-- end
     'final_payment', (
       SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record) FROM correction_facts f),
--- if installed, payments.corrected
-    'acknowledged', (
-      SELECT jsonb_agg(a.key) FROM unstuck.action_log a
-      WHERE a.scope = 'finding' AND a.action = 'acknowledge' AND a.entry = 'outcome' AND a.result = 'done' AND a.at > l.created_at),
--- end
     'is_charge_only_decided', l.provider_ref IS NULL AND i.provider_ref IS NOT NULL,
 -- if current
     'approval_limit', jsonb_build_object('minor', (SELECT v.amount FROM unstuck.approval_limit v WHERE v.currency = upper(l.currency))),

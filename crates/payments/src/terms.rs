@@ -19,8 +19,8 @@ pub use client_retry::ClientRetry;
 pub use corrections::{CorrectionTerms, Corrections, FinalPaymentFacts};
 pub use order_effect::ResumeEffectOnOrder;
 pub use rows::{
-    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentBooks,
-    PaymentWithSameIdempotencyKey, RowDataForResumeChecks,
+    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
+    RowDataForResumeChecks,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

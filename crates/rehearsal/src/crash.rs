@@ -1,5 +1,6 @@
 //! Turns a finished operation back into the one that a crash after the provider's call would have left.
 
+use payments::balance::StoredPurchases;
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, RecordStatus, RecoveryPoint};
 use payments::terms::{OperatorHoldKind, OrderStatusCategory};
@@ -83,6 +84,9 @@ impl CrashModel {
             *is_paid = false;
         }
         terms.rows.is_record_done = false;
+        // Nobody knows what the order's other payments, refunds and total were at that time.
+        terms.rows.purchases = StoredPurchases::default();
+        terms.rows.order_total = None;
         terms.rows.possible_record = None;
         terms.rows.expires_at = None;
         if let Some(order) = &mut terms.rows.order

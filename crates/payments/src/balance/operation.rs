@@ -1,16 +1,16 @@
-//! Builds the purchase of one operation from its rows and a look-up.
+//! Gives the balance the evidence of one operation's lookup. Plans, the Overview and the report all judge by it.
 
 use super::owner::Owners;
 use super::{
     Balance, Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState,
-    PaymentsPerOrder, Purchase, RecordState, RefundBooking, Row, RowReading, Terms,
+    PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState, RowReading, StoredRow, Terms,
 };
 use crate::calibration::LookUpCalibrationResult;
 use crate::evidence::{
     AbsenceCertainty, ChargeOwner, Evidence, LookupOutcome, ObservedCharge,
     OrderChargeSearchCoverage,
 };
-use crate::ids::{PaymentId, RecordId};
+use crate::ids::RecordId;
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus, SiblingPayment};
 use crate::terms::{OrderPaymentModel, OrderStatusCategory};
@@ -20,112 +20,150 @@ impl Balance {
     /// Judges an operation's purchase by one look-up. The first row is the operation's own, and the others are the
     /// other payments of its order. The entries are the look-up's charges, in their order.
     pub fn of_operation(detail: &RecordDetail, look_up: &Evidence, now: Instant) -> Self {
-        let mut purchase = Purchase::of_operation(detail);
-        if let Some(own) = purchase.rows.first_mut() {
-            if own.record == RecordState::Open && detail.record.lease.is_live(now) {
-                own.record = RecordState::Leased;
-            }
-            if !has_answered_every_request(look_up) {
-                own.reading = RowReading::Unread;
-            }
+        let mut own = own_row(detail);
+        if own.record == RecordState::Open && detail.record.lease.is_live(now) {
+            own.record = RecordState::Leased;
         }
-        purchase.charges = look_up.charges().to_vec();
-        purchase.coverage = Coverage::of_look_up(look_up);
-        purchase.judge(Some(now))
+        if has_answered_every_request(look_up) {
+            own.reading = RowReading::Read;
+        }
+        purchase_around(
+            own,
+            detail,
+            look_up.charges(),
+            Coverage::of_look_up(look_up),
+        )
+        .judge(Some(now))
     }
 }
 
 impl ObservedCharge {
     /// Returns whose this charge is, as one operation sees it.
     pub fn determine_charge_owner(&self, detail: &RecordDetail) -> ChargeOwner {
-        Owners::new(&Purchase::of_operation(detail)).owner_for_first_row(self)
+        let coverage = Coverage {
+            basis: None,
+            doubts: Vec::new(),
+        };
+        Owners::new(&purchase_around(own_row(detail), detail, &[], coverage))
+            .owner_for_first_row(self)
     }
 }
 
-impl Purchase {
-    fn of_operation(detail: &RecordDetail) -> Self {
-        let terms = &detail.terms;
-        let siblings = detail.siblings.iter().map(|one| sibling_row(detail, one));
-        let order = terms.rows.order.as_ref().filter(|order| order.must_be_paid);
-        Self {
-            order: detail.record.order.clone(),
-            order_state: order.map_or(OrderState::Served, |order| order.standing.into()),
-            rows: [own_row(detail)].into_iter().chain(siblings).collect(),
-            total: None,
-            decisions: super::Decisions::default(),
-            charges: Vec::new(),
-            key_owners: terms.key_owners.clone(),
-            terms: Terms::mapped(match terms.orders {
-                OrderPaymentModel::PaidSeveralTimes => PaymentsPerOrder::Several,
-                OrderPaymentModel::PaidOnce | OrderPaymentModel::NotMapped => {
-                    PaymentsPerOrder::Once
-                }
-            }),
-            coverage: Coverage {
-                basis: None,
-                doubts: Vec::new(),
-            },
-        }
-    }
-}
-
-fn own_row(detail: &RecordDetail) -> Row {
-    let record = &detail.record;
-    let is_done = record.status == RecordStatus::Done;
-    let is_success = (detail.response_code).is_none_or(|code| (200..300).contains(&code));
-    let state = match &record.payment_status {
-        Some(status) => status.into(),
-        None if !is_done => PaymentRowState::Unfinished,
-        None if is_success => PaymentRowState::Paid,
-        None => PaymentRowState::Failed,
+fn purchase_around(
+    own: ReadRow,
+    detail: &RecordDetail,
+    charges: &[ObservedCharge],
+    coverage: Coverage,
+) -> Purchase {
+    let stored = &detail.terms.rows.purchases;
+    let payments = stored
+        .rows
+        .iter()
+        .filter(|row| row.payment != detail.record.payment)
+        .cloned();
+    let records = detail.siblings.iter().filter(|sibling| {
+        stored
+            .rows
+            .iter()
+            .all(|row| row.payment.as_ref() != Some(&sibling.payment))
+    });
+    let mut rows = vec![own];
+    rows.extend(
+        payments
+            .chain(records.map(stand_in_for_sibling))
+            .map(not_looked_up),
+    );
+    let read = ReadCharges {
+        order: detail.record.order.clone(),
+        charges: charges.to_vec(),
+        key_owners: detail.terms.key_owners.clone(),
+        coverage,
     };
-    Row {
-        operation: Some(record.id.clone()),
-        provider_key: detail.provider_key.clone(),
-        provider_ref: record.provider_ref.clone(),
-        ref_owner: detail.ref_owner.clone(),
-        record: if is_done {
+    let terms = Terms::mapped(match detail.terms.orders {
+        OrderPaymentModel::PaidSeveralTimes => PaymentsPerOrder::Several,
+        OrderPaymentModel::PaidOnce | OrderPaymentModel::NotMapped => PaymentsPerOrder::Once,
+    });
+    Purchase::new(rows, read, &stored.decisions, terms)
+}
+
+fn not_looked_up(stored: StoredRow) -> ReadRow {
+    ReadRow {
+        stored,
+        reading: RowReading::Unread,
+        record: RecordState::Closed,
+        attempt: None,
+        provider_key: None,
+        ref_owner: None,
+    }
+}
+
+fn own_row(detail: &RecordDetail) -> ReadRow {
+    let record = &detail.record;
+    let with_id = detail
+        .terms
+        .rows
+        .purchases
+        .rows
+        .iter()
+        .filter(|row| row.payment == record.payment);
+    let payment = with_id.min_by_key(|row| row.order != record.order);
+    ReadRow {
+        // The idempotency record may hold an id or an amount that its payment row still lacks.
+        stored: StoredRow {
+            operation: Some(record.id.clone()),
+            provider_ref: record.provider_ref.clone(),
+            money: record.money.clone(),
+            ..payment.cloned().unwrap_or_else(|| stand_in_for_own(detail))
+        },
+        reading: RowReading::Unread,
+        record: if record.status == RecordStatus::Done {
             RecordState::Closed
         } else {
             RecordState::Open
         },
-        money: record.money.clone(),
-        changed_at: Some(record.changed_at),
-        ..row_with_books(detail, record.payment.as_ref(), state)
+        attempt: None,
+        provider_key: detail.provider_key.clone(),
+        ref_owner: detail.ref_owner.clone(),
     }
 }
 
-fn sibling_row(detail: &RecordDetail, sibling: &SiblingPayment) -> Row {
-    Row {
-        operation: Some(RecordId {
-            scope: sibling.scope.clone(),
-            key: sibling.key.clone(),
-        }),
+/// Describes an operation that has no stored payment row: the service writes that last, or a rehearsal hides it.
+fn stand_in_for_own(detail: &RecordDetail) -> StoredRow {
+    let record = &detail.record;
+    let is_success = detail
+        .response_code
+        .is_none_or(|code| (200..300).contains(&code));
+    let state = match &record.payment_status {
+        Some(status) => status.into(),
+        None if record.status != RecordStatus::Done => PaymentRowState::Unfinished,
+        None if is_success => PaymentRowState::Paid,
+        None => PaymentRowState::Failed,
+    };
+    let mut row = StoredRow::of_record(record.id.clone(), state);
+    if record.payment.is_some() {
+        row.payment.clone_from(&record.payment);
+        row.books = Books::default();
+    }
+    if let Some(order) = &detail.terms.rows.order
+        && order.must_be_paid
+    {
+        row.order_state = order.standing.into();
+    }
+    row.changed_at = Some(record.changed_at);
+    row.books.order_total = detail.terms.rows.order_total;
+    row
+}
+
+fn stand_in_for_sibling(sibling: &SiblingPayment) -> StoredRow {
+    let operation = RecordId {
+        scope: sibling.scope.clone(),
+        key: sibling.key.clone(),
+    };
+    StoredRow {
+        payment: Some(sibling.payment.clone()),
         provider_ref: sibling.provider_ref.clone(),
         money: sibling.money.clone(),
-        reading: RowReading::Unread,
-        ..row_with_books(detail, Some(&sibling.payment), (&sibling.status).into())
-    }
-}
-
-fn row_with_books(
-    detail: &RecordDetail,
-    payment: Option<&PaymentId>,
-    state: PaymentRowState,
-) -> Row {
-    let known = payment.and_then(|id| detail.terms.rows.books.get(id));
-    Row {
-        payment: payment.cloned(),
-        created_at: known.and_then(|known| known.created_at),
-        books: match (payment, known) {
-            (_, Some(known)) => known.books.clone(),
-            (Some(_), None) => Books::default(),
-            (None, None) => Books {
-                refund_booking: RefundBooking::None,
-                ..Books::default()
-            },
-        },
-        ..Row::new(state)
+        ..StoredRow::of_record(operation, (&sibling.status).into())
     }
 }
 

@@ -63,26 +63,6 @@ pub struct Row {
 }
 
 impl Row {
-    /// Returns a row about which only the state is known.
-    pub fn new(state: PaymentRowState) -> Self {
-        Self {
-            payment: None,
-            operation: None,
-            provider_key: None,
-            provider_ref: None,
-            ref_owner: None,
-            state,
-            record: RecordState::Closed,
-            money: None,
-            created_at: None,
-            changed_at: None,
-            books: Books::default(),
-            placement: UncapturedOrderState::None,
-            reading: RowReading::Read,
-            attempt: None,
-        }
-    }
-
     pub fn was_paid(&self) -> bool {
         self.state.was_paid()
     }

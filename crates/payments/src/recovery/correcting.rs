@@ -106,9 +106,13 @@ fn other_stored_charge(detail: &RecordDetail, charge: &ObservedCharge) -> Option
 }
 
 fn acknowledgement(detail: &RecordDetail, charge: &ObservedCharge) -> Option<String> {
-    let mut ids = charge.aliases.iter().chain([&charge.provider_ref]);
-    let keys = &detail.terms.rows.acknowledged;
-    ids.any(|id| keys.iter().any(|key| key.contains(&format!(":{id}:"))))
+    let kinds = detail
+        .terms
+        .rows
+        .purchases
+        .decisions
+        .acknowledged_kinds(charge);
+    (!kinds.is_empty())
         .then(|| "That was acknowledged, so somebody has dealt with it in another way.".to_owned())
 }
 

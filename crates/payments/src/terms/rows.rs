@@ -1,11 +1,9 @@
 //! The facts of an operation's rows that decide whether a resume would serve its customer.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::FinalPaymentFacts;
-use crate::balance::Books;
+use crate::balance::StoredPurchases;
 use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Version};
 use crate::payment::PaymentStatus;
 use crate::time::Instant;
@@ -42,14 +40,14 @@ pub struct RowDataForResumeChecks {
     /// The other payment rows with the same idempotency key. Some services insert one for each retry.
     pub key_payments: Vec<PaymentWithSameIdempotencyKey>,
     /// What the balance needs to know about the operation's payment and the other payments of its order.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub books: BTreeMap<PaymentId, PaymentBooks>,
+    #[serde(skip_serializing_if = "StoredPurchases::is_empty")]
+    pub purchases: StoredPurchases,
+    /// The order's total in minor units, which a record without a payment row has from nowhere else.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_total: Option<i64>,
     /// What decides whether a paid or failed payment may be corrected. It is `None` for any other payment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub final_payment: Option<FinalPaymentFacts>,
-    /// The keys of the findings that were acknowledged since the operation began. They are read only where corrections are on.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub acknowledged: Vec<String>,
 }
 
 impl RowDataForResumeChecks {
@@ -123,11 +121,4 @@ pub struct PaymentWithSameIdempotencyKey {
     pub status: PaymentStatus,
     pub provider_ref: Option<ProviderRef>,
     pub provider_key: Option<ProviderKey>,
-}
-
-/// When a payment row was created, and what other tables say about it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PaymentBooks {
-    pub created_at: Option<Instant>,
-    pub books: Books,
 }

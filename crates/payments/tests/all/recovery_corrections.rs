@@ -2,6 +2,7 @@
 
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::ProviderRef;
+use payments::live::FindingAcknowledgementKey;
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, SiblingPayment};
 use payments::recovery::{Correction, RecoveryStep, StepRefusal};
@@ -118,7 +119,12 @@ fn a_failed_row_is_left_alone_if_its_state_may_be_meant() {
                 ..FinalPaymentFacts::default()
             });
         },
-        |detail| detail.terms.rows.acknowledged = vec!["not_recorded:ch_1:12840".to_owned()],
+        |detail| {
+            detail.terms.rows.purchases.decisions.acknowledged =
+                vec![FindingAcknowledgementKey::new(
+                    "acme:not_recorded:ch_1:12840",
+                )]
+        },
         |detail| *detail = with_order(OrderStatusCategory::Cancelled, detail.clone()),
         |detail| *detail = with_order(OrderStatusCategory::Paid, detail.clone()),
         |detail| {

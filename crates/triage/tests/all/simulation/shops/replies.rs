@@ -3,11 +3,11 @@
 use super::look_up::{Operation, judge};
 use super::reply;
 use super::shop::{ASKED, Fate, Shop, VISIT};
+use payments::balance::StoredRow;
 use payments::balance::{Books, RefundBooking};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use payments::terms::PaymentBooks;
 use triage::case::{Charge, NearbyCustomerOrder, PayerCharges, SupportCase, file};
 use triage::reply::{ReplyLanguages, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep, decide_support_case_verdict};
@@ -113,16 +113,18 @@ fn with_extra_charge(
     for row in read.payments.iter_mut().flatten() {
         row.books = Some(books.clone());
         for operation in &mut operations {
-            let known = PaymentBooks {
+            let stored = StoredRow {
+                payment: row.id.clone(),
+                provider_ref: row.provider_ref.clone(),
+                money: triage::case::money_if_known(row.amount, row.currency.as_ref()),
                 created_at: row.created_at,
                 books: books.clone(),
+                ..StoredRow::of_record(
+                    row.record_id().unwrap(),
+                    row.status.as_ref().unwrap().into(),
+                )
             };
-            operation
-                .detail
-                .terms
-                .rows
-                .books
-                .insert(row.id.clone().unwrap(), known);
+            operation.detail.terms.rows.purchases.rows.push(stored);
         }
     }
     judge(&read, &operations)
