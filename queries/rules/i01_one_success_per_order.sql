@@ -7,6 +7,7 @@
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- The row names the latest of the payments, which is the most likely duplicate.
 -- Rows with the same provider id are one charge, which I4 reports. A payment of zero is no charge.
+-- Payments that add up to a mapped total are parts of one payment.
 -- Customers who share an order id each have an order of their own.
 -- roles: payments.order_id, payments.succeeded, payments.once
 WITH touched AS (
@@ -26,6 +27,18 @@ booked_rows AS MATERIALIZED (
 ),
 {shared_order_ids}
 ,
+-- if orders.total
+order_totals AS MATERIALIZED (
+  SELECT o.id_raw, min(o.total_raw) AS total_raw, min(o.currency) AS currency
+  FROM orders o WHERE o.id_raw IN (SELECT {b.order_id as orders.id} FROM booked_rows b)
+  GROUP BY o.id_raw HAVING count(*) = 1
+),
+paid_in_parts AS MATERIALIZED (
+  SELECT b.order_id FROM booked_rows b JOIN order_totals o ON o.id_raw = {b.order_id as orders.id}
+  GROUP BY b.order_id
+  HAVING count(b.amount) = count(*) AND min(upper(b.currency)) = max(upper(b.currency)) AND sum(b.amount) = min({total of o in b.currency})
+),
+-- end
 copies AS (
   SELECT p.*, row_number() OVER (PARTITION BY p.order_id_raw, p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw) AS nth_of_charge,
     CASE WHEN s.order_id IS NOT NULL THEN p.buyer END AS order_owner
@@ -43,6 +56,9 @@ SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.
   p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail
 FROM paid p
 WHERE p.n > 1 AND p.nth = p.n
+-- if orders.total
+  AND NOT EXISTS (SELECT 1 FROM paid_in_parts x WHERE x.order_id = p.order_id)
+-- end
 -- if installed
   AND NOT EXISTS (
     SELECT 1 FROM unstuck.action_log l

@@ -89,22 +89,18 @@ pub fn open_provider_accounts(
     store: &Arc<PgStore>,
     variable: EnvVarReader<'_>,
 ) -> (Vec<Arc<ProviderAccountContext>>, Vec<String>) {
-    let (mut accounts, mut unusable) = (Vec::new(), Vec::new());
+    let (mut usable, mut unusable) = (Vec::new(), Vec::new());
     for (_, opened) in open_configured_providers(settings, variable) {
-        let databases = vec![(settings.environment_name().to_owned(), Arc::clone(store))];
         match opened {
-            Ok(provider) => {
-                accounts.push(build_provider_account(
-                    settings,
-                    Arc::new(provider),
-                    databases,
-                    variable,
-                ));
-            }
+            Ok(provider) => usable.push(Arc::new(provider)),
             Err(why) => unusable.push(why.to_string()),
         }
     }
-    (accounts, unusable)
+    let accounts = usable.iter().map(|provider| {
+        let databases = vec![(settings.environment_name().to_owned(), Arc::clone(store))];
+        build_provider_account(settings, Arc::clone(provider), &usable, databases, variable)
+    });
+    (accounts.collect(), unusable)
 }
 
 /// Returns a console for each database, and the errors of unusable providers. Nothing has connected
@@ -154,6 +150,17 @@ pub fn build_consoles(
             }),
             ..ExternalDataSources::default()
         };
+        let mut usable = Vec::new();
+        for adapter in &settings.providers {
+            let open = || open_provider(adapter, variable).map(Arc::new);
+            usable.extend(
+                opened
+                    .entry(adapter.name.clone())
+                    .or_insert_with(open)
+                    .iter()
+                    .cloned(),
+            );
+        }
         for adapter in &settings.providers {
             let open = || open_provider(adapter, variable).map(Arc::new);
             let left_out = |status| {
@@ -182,7 +189,7 @@ pub fn build_consoles(
             let is_complete = selected.len() == sharing.len();
             let key = (adapter.name.clone(), sharing.clone());
             let shared = accounts.entry(key.clone()).or_insert_with(|| {
-                build_provider_account(settings, Arc::clone(provider), selected, variable)
+                build_provider_account(settings, Arc::clone(provider), &usable, selected, variable)
             });
             providers.push(Arc::clone(shared));
             let why = match index.filter(|_| is_complete) {
@@ -256,6 +263,7 @@ pub fn build_consoles(
 fn build_provider_account(
     settings: &Settings,
     provider: Arc<HttpProvider>,
+    usable: &[Arc<HttpProvider>],
     databases: Vec<(String, Arc<PgStore>)>,
     variable: EnvVarReader<'_>,
 ) -> Arc<ProviderAccountContext> {
@@ -263,6 +271,11 @@ fn build_provider_account(
     let mut unselected_databases = settings.environments_sharing_provider(provider.name());
     unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
     ProviderAccountContext::new(engine::account::ProviderAccountSetup {
+        peers: usable
+            .iter()
+            .filter(|other| other.name() != provider.name())
+            .cloned()
+            .collect(),
         other_providers: names.filter(|name| name != provider.name()).collect(),
         provider,
         policy: settings.policy.clone(),

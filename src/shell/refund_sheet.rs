@@ -85,5 +85,10 @@ pub fn refund_count_sentence(found: &RefundSheet) -> String {
         format!(", {}", found.total_to_refund())
     };
     let plural = if count == 1 { "" } else { "s" };
-    format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.")
+    let counts =
+        format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.");
+    match found.sharing_warning() {
+        Some(warning) => format!("{counts} {warning}"),
+        None => counts,
+    }
 }

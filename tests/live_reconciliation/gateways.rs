@@ -53,6 +53,7 @@ impl Shop {
         let store = Arc::new(PgStore::new(options));
         let reconciler = Reconciler::new(
             ProviderAccountContext::new(ProviderAccountSetup {
+                peers: Vec::new(),
                 provider: Arc::new(provider.unwrap()),
                 other_providers: Vec::new(),
                 policy: Policy::default(),

@@ -23,6 +23,8 @@ use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDataba
 pub struct ProviderAccountSetup {
     pub provider: Arc<HttpProvider>,
     pub other_providers: Vec<ProviderName>,
+    /// Those of the other providers that can be asked. An order may have been paid at several.
+    pub peers: Vec<Arc<HttpProvider>>,
     pub policy: Policy,
     /// The selected databases that may hold payments of this provider, with their names.
     pub databases: Vec<(String, Arc<PgStore>)>,
@@ -38,6 +40,7 @@ impl ProviderAccountSetup {
         Self {
             provider,
             other_providers: Vec::new(),
+            peers: Vec::new(),
             policy: store.policy().clone(),
             databases: vec![(name.to_owned(), store)],
             unselected_databases: Vec::new(),
@@ -58,6 +61,7 @@ struct SharedState {
 
 pub struct ProviderAccountContext {
     provider: Arc<HttpProvider>,
+    pub(crate) peers: Vec<Arc<HttpProvider>>,
     pub(crate) scope: LiveReconciliationSettings,
     databases: Vec<(String, Arc<PgStore>)>,
     pub(crate) unselected_databases: Vec<String>,
@@ -68,6 +72,13 @@ pub struct ProviderAccountContext {
 
 impl ProviderAccountContext {
     pub fn new(setup: ProviderAccountSetup) -> Arc<Self> {
+        if let ReconciliationPersistence::Stored(local) = &setup.persistence
+            && let Some(directory) = &local.directory
+        {
+            for (_, store) in &setup.databases {
+                store.keep_own_choices_in(directory);
+            }
+        }
         let policy = setup.policy;
         let settings = guard::plan::hash_plan_parts(&[
             &setup.provider.canonical_settings_text(),
@@ -96,6 +107,7 @@ impl ProviderAccountContext {
                 )),
             },
             provider: setup.provider,
+            peers: setup.peers,
             databases: setup.databases,
             unselected_databases: setup.unselected_databases,
             shared: Mutex::new(SharedState {

@@ -42,6 +42,7 @@ use store::postgres::PgStore;
 mod by_row;
 mod databases;
 mod feed;
+mod judging;
 mod listing;
 mod recheck;
 mod slices;
@@ -330,13 +331,16 @@ impl Reconciler {
         if is_due && self.databases.any_responding() {
             return Box::pin(self.run_rounds(now)).await;
         }
-        let charges = self.state.tracked_charges();
-        if !charges.is_empty() {
-            let rows = self
-                .databases
-                .rows_matching_charges(self.account.provider(), &charges)
-                .await;
-            self.state.compare_tracked_charges(&self.scope, &rows, now);
+        if !self.state.tracked_charges().is_empty() {
+            let rows = Box::pin(judging::read_purchases(
+                &self.account,
+                &mut self.databases,
+                &mut self.state,
+                now,
+            ))
+            .await;
+            let choices = self.state.compare_tracked_charges(&self.scope, &rows, now);
+            judging::save_choices(&self.databases, choices, now).await;
             self.account.share_state(&self.state);
             self.account
                 .save_items(&self.databases, self.state.items())
@@ -453,6 +457,7 @@ impl Reconciler {
         stretch: Stretch,
     ) -> ReconciliationWorker<'w> {
         ReconciliationWorker {
+            account: &self.account,
             provider: self.account.provider(),
             databases: &mut self.databases,
             now,

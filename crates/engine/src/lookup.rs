@@ -194,7 +194,7 @@ async fn look_up_at_provider(
         if let Some(record) = &request.record {
             let query = &request.query;
             Box::pin(add_charges_of_paid_siblings(
-                provider,
+                account,
                 query,
                 &record.detail,
                 evidence,

@@ -1,11 +1,12 @@
 //! Finds the duplicate charges that should be refunded. Every purchase is looked up at the provider
 //! again, and uncertain cases are left out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::inquiry::{SupportCaseData, look_up_support_case_payments};
 use crate::account::ProviderAccountContext;
+use crate::clock;
 use monitor::store_error::StoreError;
 use payments::balance::FindingKind;
 use payments::ids::RecordId;
@@ -13,9 +14,10 @@ use payments::live::ReconciliationFinding;
 use payments::policy::OperatorContext;
 use payments::time::Instant;
 use store::postgres::PgStore;
+use triage::case::SupportCase;
 use triage::others::AffectedPurchase;
 use triage::refunds::{RefundExclusionReason, RefundSheet};
-use triage::verdict::DoubleChargeCause;
+use triage::verdict::{DoubleChargeCause, SupportCaseVerdict};
 
 /// The number of purchases that are looked up together, so that they can share one list of charges.
 const LOOK_UP_BATCH_SIZE: usize = 50;
@@ -61,10 +63,24 @@ pub async fn double_charges_in_findings(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
 ) -> Vec<RecordId> {
-    let found: Vec<ReconciliationFinding> = (providers.iter())
+    let mut found: Vec<ReconciliationFinding> = providers
+        .iter()
         .flat_map(|account| account.findings_in(store))
-        .filter(|finding| finding.kind == FindingKind::ChargedTwice)
         .collect();
+    // Unless a row stores one of their ids, neither comparison sees both charges of an order at two providers.
+    let mut providers_of_order: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for finding in found.iter().filter(|finding| finding.order.is_some()) {
+        providers_of_order
+            .entry(finding.order.clone())
+            .or_default()
+            .insert(finding.provider.clone());
+    }
+    found.retain(|finding| {
+        finding.kind == FindingKind::ChargedTwice
+            || providers_of_order
+                .get(&finding.order)
+                .is_some_and(|names| names.len() > 1)
+    });
     let keys: Vec<_> = found
         .iter()
         .map(ReconciliationFinding::acknowledgement_key)
@@ -85,6 +101,7 @@ pub async fn find_due_refunds(
     asked: &[RecordId],
 ) -> Result<RefundSheet, StoreError> {
     let mut found = RefundSheet::default();
+    let mut choices = Vec::new();
     for other in others.iter().filter(|other| other.id.is_none()) {
         found.exclude_order(
             RefundExclusionReason::InDoubt,
@@ -129,7 +146,20 @@ pub async fn find_due_refunds(
                 found.leave_to_a_person(&case);
             }
             found.add_verdicts(&case, &triage);
+            choices.extend(triage.choices().cloned());
         }
     }
+    // Known choices are stored again, because they may so far be only this user's.
+    found.reach = store.save_choices(&choices, clock::now().0).await;
     Ok(found)
+}
+
+/// Stores the charges to keep that a ticket is the first to name.
+pub async fn save_new_choices(store: &PgStore, case: &SupportCase, verdict: &SupportCaseVerdict) {
+    let new: Vec<_> = verdict
+        .choices()
+        .filter(|choice| !case.decisions.keep.contains(&choice.keep))
+        .cloned()
+        .collect();
+    store.save_choices(&new, clock::now().0).await;
 }

@@ -159,6 +159,8 @@ impl Worker {
             &mut Vec::new(),
         )
         .await;
+        let (case, verdict) = inquiry.triage_verdict(&self.context);
+        refunds::save_new_choices(&store, &case, &verdict).await;
         let zone = match inquiry.case.first_payment_time() {
             // Without the zone, the reply names its day in UTC and says so.
             Some(at) => store.shop_time_zone(at).await.unwrap_or_default(),

@@ -16,12 +16,14 @@ mod operation;
 mod owner;
 mod pairing;
 mod purchase;
+mod refund_obstacle;
 mod refunds;
 mod rows;
 mod state;
 mod stored;
+mod total;
 
-pub use count::{Charged, RefundObstacle};
+pub use count::Charged;
 pub use decisions::{Choice, ChoiceReach, Decisions};
 pub use discrepancy::{Discrepancy, FindingKind};
 pub use limits::{
@@ -37,8 +39,10 @@ pub use purchase::{
     Purchase, RecordState, RefundBooking, Row, RowReading, ShortPayment, Terms,
     UncapturedOrderState, UnpaidAttemptState,
 };
+pub use refund_obstacle::RefundObstacle;
 pub use state::State;
 pub use stored::{ReadCharges, ReadRow, StoredPurchases, StoredRow};
+pub use total::TotalFit;
 
 use crate::evidence::ObservedCharge;
 use crate::money::{Money, Totals};
@@ -78,7 +82,8 @@ pub struct Balance {
     pub charged: Charged,
     pub rows: Vec<Row>,
     pub entries: Vec<Entry>,
-    /// The paying rows' amounts less booked refunds, and nothing for a cancelled order.
+    pub total: Option<Money>,
+    /// The order's total or else the paying rows' amounts, less booked refunds, and nothing for a cancelled order.
     pub due: Totals,
     /// The paid rows less booked refunds. A refund that the shop cannot book counts as booked.
     pub booked: Totals,
@@ -94,6 +99,10 @@ pub struct Balance {
     pub doubts: Vec<Doubt>,
     /// The reason why a person has to decide which charge to refund.
     pub refund_obstacle: Option<RefundObstacle>,
+    /// Whether a person has acknowledged money that the purchase still holds.
+    pub is_acknowledged: bool,
+    /// Whether our database shows a refund that the provider lacks.
+    pub has_unsent_refund: bool,
 }
 
 impl Purchase {
@@ -117,11 +126,14 @@ impl Purchase {
         let doubts = ledger.doubts();
         let discrepancies = ledger.discrepancies(&count, &doubts);
         let open_ends = ledger.open_ends();
-        let refund_obstacle = count.refund_obstacle(&ledger, &doubts);
+        let refund_obstacle = ledger.refund_obstacle(&count, &doubts);
         let state = ledger.state(&discrepancies, &open_ends, &doubts);
         let (due, booked, kept) = (ledger.due(), ledger.booked(), ledger.kept());
         Balance {
             state,
+            is_acknowledged: ledger.is_acknowledged(),
+            has_unsent_refund: ledger.has_unsent_refund(),
+            total: self.total,
             charged: count.charged,
             rows: self.rows,
             entries,
@@ -171,6 +183,19 @@ impl Balance {
         extra
             .filter(|_| self.refund_obstacle.is_none())
             .filter_map(|entry| Some((&entry.charge, entry.charge.kept()?)))
+    }
+
+    /// Returns the charges to keep, if a refund is owed. Whoever passes that refund on has to store them.
+    pub fn choices(&self, purchase: &str) -> Vec<Choice> {
+        if self.refunds_owed().next().is_none() {
+            return Vec::new();
+        }
+        self.with_role(Role::Pays)
+            .map(|entry| Choice {
+                purchase: purchase.to_owned(),
+                keep: entry.charge.provider_ref.clone(),
+            })
+            .collect()
     }
 
     /// Returns the money that the extra charges still hold.

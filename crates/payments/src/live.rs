@@ -13,6 +13,7 @@ mod comparison;
 mod coverage;
 mod filter;
 mod finding;
+mod foreign;
 mod grace;
 mod key;
 mod list_check;
@@ -43,6 +44,7 @@ pub use charge_evidence::{
 pub use coverage::merge_touching_windows;
 pub use filter::ChargeFilter;
 pub use finding::{FindingAcknowledgementKey, ReconciliationFinding};
+pub use foreign::ForeignChargeId;
 pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
 pub use key::join_length_prefixed;
 pub use listed_periods::ChargeListingOrigin;

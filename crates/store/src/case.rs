@@ -18,7 +18,7 @@ use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
-use triage::case::{NearbyCustomerOrder, SupportCase};
+use triage::case::{NearbyCustomerOrder, PaymentRow, SupportCase};
 use triage::verdict::evidence_from_reports_or_events;
 
 /// The maximum number of rows that a support case reads from one evidence source. A source with more rows is reported
@@ -76,6 +76,12 @@ impl PgStore {
                 work,
             )
             .await?;
+        let purchases = case
+            .payments
+            .iter()
+            .flatten()
+            .filter_map(PaymentRow::purchase_id);
+        case.decisions.merge(self.own_choices(purchases));
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
         let known = case.payments.as_ref().is_some_and(|rows| !rows.is_empty())

@@ -17,6 +17,7 @@ pub mod background;
 mod batch;
 mod case;
 pub mod chain;
+mod choices;
 mod citus;
 mod connect;
 pub mod contradictions;

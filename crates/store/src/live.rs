@@ -111,7 +111,11 @@ impl PgStore {
         let (mut answer, at) = self
             .run_interactive_query::<Booked>(NamedQuery::Booked, &given)
             .await?;
-        let Booked { ties, purchases } = answer.pop().unwrap_or_default();
+        let Booked {
+            ties,
+            mut purchases,
+        } = answer.pop().unwrap_or_default();
+        self.add_own_choices(&mut purchases);
         let order_paid = self.get_or_inspect_database().await?.profile.order_paid;
         let paid_once = order_paid == PaymentsAllowedPerOrder::Once;
         Ok((DatabaseRowMatches::new(&ties, purchases, paid_once), at))

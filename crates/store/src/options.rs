@@ -1,6 +1,7 @@
 //! The settings of a store: its address, timeouts and policy values.
 
-use std::sync::Arc;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use sqlx::postgres::PgConnectOptions;
@@ -71,6 +72,8 @@ pub struct StoreOptions {
     /// The delay before the database schema is inspected again, after an inspection was cut short or a query no longer
     /// matched the tables. The delay is six times as long while the mismatch persists.
     pub look_again: Duration,
+    /// The directory of the charges to keep that this user could not share.
+    pub(super) own_choices: OnceLock<PathBuf>,
 }
 
 impl StoreOptions {
@@ -123,6 +126,7 @@ impl StoreOptions {
             rates_back: crate::poll::rates::INITIAL_REQUEST_RATE_LOOKBACK,
             audit_every: Duration::from_mins(10),
             look_again: Duration::from_secs(10),
+            own_choices: OnceLock::new(),
         }
     }
 }

@@ -238,6 +238,7 @@ impl PgStore {
                 record = self.read_record_batch(&bound, ids).await?;
             }
             for one in record.iter_mut().flatten() {
+                self.add_own_choices(&mut one.detail.terms.rows.purchases);
                 self.rewind_to_simulated_crash(one);
             }
             all.append(&mut record);

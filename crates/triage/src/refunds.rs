@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use payments::balance::ChoiceReach;
 use serde::{Deserialize, Serialize};
 
 use payments::ids::{OrderId, ProviderName, ProviderRef, RecordId};
@@ -50,6 +51,9 @@ pub struct RefundSheet {
     left_out: BTreeMap<RefundExclusionReason, Vec<String>>,
     /// One payment of each purchase that is left out because a person has to check it.
     to_check: Vec<RecordId>,
+    /// Who will be told the same charges to keep.
+    #[serde(default)]
+    pub reach: ChoiceReach,
 }
 
 impl RefundSheet {
@@ -89,8 +93,22 @@ impl RefundSheet {
     pub fn merge(&mut self, other: Self) {
         self.rows.extend(other.rows);
         self.to_check.extend(other.to_check);
+        self.reach = self.reach.max(other.reach);
         for (why, orders) in other.left_out {
             self.left_out.entry(why).or_default().extend(orders);
+        }
+    }
+
+    /// Returns a warning if another sheet could name the other charge of a purchase.
+    pub fn sharing_warning(&self) -> Option<&'static str> {
+        match self.reach {
+            ChoiceReach::Everybody => None,
+            ChoiceReach::ThisUser => Some(
+                "The charges to keep could not be shared through the database, so pay no colleague's sheet for these orders.",
+            ),
+            ChoiceReach::Nobody => Some(
+                "The charges to keep could not be stored or shared, so pay no other sheet for these orders.",
+            ),
         }
     }
 
@@ -154,8 +172,8 @@ fn refund_rows_for_order(
     }
 }
 
-/// Returns the provider of a charge: that of its payment, or the one that all payments of the case
-/// share.
+/// Returns the provider of a charge: that of the payment that stores it, or else the one that returned it, or else the
+/// one that all payments of the case share.
 fn provider_of_charge(case: &SupportCase, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
     let known = case.charges.iter().flatten().find(|one| one.has_id(charge));
@@ -163,7 +181,7 @@ fn provider_of_charge(case: &SupportCase, charge: &ProviderRef) -> Option<Provid
     let own = payments()
         .find(|row| row.provider_ref.as_ref().is_some_and(is_its_id))
         .and_then(|row| row.provider.clone());
-    own.or_else(|| {
+    own.or_else(|| known?.provider.clone()).or_else(|| {
         let mut all = payments().filter_map(|row| row.provider.as_ref());
         let first = all.next()?;
         all.all(|other| other == first).then(|| first.clone())

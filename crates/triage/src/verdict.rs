@@ -1,6 +1,7 @@
 //! Answers whether a customer was charged twice, and why. The balance judges each purchase of the case, and this module
 //! words the result and finds its cause.
 
+use payments::balance::Choice;
 use serde::{Deserialize, Serialize};
 
 use super::case::SupportCase;
@@ -171,6 +172,8 @@ pub struct OrderBalance {
     pub booked: Totals,
     /// The charge that pays an order which was charged twice.
     pub keep: Option<ProviderRef>,
+    /// What has to be stored before a refund of the order is passed on.
+    pub choices: Vec<Choice>,
 }
 
 impl OrderVerdict {
@@ -214,6 +217,15 @@ impl SupportCaseVerdict {
                 count.saturating_sub(MAX_LISTED_ORDERS)
             )),
         }
+    }
+
+    /// Returns the charges to keep of the orders for which a refund is named.
+    pub fn choices(&self) -> impl Iterator<Item = &Choice> {
+        let owing = self
+            .orders
+            .iter()
+            .filter(|order| !order.to_refund.is_empty());
+        owing.flat_map(|order| &order.balance.choices)
     }
 
     /// Returns the charges to refund for all orders.

@@ -139,6 +139,7 @@ pub(super) async fn find_and_triage_case(
             Some(Box::pin(list_charges_of_payer(&store, &providers, &inquiry)).await);
     }
     let (mut case, triage) = inquiry.triage_verdict(&context);
+    engine::refunds::save_new_choices(&store, &case, &triage).await;
     case.lookup = asks.then(|| summarise_new_lookups(&inquiry, &case, &context));
     if let Some(at) = case.first_payment_time() {
         // Without the zone, the reply names its day in UTC and says so.

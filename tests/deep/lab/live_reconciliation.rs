@@ -74,6 +74,7 @@ async fn compared(
     .unwrap();
     let mut reconciler = Reconciler::new(
         ProviderAccountContext::new(ProviderAccountSetup {
+            peers: Vec::new(),
             provider: Arc::new(provider),
             other_providers: Vec::new(),
             policy: Policy {

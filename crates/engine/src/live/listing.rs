@@ -48,6 +48,7 @@ pub async fn list_charges_for_lookup(
     databases.slow_databases = SlowDatabasePolicy::Await;
     let (mut slices, lister) = SliceQueue::new(provider);
     let mut worker = ReconciliationWorker {
+        account,
         provider,
         databases: &mut databases,
         now,

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 
 use super::databases::{SharedDatabases, match_charges_and_check_clock};
+use super::judging;
 use super::slices::{ListedPages, SliceQueue, split_into_slices};
+use crate::account::ProviderAccountContext;
 use crate::calibration::calibrate_provider;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::ObservedCharge;
@@ -57,6 +59,7 @@ pub enum ListingUser {
 
 /// Sends the provider requests and database queries of one reconciliation round.
 pub struct ReconciliationWorker<'w> {
+    pub account: &'w ProviderAccountContext,
     pub provider: &'w HttpProvider,
     pub databases: &'w mut SharedDatabases,
     pub now: Instant,
@@ -407,11 +410,14 @@ impl ReconciliationWorker<'_> {
     }
 
     pub async fn recheck_tracked_charges(&mut self, round: &mut ReconciliationRound<'_>) {
-        let charges = round.state().tracked_charges();
-        let rows = self
-            .databases
-            .rows_matching_charges(self.provider, &charges)
-            .await;
-        round.compare_tracked_charges(&rows, self.now);
+        let rows = Box::pin(judging::read_purchases(
+            self.account,
+            self.databases,
+            round.state_mut(),
+            self.now,
+        ))
+        .await;
+        let choices = round.compare_tracked_charges(&rows, self.now);
+        judging::save_choices(self.databases, choices, self.now).await;
     }
 }

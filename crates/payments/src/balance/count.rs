@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::limits::{MAX_GAP_BETWEEN_ATTEMPTS, MIN_SUBSCRIPTION_PERIOD, is_card_verification};
+use super::total::{self, Cover, EXCEEDS_TOTAL};
 use super::{
-    Doubt, DoubtKind, Entry, Ledger, Owner, PaymentRowState, PaymentsPerOrder, Purchase, Role, Row,
+    Entry, FindingKind, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Role, Row,
     RowReading,
 };
-use crate::evidence::ChargeStatusClass;
 use crate::ids::RecordId;
 use crate::money::Money;
 use crate::time::{Seconds, age};
@@ -49,38 +49,6 @@ impl Charged {
     }
 }
 
-/// The reason why no charge of a double charge is named for a refund.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RefundObstacle {
-    Payout,
-    Dispute,
-    RefundPending,
-    RefundBooked,
-    Currencies,
-    /// The charge to keep does not hold what is due, so refunding the other would leave another amount.
-    OtherAmount,
-    /// An amount, or our payment rows, could not be read.
-    NotRead,
-    Doubt,
-}
-
-impl RefundObstacle {
-    pub fn description(self) -> &'static str {
-        match self {
-            Self::Payout => "these are payouts, and a payout cannot be refunded",
-            Self::Dispute => "a charge is disputed, and a refund on top would pay twice",
-            Self::RefundPending => "a refund is already on its way",
-            Self::RefundBooked => {
-                "our database already shows a refund, which may have been paid in another way"
-            }
-            Self::Currencies => "the charges are in different currencies",
-            Self::OtherAmount => "no charge holds exactly the amount that is due",
-            Self::NotRead => "an amount or the payment that records a charge is not known",
-            Self::Doubt => "the evidence is not certain",
-        }
-    }
-}
-
 type Indexed<'a> = (usize, &'a Entry);
 
 pub(super) struct Count {
@@ -90,6 +58,8 @@ pub(super) struct Count {
     pub parts: Vec<Vec<usize>>,
     /// The charges of which it is not clear whether they pay one purchase.
     pub unclear: Vec<usize>,
+    /// Whether the charges to keep would not leave the order with its total.
+    pub misses_total: bool,
 }
 
 /// The rows that may be paid only once between them.
@@ -109,10 +79,18 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
         roles: Vec::new(),
         parts: Vec::new(),
         unclear: Vec::new(),
+        misses_total: false,
     };
     let groups = group_kept_charges(purchase, entries);
-    for members in groups.values() {
-        count.add_group(purchase, members);
+    for (group, members) in &groups {
+        let mut kept = count.without_verifications(members);
+        kept.sort_by_cached_key(|(_, entry)| preference_to_keep(purchase, entry));
+        let relation = if *group == Group::Order {
+            relate_to_order(purchase, entries, &kept)
+        } else {
+            Relation::from(relate_charges(purchase, &kept))
+        };
+        count.add_group(purchase, &kept, relation);
     }
     if groups.len() > 1 {
         let charged = relate_groups(purchase, &groups);
@@ -213,25 +191,38 @@ impl Count {
         }
     }
 
-    fn add_group(&mut self, purchase: &Purchase, members: &[Indexed<'_>]) {
-        let amounts = members.iter().filter_map(|(_, one)| one.charge.captured());
+    fn without_verifications<'a>(&mut self, members: &[Indexed<'a>]) -> Vec<Indexed<'a>> {
+        let amounts = members
+            .iter()
+            .filter_map(|(_, entry)| entry.charge.captured());
         let largest = amounts.max_by_key(|money| money.minor);
-        let (tests, mut paying): (Vec<Indexed<'_>>, Vec<Indexed<'_>>) =
-            members.iter().partition(|(_, one)| {
-                let pair = one.charge.captured().zip(largest.as_ref());
-                pair.is_some_and(|(small, price)| is_card_verification(&small, price))
-            });
-        let tests = tests.iter().map(|(index, _)| (*index, Role::Verification));
-        self.roles.extend(tests);
-        paying.sort_by_cached_key(|(_, entry)| preference_to_keep(purchase, entry));
-        let charged = relate_charges(purchase, &paying);
-        let indexes = paying.iter().map(|(index, _)| *index);
-        self.roles
-            .extend(indexes.clone().enumerate().map(|(rank, index)| {
-                let is_extra = charged.is_twice() && rank > 0;
-                (index, if is_extra { Role::Extra } else { Role::Pays })
-            }));
-        match charged {
+        let mut kept = Vec::new();
+        for &(index, entry) in members {
+            match (entry.charge.captured(), &largest) {
+                (Some(small), Some(price)) if is_card_verification(&small, price) => {
+                    self.roles.push((index, Role::Verification))
+                }
+                _ => kept.push((index, entry)),
+            }
+        }
+        kept
+    }
+
+    fn add_group(&mut self, purchase: &Purchase, kept: &[Indexed<'_>], mut relation: Relation) {
+        if relation.charged.is_twice() && may_include_strangers_charge(purchase, kept) {
+            relation.charged = Charged::Unclear(
+                "whose each charge is. Several payments in our database have the same id",
+            );
+        }
+        let indexes = kept.iter().map(|(index, _)| *index);
+        for (position, index) in indexes.clone().enumerate() {
+            let is_extra = relation.charged.is_twice() && !relation.paying.contains(&position);
+            self.roles
+                .push((index, if is_extra { Role::Extra } else { Role::Pays }));
+        }
+        match relation.charged {
+            // Each such part is compared with its own row.
+            Charged::InParts(_) if purchase.total.is_some() && has_own_row_each(kept) => {}
             Charged::InParts(_) => self.parts.push(indexes.collect()),
             Charged::Unclear(_) => self.unclear.extend(indexes),
             Charged::Never
@@ -240,75 +231,84 @@ impl Count {
             | Charged::ProbablyTwice
             | Charged::Twice => {}
         }
-        self.raise_to(charged);
-    }
-
-    /// Returns the reason why the extra charges cannot simply be refunded.
-    pub(super) fn refund_obstacle(
-        &self,
-        ledger: &Ledger<'_>,
-        doubts: &[Doubt],
-    ) -> Option<RefundObstacle> {
-        if !self.charged.is_twice() {
-            return None;
-        }
-        let entries = || ledger.counted().map(|(_, entry)| entry);
-        let has = |class| entries().any(|one| one.charge.status() == class);
-        let holding = || entries().filter(|one| matches!(one.role, Role::Pays | Role::Extra));
-        let currencies: BTreeSet<_> = holding()
-            .filter_map(|one| Some(one.charge.kept()?.currency))
-            .collect();
-        let lacks_due_amount = |keep: &Entry| {
-            let due = ledger.row(keep.row).map(Row::amount_after_refunds);
-            let kept = keep.charge.kept();
-            match due.flatten() {
-                Some(due) => kept != Some(keep.charge.due_for_price(&due)),
-                None => kept != keep.charge.captured(),
-            }
-        };
-        let is_contested = |one: &Entry| matches!(one.owner, Owner::Contested { .. });
-        let is_doubtful = |doubt: &Doubt| {
-            matches!(
-                doubt.kind,
-                DoubtKind::Foreign | DoubtKind::Contradiction | DoubtKind::UnsafeToRefund
-            )
-        };
-        let obstacles = [
-            (
-                RefundObstacle::Payout,
-                holding().any(|one| one.charge.details.is_payout),
-            ),
-            (
-                RefundObstacle::RefundPending,
-                has(ChargeStatusClass::Refunding),
-            ),
-            (
-                RefundObstacle::Dispute,
-                has(ChargeStatusClass::Disputed) || has(ChargeStatusClass::ChargedBack),
-            ),
-            (
-                RefundObstacle::Doubt,
-                doubts.iter().any(is_doubtful) || holding().any(is_contested),
-            ),
-            (RefundObstacle::RefundBooked, ledger.has_unsent_refund()),
-            (
-                RefundObstacle::NotRead,
-                !ledger.purchase.terms.has_payment_rows
-                    || holding().any(|one| one.charge.kept().is_none()),
-            ),
-            (RefundObstacle::Currencies, currencies.len() > 1),
-            (
-                RefundObstacle::OtherAmount,
-                holding().any(|one| one.role == Role::Pays && lacks_due_amount(one)),
-            ),
-        ];
-        let mut obstacles = obstacles.into_iter();
-        obstacles.find_map(|(obstacle, applies)| applies.then_some(obstacle))
+        self.misses_total |= relation.misses_total;
+        self.raise_to(relation.charged);
     }
 }
 
-/// Orders charges by which to keep: that of the oldest paid row, else a row's own with the row's amount, else the
-/// oldest. A charge that is still whole comes before one whose refund has begun.
+/// How the kept charges of one group relate.
+struct Relation {
+    charged: Charged,
+    /// The positions of the charges to keep, if the others are too much.
+    paying: Vec<usize>,
+    misses_total: bool,
+}
+
+impl From<Charged> for Relation {
+    fn from(charged: Charged) -> Self {
+        Self {
+            charged,
+            paying: vec![0],
+            misses_total: false,
+        }
+    }
+}
+
+/// Relates the kept charges of an order to its total, and to what was paid by other methods.
+fn relate_to_order(purchase: &Purchase, entries: &[Entry], kept: &[Indexed<'_>]) -> Relation {
+    let charges: Vec<_> = kept.iter().map(|(_, entry)| &entry.charge).collect();
+    let by_rows = relate_charges(purchase, kept);
+    if charges
+        .iter()
+        .all(|charge| charge.is_being_refunded_in_full())
+    {
+        return by_rows.into();
+    }
+    let elsewhere = total::paid_elsewhere(purchase, entries);
+    let cover = purchase
+        .total
+        .as_ref()
+        .and_then(|total| total::cover(total, &elsewhere, &charges));
+    let (Some(total), Some(cover)) = (&purchase.total, cover) else {
+        // A gift card normally pays a part of the price. An equal amount suggests that the order was paid twice.
+        if by_rows == Charged::Once
+            && charges
+                .iter()
+                .any(|charge| elsewhere.contains(&charge.kept()))
+        {
+            return Charged::Unclear(
+                "the order's total. The same amount was also paid in another way",
+            )
+            .into();
+        }
+        return by_rows.into();
+    };
+    match cover {
+Cover::Within { .. } if kept.len() == 1 => by_rows.into(),
+// A served order that lacks money was paid with something that no row shows, so its total decides nothing.
+Cover::Within { is_whole: false } if by_rows.is_twice() && (purchase.order_state == OrderState::Served || !has_own_row_each(kept)) =>
+Charged::Unclear("how the rest of the order was paid. The charges repeat, but do not reach its total").into(),
+Cover::Within { .. } => Charged::InParts(total.clone()).into(),
+Cover::By(_) if has_own_paid_operation_each(purchase, kept) && have_different_amounts(kept) => EXCEEDS_TOTAL.into(),
+Cover::By(paying) => Relation { paying, ..Charged::Twice.into() },
+Cover::Exceeded if by_rows.is_twice() || (kept.len() == 1 && elsewhere.is_empty()) => Relation { misses_total: true, ..by_rows.into() },
+Cover::Exceeded => EXCEEDS_TOTAL.into(),
+}
+}
+
+fn has_own_row_each(kept: &[Indexed<'_>]) -> bool {
+    let rows: BTreeSet<usize> = kept.iter().filter_map(|(_, entry)| entry.row).collect();
+    rows.len() == kept.len()
+}
+
+/// Whether a charge that no row stores may have come here through a payment id that another customer has too.
+fn may_include_strangers_charge(purchase: &Purchase, kept: &[Indexed<'_>]) -> bool {
+    purchase.rows.iter().any(|row| row.books.is_id_shared)
+        && kept.iter().any(|(_, entry)| !entry.is_stored())
+}
+
+/// Orders charges by which to keep: the one that was named before, else that of the oldest paid row, else a row's own
+/// with the row's amount, else the oldest. A charge that is still whole comes before one whose refund has begun.
 fn preference_to_keep(purchase: &Purchase, entry: &Entry) -> impl Ord + use<> {
     let charge = &entry.charge;
     let row = entry.row.and_then(|index| purchase.rows.get(index));
@@ -320,6 +320,11 @@ fn preference_to_keep(purchase: &Purchase, entry: &Entry) -> impl Ord + use<> {
     };
     (
         charge.is_being_refunded_in_full(),
+        !purchase.decisions.keeps(charge),
+        purchase
+            .decisions
+            .acknowledged_kinds(charge)
+            .contains(&FindingKind::ChargedTwice),
         paid.is_none(),
         !has_price,
         paid.map(|row| (row.created_at.is_none(), row.created_at)),

@@ -13,6 +13,9 @@ pub struct Decisions {
     pub acknowledged: Vec<FindingAcknowledgementKey>,
     /// The charges that an earlier answer said to keep, while it named another for a refund.
     pub keep: Vec<ProviderRef>,
+    /// Whether some stored choices could not be read.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub are_incomplete: bool,
 }
 
 /// A charge to keep, as it is stored.
@@ -71,6 +74,7 @@ impl Decisions {
         self.keep.extend(other.keep);
         self.keep.sort();
         self.keep.dedup();
+        self.are_incomplete |= other.are_incomplete;
     }
 
     /// Returns the decisions that name one of some payments or charges.
@@ -92,6 +96,7 @@ impl Decisions {
         Self {
             acknowledged: acknowledged.cloned().collect(),
             keep: keep.cloned().collect(),
+            are_incomplete: self.are_incomplete,
         }
     }
 

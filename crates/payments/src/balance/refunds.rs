@@ -61,7 +61,16 @@ impl<'a> Ledger<'a> {
     }
 
     pub(super) fn has_unsent_refund(&self) -> bool {
-        self.unsent_refunds().next().is_some()
+        // No id may tie an unpaid row to the charge whose refund was booked under it.
+        let unpaid = self.purchase.rows.iter().filter(|row| !row.was_paid());
+        let booked = unpaid
+            .map(|row| row.books.refunded)
+            .fold(0, i64::saturating_add);
+        let sent = self
+            .counted()
+            .map(|(_, entry)| entry.charge.refunded_or_refunding_minor())
+            .fold(0, i64::saturating_add);
+        booked > sent || self.unsent_refunds().next().is_some()
     }
 
     pub(super) fn unsent_refunds(&self) -> impl Iterator<Item = UnsentRefund<'a>> {
@@ -120,7 +129,11 @@ impl<'a> Ledger<'a> {
             !charge.holds_money()
                 && others.any(|(_, one)| one.role == Role::Pays && one.booked_by.is_none())
         };
-        let is_reported = row.can_book_refund_of(charge) || is_unexplained || is_wrong_charge;
+        let has_lost_both = self.purchase.decisions.keeps(charge)
+            && !self.has_paying_charge()
+            && self.purchase.order_state != OrderState::Cancelled;
+        let is_reported =
+            row.can_book_refund_of(charge) || has_lost_both || is_unexplained || is_wrong_charge;
         (is_final && !is_booked && is_reported).then(|| {
             let refunded = Money::new(refunded, captured.currency.code());
             let detail = format!("{}, but {refunded} of {captured} was refunded", row.says());
@@ -199,6 +212,21 @@ impl<'a> Ledger<'a> {
             rows.extend(newest.map(|(index, _)| index));
         }
         let amounts = self.net_amounts().into_iter().enumerate();
+        if let Some(total) = &self.purchase.total {
+            let mut due = total.clone();
+            for ((index, net), row) in amounts.zip(&self.purchase.rows) {
+                if let (Some(net), Some(gross)) = (net, &row.money)
+                    && rows.contains(&index)
+                    && gross.currency == due.currency
+                {
+                    due.minor = due
+                        .minor
+                        .saturating_sub(gross.minor.saturating_sub(net.minor))
+                        .max(0);
+                }
+            }
+            return [due].into_iter().collect();
+        }
         amounts
             .filter_map(|(index, amount)| amount.filter(|_| rows.contains(&index)))
             .collect()

@@ -57,6 +57,8 @@ impl Ledger<'_> {
                 .flat_map(|parts| self.compare_parts(parts)),
         );
         all.extend(self.unexplained_charges(count));
+        all.extend(self.charge_above_total(count));
+        all.extend(self.unrecognised_second_charge(count));
         all.extend(self.paid_rows_without_money(doubts));
         all.extend(self.refund_discrepancies(count));
         all.extend(self.hold_discrepancies());
@@ -200,12 +202,54 @@ impl Ledger<'_> {
         let charges = (count.unclear.iter()).filter_map(|at| Some((*at, self.entries.get(*at)?)));
         let newest =
             charges.max_by_key(|(_, one)| (one.charge.made_at(), &one.charge.provider_ref))?;
-        let detail = format!("the order has several charges. Check {what}");
+        let detail = format!("the order has several payments. Check {what}");
         let money = newest.1.charge.kept();
         Some(Discrepancy::about(
             newest,
             FindingKind::SeveralCharges,
             money,
+            detail,
+        ))
+    }
+
+    fn charge_above_total(&self, count: &Count) -> Option<Discrepancy> {
+        if !count.misses_total || count.charged != Charged::Once {
+            return None;
+        }
+        let (index, entry) = self
+            .counted()
+            .find(|(_, entry)| entry.role == Role::Pays && entry.booked_by.is_some())?;
+        let (total, kept) = (self.purchase.total.as_ref()?, entry.charge.kept()?);
+        let detail = format!("the order's total is {total}, but the provider charged {kept}");
+        Some(Discrepancy::about(
+            (index, entry),
+            FindingKind::OtherAmount,
+            Some(kept),
+            detail,
+        ))
+    }
+
+    /// Finds a charge beside a paid row whose status the adapter does not list. Waiting would never tell if it took money.
+    fn unrecognised_second_charge(&self, count: &Count) -> Option<Discrepancy> {
+        let is_paid = self
+            .purchase
+            .rows
+            .iter()
+            .any(|row| row.state == PaymentRowState::Paid);
+        if !is_paid || count.charged.is_twice() {
+            return None;
+        }
+        let (index, entry) = self.counted().find(|(_, entry)| {
+            entry.booked_by.is_none() && entry.charge.status() == ChargeStatusClass::Unrecognised
+        })?;
+        let detail = format!(
+            "the order is paid, and the status of this charge is not known ({}). Check it at the provider",
+            entry.charge.raw
+        );
+        Some(Discrepancy::about(
+            (index, entry),
+            FindingKind::SeveralCharges,
+            entry.charge.requested(),
             detail,
         ))
     }

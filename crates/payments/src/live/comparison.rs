@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::capabilities::ListingCapabilities;
 use super::finding::ReconciliationFinding;
+use super::foreign::ForeignCharges;
 use super::purchases::{ChargeAttribution, MatchedPurchase, in_our_ids, match_to_purchases};
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use super::rule_candidates::MoneyRule;
@@ -12,9 +13,10 @@ use super::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, PurchaseKey, TrackedCharge,
 };
 use crate::balance::{
-    Balance, Discrepancy, Entry, FindingKind, OpenEnd, OrderState, PaymentRowState, RowReading,
+    Balance, Choice, Discrepancy, Entry, FindingKind, OpenEnd, OrderState, PaymentRowState,
+    RowReading,
 };
-use crate::evidence::ChargeStatusClass;
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::time::{Instant, Seconds};
 
@@ -46,6 +48,8 @@ pub(super) struct ChargeComparisonResults {
     pub wanted: Vec<ChargeId>,
     /// The paid rows about which the balance has answered the question of a rule, each with its database.
     pub judged: Vec<(MoneyRule, usize, PaymentId)>,
+    /// The charges to keep that a finding is the first to name, by database.
+    pub choices: BTreeMap<usize, Vec<Choice>>,
 }
 
 pub(super) struct ChargeComparer<'j> {
@@ -64,6 +68,7 @@ pub(super) struct ChargeComparer<'j> {
     /// of them may be another id of a charge that seems to have no payment row.
     pub unread_ids: usize,
     pub capabilities: ListingCapabilities,
+    pub foreign: &'j ForeignCharges,
 }
 
 /// A charge of one purchase, and the row that matches it best.
@@ -184,7 +189,8 @@ impl ChargeComparer<'_> {
             .iter()
             .map(|one| in_our_ids(&one.charge.charge, purchase, one.best));
         let reading = |hit: &ChargeRowMatch| self.reading_of(hit, members);
-        let balance = matched.judge(charges.collect(), reading, self.now);
+        let foreign = rows.iter().filter_map(|hit| self.foreign_charge_of(hit));
+        let balance = matched.judge(charges.chain(foreign).collect(), reading, self.now);
 
         let database = purchase.database_index();
         let entries = (0..found.len())
@@ -212,7 +218,20 @@ impl ChargeComparer<'_> {
                 }
                 None => Vec::new(),
             };
+            if finding
+                .as_ref()
+                .is_some_and(|finding| finding.kind == FindingKind::ChargedTwice)
+            {
+                let mut choices = balance.choices(one.best.row.purchase_id());
+                choices.retain(|choice| !matched.decisions.keep.contains(&choice.keep));
+                judgement
+                    .choices
+                    .entry(database)
+                    .or_default()
+                    .extend(choices);
+            }
             is_watched |= finding.is_some()
+                || one.charge.has_watched_refund()
                 || !may_pay.is_empty()
                 || entry.is_some_and(|entry| self.must_keep_tracking_charge(one.charge, entry));
             let outcome = ChargeComparisonOutcome::Kept {
@@ -264,6 +283,20 @@ impl ChargeComparer<'_> {
             (is_wanted && !at_hand.contains(&id)).then_some(ChargeId { id, account })
         };
         rows.iter().filter_map(unread).collect()
+    }
+
+    /// Returns the charge that a row stores for another provider, in our own ids.
+    fn foreign_charge_of(&self, hit: &ChargeRowMatch) -> Option<ObservedCharge> {
+        let id = hit.row.provider_ref.as_ref()?;
+        let reading = self
+            .foreign
+            .get(id)
+            .filter(|reading| reading.presence == ChargePresenceAtProvider::Found)?;
+        let mut charge = reading.charge.clone();
+        charge.aliases.push(id.clone());
+        charge.order.clone_from(&hit.row.order);
+        charge.reference = Some(hit.row.payment.clone());
+        Some(charge)
     }
 
     fn reading_of(
@@ -376,7 +409,7 @@ fn open_rows_it_may_pay(
 }
 
 /// Returns the paid rows for which the balance takes the place of a rule. It does so only if it has seen the charge of
-/// every paid row, since the money may otherwise be at another provider.
+/// every paid row, or has counted a row of another method by its amount.
 fn answered_rules(balance: &Balance, rows: &[&ChargeRowMatch]) -> Vec<(MoneyRule, PaymentId)> {
     let paid = || {
         let all = rows.iter().enumerate();
@@ -392,13 +425,32 @@ fn answered_rules(balance: &Balance, rows: &[&ChargeRowMatch]) -> Vec<(MoneyRule
             OpenEnd::OrderUpdate(_) | OpenEnd::Processing(_) | OpenEnd::PlacedHold(_)
         )
     });
-    if is_waiting || !paid().all(|(index, _)| has_charge(index)) {
+    let has_compared_amounts = balance.has(FindingKind::SeveralCharges)
+        || (balance.total.is_some() && !balance.kept.is_empty());
+    let is_elsewhere = |index: usize| {
+        balance.rows.get(index).is_some_and(|row| {
+            row.reading == RowReading::Elsewhere
+                && row.books.order_total.is_some() == balance.total.is_some()
+        })
+    };
+    let unseen: Vec<usize> = paid()
+        .map(|(index, _)| index)
+        .filter(|index| !has_charge(*index))
+        .collect();
+    // One such row is the only payment that is left once the charges are refunded.
+    let is_last = unseen.len() == 1 && paid().count() > 1 && balance.kept.is_empty();
+    if is_waiting
+        || !unseen
+            .iter()
+            .all(|index| is_elsewhere(*index) && (has_compared_amounts || is_last))
+    {
         return Vec::new();
     }
     let is_paid_twice = paid().count() > 1;
     let answers = |(_, hit): (usize, &&ChargeRowMatch)| {
         let twice = is_paid_twice.then_some(MoneyRule::PaidTwice);
-        let no_order = (hit.stored.order_state != OrderState::Served).then_some(MoneyRule::NoOrder);
+        let no_order = (unseen.is_empty() && hit.stored.order_state != OrderState::Served)
+            .then_some(MoneyRule::NoOrder);
         let payment = hit.row.payment.clone();
         twice
             .into_iter()

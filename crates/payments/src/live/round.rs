@@ -20,6 +20,7 @@ use super::state::{
     RECONCILIATION_START_TOLERANCE, ReconciliationFailure, ReconciliationState,
 };
 use super::tracked::{ChargeId, PurchaseKey, TrackedCharge};
+use crate::balance::Choice;
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::ObservedCharge;
 use crate::ids::{PaymentId, ProviderAccount, ProviderRef};
@@ -262,6 +263,10 @@ impl<'r> ReconciliationRound<'r> {
         self.state
     }
 
+    pub fn state_mut(&mut self) -> &mut ReconciliationState {
+        self.state
+    }
+
     pub fn add_to_request_count(&mut self, requests: usize) {
         self.state.requests = self.state.requests.saturating_add(requests);
     }
@@ -349,7 +354,7 @@ impl<'r> ReconciliationRound<'r> {
         &mut self,
         databases: &[Option<DatabaseRowMatches>],
         now: Instant,
-    ) {
+    ) -> BTreeMap<usize, Vec<Choice>> {
         let listed = self
             .listed
             .newest_interval()
@@ -359,9 +364,9 @@ impl<'r> ReconciliationRound<'r> {
             // The look-up of a row returns its charges of any time.
             None => Some(Instant::MIN_UTC),
         };
-        self.state
-            .compare_charges_after_listing(self.scope, databases, now, self.since, since);
         (self.needs_judging, self.unjudged_reads) = (false, 0);
+        self.state
+            .compare_charges_after_listing(self.scope, databases, now, self.since, since)
     }
 
     fn is_complete(&self) -> bool {

@@ -42,6 +42,13 @@ impl PaymentRow {
         })
     }
 
+    /// Returns the id of the order, or else of the payment itself.
+    pub fn purchase_id(&self) -> &str {
+        self.order
+            .as_ref()
+            .map_or(self.payment.as_str(), OrderId::as_str)
+    }
+
     /// Whether the payment row is marked as paid or refunded, so that money was taken at some time.
     pub fn was_paid(&self) -> bool {
         self.state.was_paid()

@@ -23,6 +23,7 @@ use super::comparison::{ChargeComparer, ChargeComparisonOutcome};
 use super::coverage::CoveredTimeIntervals;
 use super::filter::ChargeFilter;
 use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
+use super::foreign::ForeignCharges;
 use super::grace::RecordingDelays;
 use super::list_check::ListCompletenessCheck;
 use super::periods::Periods;
@@ -33,6 +34,7 @@ use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
 use super::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, Custody, TrackedCharge,
 };
+use crate::balance::Choice;
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderAccount, ProviderName, ProviderRef};
@@ -239,6 +241,8 @@ pub struct ReconciliationState {
     /// The progress with the candidates of the rules about money, by database.
     #[serde(default, rename = "rule_candidates")]
     pub(super) candidates: BTreeMap<usize, CandidateProgress>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) foreign: ForeignCharges,
 }
 
 impl ReconciliationState {
@@ -429,15 +433,15 @@ impl ReconciliationState {
     }
 
     /// Compares the tracked charges with our current rows, and stops tracking those that agree. It
-    /// needs no request to the provider.
+    /// needs no request to the provider. Returns the new choices of each database, which the caller has to store.
     pub fn compare_tracked_charges(
         &mut self,
         scope: &LiveReconciliationSettings,
         databases: &[Option<DatabaseRowMatches>],
         now: Instant,
-    ) {
+    ) -> BTreeMap<usize, Vec<Choice>> {
         let since = self.wanted_period(scope, now).from;
-        self.compare_charges_after_listing(scope, databases, now, since, None);
+        self.compare_charges_after_listing(scope, databases, now, since, None)
     }
 
     pub(super) fn compare_charges_after_listing(
@@ -447,8 +451,9 @@ impl ReconciliationState {
         now: Instant,
         since: Instant,
         listed_since: Option<Instant>,
-    ) {
+    ) -> BTreeMap<usize, Vec<Choice>> {
         let judge = ChargeComparer {
+            foreign: &self.foreign,
             provider: &scope.provider,
             is_ours: &|method| {
                 method.is_empty() || self.is_payment_method_of_provider(scope, method)
@@ -510,6 +515,7 @@ impl ReconciliationState {
         if self.phase == LiveReconciliationPhase::Current && !self.unread.is_empty() {
             self.phase = LiveReconciliationPhase::CatchingUp;
         }
+        judgement.choices
     }
 
     pub fn candidate_progress(&self, database: usize) -> CandidateProgress {
@@ -614,6 +620,13 @@ impl ReconciliationState {
             findings,
             acknowledged: known.len(),
             acknowledged_findings: known.into_iter().cloned().collect(),
+            refunded_doubles: self
+                .tracked
+                .values()
+                .filter_map(|charge| Some(&charge.refunded_double.as_ref()?.finding))
+                .filter(|finding| finding.database == Some(database))
+                .cloned()
+                .collect(),
             not_covered: self.blind_spots(scope, database),
         }
     }

@@ -52,6 +52,9 @@ pub struct LiveReconciliationSummary {
     /// The findings that `acknowledged` counts. Recordings of earlier releases have only their number.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub acknowledged_findings: Vec<ReconciliationFinding>,
+    /// The double charges that were refunded in the last 30 days, as they had been found.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refunded_doubles: Vec<ReconciliationFinding>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_covered: Vec<ReconciliationBlindSpot>,
 }
@@ -72,6 +75,7 @@ impl LiveReconciliationSummary {
             findings: Vec::new(),
             acknowledged: 0,
             acknowledged_findings: Vec::new(),
+            refunded_doubles: Vec::new(),
             not_covered: Vec::new(),
         }
     }

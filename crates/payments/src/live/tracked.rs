@@ -4,12 +4,23 @@
 use serde::{Deserialize, Serialize};
 
 use super::finding::ReconciliationFinding;
+use crate::balance::FindingKind;
 use crate::evidence::{ChargeDetails, ChargeStatusClass, ObservedCharge};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef};
 use crate::time::{Instant, Seconds, age};
 
 /// The longest time before a tracked charge is fetched again.
 pub(super) const MAX_CHARGE_REFETCH_INTERVAL: Seconds = Seconds(6 * 3_600);
+
+/// How long a double charge is watched after its refund, which the customer's bank can still reject.
+const REFUND_WATCH: Seconds = Seconds(30 * 86_400);
+
+/// The finding of an extra charge that has been refunded since.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct RefundedDouble {
+    pub finding: ReconciliationFinding,
+    pub seen_at: Instant,
+}
 
 /// An id by which the provider can be asked about one charge.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -94,6 +105,8 @@ pub struct TrackedCharge {
     /// When it was first read as paid, if it had been read as pending. A debit is paid days after it was made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) seen_paid_at: Option<Instant>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) refunded_double: Option<Box<RefundedDouble>>,
     #[serde(skip)]
     pub(super) custody: Custody,
 }
@@ -128,6 +141,7 @@ impl TrackedCharge {
             may_pay: Vec::new(),
             is_awaited: false,
             seen_paid_at: None,
+            refunded_double: None,
             custody: Custody::Progress,
         }
     }
@@ -164,6 +178,22 @@ impl TrackedCharge {
         {
             self.charge.created_at = old.created_at;
         }
+        self.refunded_double = match &earlier.finding {
+            _ if !matches!(
+                self.charge.status(),
+                ChargeStatusClass::Reversed | ChargeStatusClass::Refunding
+            ) =>
+            {
+                None
+            }
+            Some(finding) if finding.kind == FindingKind::ChargedTwice => {
+                Some(Box::new(RefundedDouble {
+                    finding: finding.clone(),
+                    seen_at: self.read_at,
+                }))
+            }
+            Some(_) | None => earlier.refunded_double,
+        };
         self.purchase = earlier.purchase;
         self.finding = earlier.finding;
         self.may_pay = earlier.may_pay;
@@ -171,6 +201,13 @@ impl TrackedCharge {
         if earlier.custody != Custody::Progress {
             self.custody = Custody::Item;
         }
+    }
+
+    /// Whether this was an extra charge, and its refund could still have failed when it was last read.
+    pub(super) fn has_watched_refund(&self) -> bool {
+        self.refunded_double
+            .as_ref()
+            .is_some_and(|refunded| self.read_at < REFUND_WATCH.after(refunded.seen_at))
     }
 
     pub(super) fn id(&self) -> &ProviderRef {

@@ -111,7 +111,7 @@ impl<'a> LookupWithCharges<'a> {
         let yes = paid.next();
         let mut rivals = of_order
             .iter()
-            .filter(|hit| !self.pays_another_purchase(hit));
+            .filter(|hit| !self.pays_another_purchase(hit) && !self.pays_another_part(hit));
         if let Some(other) = rivals.next().or(paid.next()) {
             return refuse_other_charge(other);
         }
@@ -138,6 +138,7 @@ impl<'a> LookupWithCharges<'a> {
             }
             (Some(yes), None, _) => self
                 .wait_or_refuse_if_inconclusive(yes.charge)
+                .or_else(|| self.refuse_if_not_due(yes.charge))
                 .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(yes.charge)),
             (None, Some(open), None) if open.is_abandoned && self.has_last_attempt_settled() => {
                 let name = &open.charge.provider_ref;
@@ -178,6 +179,14 @@ impl<'a> LookupWithCharges<'a> {
             && matches!(of_order, [only] if !only.is(ChargeStatusClass::Refunding));
         of_order.iter().all(|hit| hit.names_only_order(detail))
             && (is_only_claim || of_order.iter().chain(own).all(|hit| hit.charge.is_unpaid()))
+    }
+
+    /// Whether a paid row stores the charge as its part of the total, which this payment completes.
+    fn pays_another_part(&self, hit: &Hit<'_>) -> bool {
+        hit.entry.is_stored()
+            && hit.entry.booked_by.is_some()
+            && hit.is(ChargeStatusClass::Succeeded)
+            && self.completes_total()
     }
 
     /// Whether another payment stores the charge, of an order whose payments are purchases of their own.

@@ -8,9 +8,46 @@ use super::super::terms::OrderPaymentModel;
 use super::found::{LookupWithCharges, refuse_charge_stored_elsewhere};
 use super::hits::Hit;
 use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryStep, StepRefusal};
+use crate::balance::{Charged, TotalFit};
 
 impl<'a> LookupWithCharges<'a> {
+    /// Whether this payment's charge is the last part of the order's total.
+    pub(super) fn completes_total(&self) -> bool {
+        let balance = &self.purchase.balance;
+        let mut own = self
+            .hits
+            .iter()
+            .filter(|hit| hit.is_own() && hit.is(ChargeStatusClass::Succeeded));
+        matches!(balance.charged, Charged::Once | Charged::InParts(_))
+            && own.any(|hit| balance.fit_with(hit.charge) == TotalFit::Exact)
+    }
+
+    /// Refuses a charge that would not leave the order with its total, or whose money may have been paid back by hand.
+    pub(super) fn refuse_if_not_due(&self, charge: &ObservedCharge) -> Option<Decision> {
+        let balance = &self.purchase.balance;
+        let charged = format!("{} charged {}", charge.provider_ref, charge.money());
+        if let TotalFit::Differs { paid, total } = balance.fit_with(charge) {
+            let why = format!(
+                "{charged}. The order's total is {total}, and it would be paid with {paid}."
+            );
+            return Some(Decision::refuse(7, why, MANUAL_RECONCILIATION_ADVICE));
+        }
+        let is_paid_once = self.case.detail.terms.orders != OrderPaymentModel::PaidSeveralTimes;
+        let has_own_refund = balance
+            .rows
+            .first()
+            .is_some_and(|row| row.books.refunded > 0);
+        if balance.has_unsent_refund && (is_paid_once || has_own_refund) {
+            let why = format!("{charged}, but your rows have a refund that the provider lacks.");
+            return Some(Decision::refuse(7, why, MANUAL_RECONCILIATION_ADVICE));
+        }
+        None
+    }
+
     fn paid_sibling(&self) -> Option<&'a SiblingPayment> {
+        if self.completes_total() {
+            return None;
+        }
         let detail = self.case.detail;
         let mut siblings = detail.siblings.iter();
         siblings

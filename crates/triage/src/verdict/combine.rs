@@ -179,6 +179,9 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
         confidence: judged.confidence(),
         balance: OrderBalance {
             state: purchase.balance.state,
+            choices: purchase
+                .balance
+                .choices(purchase.order.as_deref().unwrap_or_default()),
             due: purchase.balance.due.clone(),
             booked: purchase.balance.booked.clone(),
             keep: (purchase.balance.charge_to_keep()).map(|one| one.charge.id_for_refund().clone()),

@@ -56,7 +56,16 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) 
     (own.into_iter().map(unless_decided))
         .chain(steps)
         .chain([by_sources(ticket)])
+        .chain(acknowledgement(ticket))
         .collect()
+}
+
+fn acknowledgement(ticket: Ticket<'_, '_>) -> Option<Remark> {
+    if !ticket.balance.is_acknowledged || ticket.balance.discrepancies.is_empty() {
+        return None;
+    }
+    let text = "Somebody has acknowledged this purchase. Read the reason in the audit log before you act on it.";
+    Some(Remark::lead(text).needs(Need::Person))
 }
 
 impl<'t> Ticket<'t, '_> {
@@ -108,6 +117,8 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
         Some(
             obstacle @ (RefundObstacle::Payout
             | RefundObstacle::RefundBooked
+            | RefundObstacle::Acknowledged
+            | RefundObstacle::ChoicesDiffer
             | RefundObstacle::Currencies
             | RefundObstacle::OtherAmount),
         ) => {
@@ -210,6 +221,11 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             ];
         }
         _ if ticket.found == DoubleChargeVerdict::NotKnown => Remark::silent().needs(Need::Lookup),
+        Charged::InParts(total) if ticket.balance.total.is_some() => {
+            return vec![Remark::detail(format!(
+                "The charges are parts of the order's total of {total}."
+            ))];
+        }
         Charged::InParts(price) => Remark::detail(format!(
             "Together the charges do not exceed the price of {price}, so it was paid in parts."
         )),

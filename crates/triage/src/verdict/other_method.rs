@@ -6,13 +6,16 @@ use super::by_purchase::Purchase;
 use super::conclude::Ticket;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
-use crate::case::{PaymentRow, ProviderNotQueryableReason, money_if_known};
+use crate::case::{PaymentRow, ProviderNotQueryableReason};
 use payments::payment::PaymentStatus;
 
-/// Returns a sentence about each such payment that may be a further payment of the purchase.
+/// Returns a sentence about each such payment that may have paid a purchase without a charge.
 pub(super) fn payments_that_decide(purchase: &Purchase<'_>) -> Vec<String> {
+    if purchase.unrefunded_charges().next().is_some() {
+        return Vec::new();
+    }
     let rows = purchase.other_methods.iter().copied();
-    rows.filter(|row| verdict_depends_on_payment(purchase, row))
+    rows.filter(|row| purchase.payments.is_empty() || row.status != Some(PaymentStatus::Failed))
         .map(describe)
         .collect()
 }
@@ -20,8 +23,10 @@ pub(super) fn payments_that_decide(purchase: &Purchase<'_>) -> Vec<String> {
 pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let purchase = ticket.purchase;
     let remark = |row: &&PaymentRow| {
-        let is_paid = row.status == Some(PaymentStatus::Succeeded);
-        Remark::detail(describe(row)).at_most(if is_paid {
+        // With a total, the balance knows what part of the price this payment was.
+        let is_unexplained =
+            row.status == Some(PaymentStatus::Succeeded) && ticket.balance.total.is_none();
+        Remark::detail(describe(row)).at_most(if is_unexplained {
             Confidence::Medium
         } else {
             Confidence::High
@@ -55,18 +60,4 @@ fn describe(row: &PaymentRow) -> String {
         (row.provider.as_ref()).map_or("of another kind", |name| name.as_str()),
         (row.status.as_ref()).map_or_else(|| "nothing".to_owned(), ToString::to_string),
     )
-}
-
-/// Whether the purchase's verdict depends on the outcome of this payment, which cannot be looked up at the provider.
-fn verdict_depends_on_payment(purchase: &Purchase<'_>, row: &PaymentRow) -> bool {
-    if purchase.unrefunded_charges().next().is_none() {
-        return purchase.payments.is_empty() || row.status != Some(PaymentStatus::Failed);
-    }
-    // Together with a charge, a gift card normally pays part of the price. An equal amount suggests
-    // that the purchase was paid twice.
-    let amount = money_if_known(row.amount, row.currency.as_ref());
-    row.status == Some(PaymentStatus::Succeeded)
-        && purchase
-            .unrefunded_charges()
-            .any(|charge| charge.seen.charge.kept() == amount)
 }

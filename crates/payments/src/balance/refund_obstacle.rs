@@ -1,0 +1,160 @@
+//! Decides whether the extra charges of a purchase can simply be refunded.
+
+use std::collections::BTreeSet;
+
+use super::count::Count;
+use super::{Doubt, DoubtKind, Entry, FindingKind, Ledger, Owner, Role, Row};
+use crate::evidence::ChargeStatusClass;
+
+/// The reason why no charge of a double charge is named for a refund.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RefundObstacle {
+    Payout,
+    Dispute,
+    RefundPending,
+    RefundBooked,
+    Acknowledged,
+    /// An earlier answer said to keep a charge that would now be refunded.
+    ChoicesDiffer,
+    Currencies,
+    /// The charge to keep does not hold what is due, so refunding the other would leave another amount.
+    OtherAmount,
+    /// An amount, or our payment rows, could not be read.
+    NotRead,
+    Doubt,
+}
+
+impl RefundObstacle {
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::Payout => "these are payouts, and a payout cannot be refunded",
+            Self::Dispute => "a charge is disputed, and a refund on top would pay twice",
+            Self::RefundPending => "a refund is already on its way",
+            Self::RefundBooked => {
+                "our database already shows a refund, which may have been paid in another way"
+            }
+            Self::Acknowledged => {
+                "the purchase was acknowledged, so it may have been settled in another way"
+            }
+            Self::ChoicesDiffer => "earlier answers have named different charges to keep",
+            Self::Currencies => "the charges are in different currencies",
+            Self::OtherAmount => "no charge holds exactly the amount that is due",
+            Self::NotRead => "an amount or the payment that records a charge is not known",
+            Self::Doubt => "the evidence is not certain",
+        }
+    }
+}
+
+/// The findings that say that the shop has money which it should not have. Whoever acknowledges one has dealt with it.
+const ABOUT_KEPT_MONEY: [FindingKind; 7] = [
+    FindingKind::NotRecorded,
+    FindingKind::ChargedTwice,
+    FindingKind::NoOrder,
+    FindingKind::SeveralCharges,
+    FindingKind::OtherAmount,
+    FindingKind::OtherCharge,
+    FindingKind::NotRefunded,
+];
+
+impl Ledger<'_> {
+    /// Whether a person has acknowledged money that the purchase still holds. The alarm returns when the state or the
+    /// amount changes, but the money may have been paid back by hand all the same.
+    pub(super) fn is_acknowledged(&self) -> bool {
+        let decisions = &self.purchase.decisions;
+        let holding = self
+            .counted()
+            .filter(|(_, entry)| entry.charge.holds_money());
+        let mut kinds = holding.flat_map(|(_, entry)| decisions.acknowledged_kinds(&entry.charge));
+        decisions.has_acknowledged_violation() || kinds.any(|kind| ABOUT_KEPT_MONEY.contains(&kind))
+    }
+
+    pub(super) fn refund_obstacle(
+        &self,
+        count: &Count,
+        doubts: &[Doubt],
+    ) -> Option<RefundObstacle> {
+        if !count.charged.is_twice() {
+            return None;
+        }
+        let holding: Vec<&Entry> = self
+            .entries
+            .iter()
+            .filter(|entry| matches!(entry.role, Role::Pays | Role::Extra))
+            .collect();
+        if holding.iter().any(|entry| entry.charge.details.is_payout) {
+            return Some(RefundObstacle::Payout);
+        }
+        if self.has_status(ChargeStatusClass::Refunding) {
+            return Some(RefundObstacle::RefundPending);
+        }
+        if self.has_status(ChargeStatusClass::Disputed)
+            || self.has_status(ChargeStatusClass::ChargedBack)
+        {
+            return Some(RefundObstacle::Dispute);
+        }
+        let is_doubtful = doubts.iter().any(|doubt| {
+            matches!(
+                doubt.kind,
+                DoubtKind::Foreign | DoubtKind::Contradiction | DoubtKind::UnsafeToRefund
+            )
+        });
+        let is_id_shared = self.purchase.rows.iter().any(|row| row.books.is_id_shared);
+        if is_doubtful
+            || is_id_shared
+            || holding
+                .iter()
+                .any(|entry| matches!(entry.owner, Owner::Contested { .. }))
+        {
+            return Some(RefundObstacle::Doubt);
+        }
+        if self.has_unsent_refund() {
+            return Some(RefundObstacle::RefundBooked);
+        }
+        if self.is_acknowledged() {
+            return Some(RefundObstacle::Acknowledged);
+        }
+        let decisions = &self.purchase.decisions;
+        if decisions.are_incomplete {
+            return Some(RefundObstacle::Doubt);
+        }
+        if holding
+            .iter()
+            .any(|entry| entry.role == Role::Extra && decisions.keeps(&entry.charge))
+        {
+            return Some(RefundObstacle::ChoicesDiffer);
+        }
+        if !self.purchase.terms.has_payment_rows
+            || holding.iter().any(|entry| entry.charge.kept().is_none())
+        {
+            return Some(RefundObstacle::NotRead);
+        }
+        let currencies: BTreeSet<_> = holding
+            .iter()
+            .filter_map(|entry| Some(entry.charge.kept()?.currency))
+            .collect();
+        if currencies.len() > 1 {
+            return Some(RefundObstacle::Currencies);
+        }
+        if count.misses_total
+            || holding
+                .iter()
+                .any(|entry| entry.role == Role::Pays && self.lacks_due_amount(entry))
+        {
+            return Some(RefundObstacle::OtherAmount);
+        }
+        None
+    }
+
+    fn has_status(&self, class: ChargeStatusClass) -> bool {
+        self.counted()
+            .any(|(_, entry)| entry.charge.status() == class)
+    }
+
+    fn lacks_due_amount(&self, keep: &Entry) -> bool {
+        let kept = keep.charge.kept();
+        match self.row(keep.row).and_then(Row::amount_after_refunds) {
+            Some(due) => kept != Some(keep.charge.due_for_price(&due)),
+            None => kept != keep.charge.captured(),
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Compares what was paid for an order, by any method, with the order's total.
+
+use super::{Balance, Charged, Entry, PaymentRowState, Purchase, Row, RowReading};
+use crate::evidence::ObservedCharge;
+use crate::money::Money;
+
+/// What the total says about the kept charges of an order.
+pub(super) enum Cover {
+    /// Together with the other payments, they do not exceed the total.
+    Within { is_whole: bool },
+    /// The charges at these positions pay the order without the others.
+    By(Vec<usize>),
+    /// They exceed the total, and no refund of whole charges would leave exactly the total.
+    Exceeded,
+}
+
+/// What an order would have received if one more payment were marked as paid.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TotalFit {
+    NotKnown,
+    Exact,
+    Differs { paid: Money, total: Money },
+}
+
+/// Returns the amounts of the paid rows whose money is at no provider that was asked, such as a gift card's.
+pub(super) fn paid_elsewhere(purchase: &Purchase, entries: &[Entry]) -> Vec<Option<Money>> {
+    let mut amounts = Vec::new();
+    for (index, row) in purchase.rows.iter().enumerate() {
+        if row.state != PaymentRowState::Paid || row.reading != RowReading::Elsewhere {
+            continue;
+        }
+        let amount = row.amount_after_refunds();
+        let has_charge = entries.iter().any(|entry| entry.booked_by == Some(index));
+        if !has_charge && amount.as_ref().is_none_or(|money| money.minor > 0) {
+            amounts.push(amount);
+        }
+    }
+    amounts
+}
+
+/// Adds amounts in the currency of `like`. Returns `None` if one is not known or in another currency.
+fn sum(like: &Money, amounts: impl IntoIterator<Item = Option<Money>>) -> Option<Money> {
+    let mut sum = Money::new(0, like.currency.code());
+    for amount in amounts {
+        sum = sum.checked_add(&amount?).ok()?;
+    }
+    Some(sum)
+}
+
+/// Compares kept charges, the preferred one first, with the total. Returns `None` if the amounts cannot be compared.
+pub(super) fn cover(
+    total: &Money,
+    elsewhere: &[Option<Money>],
+    kept: &[&ObservedCharge],
+) -> Option<Cover> {
+    let total = kept.first()?.due_for_price(total);
+    let mut rest = total
+        .minor
+        .checked_sub(sum(&total, elsewhere.iter().cloned())?.minor)?;
+    // A refund that is on its way can still fail, so its charge counts until then.
+    let held = kept.iter().map(|charge| {
+        if charge.is_being_refunded_in_full() {
+            charge.captured()
+        } else {
+            charge.kept()
+        }
+    });
+    if sum(&total, held)?.minor <= rest {
+        let captured = sum(&total, kept.iter().map(|charge| charge.captured()))?;
+        return Some(Cover::Within {
+            is_whole: captured.minor >= rest,
+        });
+    }
+    let mut paying = Vec::new();
+    for (position, charge) in kept.iter().enumerate() {
+        let amount = charge.captured()?.minor;
+        if amount <= rest {
+            rest = rest.saturating_sub(amount);
+            paying.push(position);
+        }
+    }
+    if rest == 0 && paying.first() == Some(&0) {
+        return Some(Cover::By(paying));
+    }
+    Some(Cover::Exceeded)
+}
+
+pub(super) const EXCEEDS_TOTAL: Charged =
+    Charged::Unclear("which payment is too much. Together they exceed the order's total");
+
+impl Balance {
+    /// Says whether the order's total is reached once the first row is paid with `charge`.
+    pub fn fit_with(&self, charge: &ObservedCharge) -> TotalFit {
+        let Some(total) = &self.total else {
+            return TotalFit::NotKnown;
+        };
+        // The row has the price, to which the provider may have added tax.
+        let price = self
+            .rows
+            .first()
+            .and_then(|row| row.money.clone())
+            .unwrap_or_else(|| charge.money());
+        let paid_rows = self
+            .rows
+            .iter()
+            .skip(1)
+            .filter(|row| row.state == PaymentRowState::Paid);
+        let Some(paid) = sum(
+            total,
+            paid_rows
+                .map(|row: &Row| row.money.clone())
+                .chain([Some(price)]),
+        ) else {
+            return TotalFit::NotKnown;
+        };
+        if paid == *total {
+            return TotalFit::Exact;
+        }
+        TotalFit::Differs {
+            paid,
+            total: total.clone(),
+        }
+    }
+}
