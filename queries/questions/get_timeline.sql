@@ -57,7 +57,8 @@ seen AS (
   FROM of_order p
 -- if webhook_events
   UNION ALL
-  SELECT e.at, 'webhook', coalesce(w.type, 'event') || e.what, concat_ws(', ', w.provider, 'event ' || w.event_id,
+  SELECT e.at, CASE WHEN w.is_verified THEN 'webhook' ELSE 'unverified' END,
+    coalesce(w.type, 'event') || e.what, concat_ws(', ', w.provider, 'event ' || w.event_id,
     CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref, NULL, NULL, 9, row_number() OVER (ORDER BY w.id_raw, e.what DESC)
   FROM near_webhook_events w
   JOIN refs ON w.provider_ref_raw = {refs.ref as webhook_events.provider_ref} AND {refs.provider may be w.provider}
@@ -183,7 +184,8 @@ latest AS (
   ORDER BY s.at DESC, s.nth DESC, s.id DESC
   LIMIT $3::bigint
 )
-SELECT l.at, l.lane, l.what, nullif(l.detail, '') AS detail, l.ref, l.amount, l.currency
+SELECT l.at, CASE l.lane WHEN 'unverified' THEN 'webhook' ELSE l.lane END AS lane, l.what, nullif(l.detail, '') AS detail, l.ref, l.amount, l.currency,
+  l.lane = 'unverified' AS is_unverified
 FROM latest l
 ORDER BY l.at, l.nth, l.id, l.lane, l.ref
 LIMIT $3::bigint

@@ -6,23 +6,19 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::resume::{MARK_AS_PAID_EXPLANATION, MARK_AS_PAID_STEP_NAME};
+use super::resume::MARK_AS_PAID_EXPLANATION;
 use crate::cli::connect;
 use config::settings::Settings;
 use engine::observer::{Observer, SnapshotDetailLevel};
-use guard::action::recovery_step_short_name;
 use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
-use guard::plan::current_recovery_decision;
 use guard::record_history::RecordWithHistory;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
-use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
-use payments::policy::OperatorContext;
+use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
 use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
-use store::postgres::PgStore;
 use triage::case::is_keyless_payment_id;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -53,7 +49,15 @@ impl BacklogListKind {
 struct ListedRecord<'a> {
     record: &'a Record,
     order_code: Option<OrderId>,
-    next: &'static str,
+    next: NextStep,
+    /// The state of a decision that the service has yet to carry out, which is shown in place of the next step.
+    open_decision: Option<&'static str>,
+}
+
+impl ListedRecord<'_> {
+    fn next_name(&self) -> &'static str {
+        self.open_decision.unwrap_or(self.next.list_name())
+    }
 }
 
 /// Prints the stuck records or the payments with unknown outcome. It exits with 3 if the list may be incomplete.
@@ -83,10 +87,22 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
         .iter()
         .zip(store.customer_details_of_records(&records).await?)
     {
+        // A record is read in full only if somebody has worked on it.
+        let history = if backlog.recently_logged.contains(&record.id) {
+            store.load_record_with_history(&record.id).await?
+        } else {
+            None
+        };
+        let next = match &history {
+            Some(history) => history.next_step(&context, history.at),
+            None if record.lease.is_live(backlog.at) => NextStep::Wait,
+            None => NextStep::LookUp,
+        };
         rows.push(ListedRecord {
             record,
             order_code: names.order_code,
-            next: next(record, &backlog, &store, &context).await?,
+            next,
+            open_decision: history.as_ref().and_then(open_decision),
         });
     }
     if args.json {
@@ -94,7 +110,10 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
         out.print_json(&json!({ "as_of": backlog.at, "rows": rows }));
     } else {
         out.print_lines(&build_backlog_table_page(args.which, &rows, backlog.at).to_plain_text());
-        if rows.iter().any(|row| row.next == MARK_AS_PAID_STEP_NAME) {
+        if rows
+            .iter()
+            .any(|row| row.next == NextStep::Resume(ResumeKind::Adopt))
+        {
             out.print_line("");
             out.print_line(MARK_AS_PAID_EXPLANATION);
         }
@@ -117,37 +136,15 @@ pub(super) fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failu
     Ok(())
 }
 
-/// Returns the record's next recovery step as the console's NEXT column shows it. An idempotency record is read in full
-/// only if somebody has worked on it.
-async fn next(
-    record: &Record,
-    backlog: &UnresolvedPaymentBacklog,
-    store: &PgStore,
-    context: &OperatorContext,
-) -> Result<&'static str, StoreError> {
-    if backlog.recently_logged.contains(&record.id)
-        && let Some(history) = store.load_record_with_history(&record.id).await?
-    {
-        return Ok(next_recovery_step_text(&history, context));
-    }
-    if record.lease.is_live(backlog.at) {
-        Ok("wait")
-    } else {
-        Ok("lookup")
-    }
-}
-
-fn next_recovery_step_text(record: &RecordWithHistory, context: &OperatorContext) -> &'static str {
+fn open_decision(record: &RecordWithHistory) -> Option<&'static str> {
     if record.resume_request_awaiting_service().is_some() {
-        return WAITING_FOR_SERVICE;
+        return Some(WAITING_FOR_SERVICE);
     }
     match record.open_resume_request().map(|request| request.state) {
-        Some(ResumeRequestState::Waiting) => "released",
-        Some(ResumeRequestState::Unanswered) => "UNCLAIMED",
-        Some(ResumeRequestState::Taken) => "claimed",
-        Some(_) | None => {
-            recovery_step_short_name(&current_recovery_decision(record, context).step)
-        }
+        Some(ResumeRequestState::Waiting) => Some("released"),
+        Some(ResumeRequestState::Unanswered) => Some("UNCLAIMED"),
+        Some(ResumeRequestState::Taken) => Some("claimed"),
+        Some(_) | None => None,
     }
 }
 
@@ -160,7 +157,7 @@ fn listed_record_json(row: &ListedRecord<'_>) -> Value {
         "payment": record.payment,
         "order": record.order,
         "order_code": row.order_code,
-        "next": row.next,
+        "next": row.next_name(),
         "amount_minor": money.map(|money| money.minor),
         "currency": money.map(|money| money.currency.code()),
         "created_at": record.created_at,
@@ -193,7 +190,7 @@ fn build_backlog_table_page(
             text_or_dash(record.money.as_ref()),
             text_or_dash(record.payment.as_ref()),
             text_or_dash(row.order_code.as_ref().or(record.order.as_ref())),
-            row.next.to_owned(),
+            row.next_name().to_owned(),
         ]
     }));
     // Without idempotency records, scope and key only repeat the payment's id.

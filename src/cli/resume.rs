@@ -25,7 +25,7 @@ use pgconnect::EnvVarReader;
 
 pub use plan_files::PLAN_FILE_RETENTION;
 
-pub(super) use report::{MARK_AS_PAID_EXPLANATION, MARK_AS_PAID_STEP_NAME};
+pub(super) use report::MARK_AS_PAID_EXPLANATION;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(

@@ -3,6 +3,7 @@
 
 mod text;
 
+use payments::next_step::NextStep;
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
@@ -142,7 +143,7 @@ fn record_json(
         })),
         "next_step": {
             "row": decision.row,
-            "word": action::recovery_step_short_name(&decision.step),
+            "word": NextStep::choose(&record_facts.detail, decision, None).list_name(),
             "title": action::recovery_step_title(&decision.step),
             "says": text::describe_next_step(&decision.step),
             "step": decision.step,

@@ -1,6 +1,7 @@
 //! Writes an incident report as Markdown or JSON. Customers' details are masked in both. Only the
 //! list for a mailing has them.
 
+use guard::action::action_label;
 use serde_json::{Value, json};
 
 use super::export::MAILING_LIST_SUFFIX;
@@ -99,18 +100,6 @@ fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
         _ => "Their addresses, orders and states are in the CSV file for a mailing, which unstuck report \
               --customers FILE and the console write.",
     });
-}
-
-/// Returns the name that screens give an action of the audit log.
-fn action_label(action: &str) -> &str {
-    match action {
-        "adopt" => "mark as paid",
-        "fail" | "not_charged" => "mark as failed",
-        "reverse" => "mark as reversed",
-        "hand_back" => "let the service retry",
-        "hand_over" => "escalate",
-        other => other,
-    }
 }
 
 pub fn incident_report_markdown(report: &IncidentReport) -> String {

@@ -23,7 +23,7 @@ use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::RecoveryStep;
+use payments::recovery::{Decision, RecoveryStep};
 use payments::time::{Instant, Now, Seconds};
 
 pub mod checklist;
@@ -184,18 +184,19 @@ impl ConsoleData {
 
     /// Returns the next recovery step for a payment record whose full details have been loaded.
     pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<RecoveryStep> {
+        Some(self.recovery_decision(id, now)?.step)
+    }
+
+    pub fn recovery_decision(&self, id: &RecordId, now: Now) -> Option<Decision> {
         let record = self.records.get(id)?;
         let context = &self.setup.context;
         let at = self.database_time_for_ages(now).max(record.at);
-        Some(
-            decide_recovery_for_lease_holder(
-                record,
-                context,
-                &context.operator_as_lease_holder(),
-                at,
-            )
-            .step,
-        )
+        Some(decide_recovery_for_lease_holder(
+            record,
+            context,
+            &context.operator_as_lease_holder(),
+            at,
+        ))
     }
 
     /// Returns the displayed database snapshot and the alarms that it raises.

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use payments::next_step::NextStep;
 use tokio::sync::watch;
 
 use crate::account::ProviderAccountContext;
@@ -253,7 +254,10 @@ impl LookupWorker {
                 || (summary_with_unknown_state(target, now), Seconds(0)),
                 |(result, age)| (Some(result), age),
             );
-            let least = if result.as_ref().is_some_and(|one| one.is_finishable) {
+            let least = if result
+                .as_ref()
+                .is_some_and(|result| result.next.fits_bulk_plan())
+            {
                 FINAL_RESULT_RECHECK_DELAY
             } else {
                 OPEN_RESULT_RECHECK_DELAY
@@ -279,7 +283,6 @@ fn summary_with_unknown_state(target: &Target, at: Instant) -> Option<PaymentLoo
         version: target.version.clone()?,
         at,
         state: PaymentState::NotKnown,
-        next: "lookup".to_owned(),
-        is_finishable: false,
+        next: NextStep::LookUp,
     })
 }

@@ -126,7 +126,9 @@ pub async fn gather_incident_report(
         .filter_map(|entry| Some((entry.target.as_ref()?, &entry.action)))
         .collect();
     for one in &mut report.payments {
-        one.resumed_with = resumes.get(&one.record.id).copied().cloned();
+        one.resumed_with = resumes
+            .get(&one.record.id)
+            .and_then(|action| action.parse().ok());
     }
     report.work = group_operator_actions(actions);
     let mut open = still_open_payment_ids(session, &mut report).await?;
@@ -291,6 +293,7 @@ async fn add_looked_up_payments(
         let names = session.store.customer_details_of_records(&records).await?;
         for (history, names) in current.into_iter().zip(names) {
             let balance = history.balance();
+            let next = history.next_step(&session.context, history.at);
             let record = history.detail.record;
             if let Some(balance) = &balance {
                 add_refunds_owed(&record.id, balance, report);
@@ -298,7 +301,7 @@ async fn add_looked_up_payments(
             report.payments.push(AffectedPayment {
                 outcome: AffectedPaymentOutcome::from_balance(&record, balance.as_ref()),
                 state: (balance.as_ref()).map_or(State::NotKnown, |balance| balance.state),
-                next: balance.as_ref().and_then(Balance::exit),
+                next: balance.as_ref().and_then(|balance| next.advice(balance)),
                 record,
                 names,
                 resumed_with: None,

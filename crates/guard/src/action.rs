@@ -1,6 +1,7 @@
 //! The complete list of guarded actions. Nothing else can be done, and none of them deletes
 //! anything.
 
+use payments::next_step::ResumeKind;
 use serde::{Deserialize, Serialize};
 
 use payments::ids::{EvidenceId, PaymentId, ProviderRef, ResumeId};
@@ -426,54 +427,50 @@ pub enum ConfirmationLevel {
     Phrase,
 }
 
-/// Whether the step with this name only records a charge that the provider has reported. Every other step rests on
-/// finding no charge, and is planned, approved and started for one payment at a time.
-pub fn records_a_charge(step: &str) -> bool {
-    matches!(step, "adopt" | "fail" | "reverse")
-}
-
-/// The short name of every correction in lists. In a plan it has the name of its action.
-pub const CORRECTION_STEP_NAME: &str = "correct";
-
-/// Returns the menu title and the short name of a recovery step.
-fn step_title_and_short_name(step: &RecoveryStep) -> (&'static str, &'static str) {
+/// Returns the title of the recovery step that resuming the payment would take.
+pub fn recovery_step_title(step: &RecoveryStep) -> &'static str {
     match step {
-        RecoveryStep::Adopt { .. } => ("mark as paid, no new charge", "adopt"),
-        RecoveryStep::FinishAsFailed { .. } => ("mark as failed", "fail"),
-        RecoveryStep::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
-        RecoveryStep::FinishAsNotCharged => ("mark as not charged", "not charged"),
-        RecoveryStep::Correct { correction, .. } => (correction.title(), CORRECTION_STEP_NAME),
-        RecoveryStep::LetRetry => ("let the service retry (may charge)", "retry"),
-        RecoveryStep::LookUpFirst { .. } => ("look up first", "lookup"),
-        RecoveryStep::Wait { .. } => ("wait", "wait"),
-        RecoveryStep::NothingToDo => ("nothing to do", "-"),
-        RecoveryStep::Refuse(_) => ("not possible", "escalate"),
+        RecoveryStep::Adopt { .. } => "mark as paid, no new charge",
+        RecoveryStep::FinishAsFailed { .. } => ResumeKind::Fail.label(),
+        RecoveryStep::FinishAsReversed { .. } => ResumeKind::Reverse.label(),
+        RecoveryStep::FinishAsNotCharged => ResumeKind::NotCharged.label(),
+        RecoveryStep::Correct { correction, .. } => correction.title(),
+        RecoveryStep::LetRetry => "let the service retry (may charge)",
+        RecoveryStep::LookUpFirst { .. } => "look up first",
+        RecoveryStep::Wait { .. } => "wait",
+        RecoveryStep::NothingToDo => "nothing to do",
+        RecoveryStep::Refuse(_) => "not possible",
     }
 }
 
-/// Returns the title of the recovery step that resuming the payment would take.
-pub fn recovery_step_title(step: &RecoveryStep) -> &'static str {
-    step_title_and_short_name(step).0
+/// An action of the audit log, as far as its readers tell them apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LoggedAction {
+    Resume(ResumeKind),
+    LookUp,
+    Escalate,
+    Acknowledge,
+    Other,
 }
 
-/// Returns the short name that a recovery step has in JSON and in exported files.
-pub fn recovery_step_short_name(step: &RecoveryStep) -> &'static str {
-    step_title_and_short_name(step).1
+impl LoggedAction {
+    /// Reads the stored name of an action. A later release may have written it.
+    pub fn parse(name: &str) -> Self {
+        match name {
+            "lookup" => Self::LookUp,
+            "hand_over" => Self::Escalate,
+            "acknowledge" => Self::Acknowledge,
+            _ => name.parse().map_or(Self::Other, Self::Resume),
+        }
+    }
 }
 
-/// Returns the display text, such as "mark as paid", for a recovery step's name from a plan, the audit log or
-/// [`recovery_step_short_name`].
-pub fn recovery_step_label(name: &str) -> &str {
-    match name {
-        "adopt" => "mark as paid",
-        "fail" => "mark as failed",
-        "reverse" | "reversed" => "mark as reversed",
-        "not_charged" | "not charged" => "mark as not charged",
-        "hand_back" | "retry" => "let the service retry",
-        CORRECTION_STEP_NAME => "mark as corrected",
-        "lookup" => "look up",
-        "hand_over" => "escalate",
-        "nothing" => "nothing to do",
-        other => other,
+/// Returns the display text, such as "mark as paid", for the stored name of an action.
+pub fn action_label(name: &str) -> &str {
+    match LoggedAction::parse(name) {
+        LoggedAction::Resume(kind) => kind.label(),
+        LoggedAction::LookUp => "look up",
+        LoggedAction::Escalate => "escalate",
+        LoggedAction::Acknowledge | LoggedAction::Other => name,
     }
 }

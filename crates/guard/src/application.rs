@@ -1,8 +1,8 @@
 //! The application's own step as it applies to a record that was just read.
 
-use crate::approval::ResumeDecisionKind;
 use crate::record_history::RecordWithHistory;
 use payments::application::FinishViaAppInstruction;
+use payments::next_step::ResumeKind;
 use payments::recovery::RecoveryStep;
 
 impl RecordWithHistory {
@@ -23,7 +23,7 @@ impl RecordWithHistory {
     /// Returns the instruction that tells the team's application how to carry out the pending resume decision.
     pub fn instruction_for_pending_resume(&self) -> Option<FinishViaAppInstruction> {
         let decision = self.resume_request_awaiting_service()?;
-        if decision.action != ResumeDecisionKind::Adopt {
+        if decision.action != ResumeKind::Adopt {
             return FinishViaAppInstruction::for_failing_payment(&self.detail);
         }
         let decided = decision.provider_ref.as_ref()?;

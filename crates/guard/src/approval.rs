@@ -19,7 +19,7 @@ pub(super) use asked::verify_request_state;
 pub use decision::{MAX_DECISIONS_PER_POLL, WAITING_FOR_SERVICE, verify_resume_decision_applied};
 pub use progress::{ApprovalProgress, newest_own_approval_request};
 pub use request::{
-    ApprovalRequest, ApprovalRequirement, ApprovalState, ResumeDecisionKind, ResumeRequest,
-    ResumeRequestState, StoredPlan, approval_needed,
+    ApprovalRequest, ApprovalRequirement, ApprovalState, ResumeRequest, ResumeRequestState,
+    StoredPlan, approval_needed,
 };
 pub use retry_result::{EffectVerification as CameOf, verify_retry_result};

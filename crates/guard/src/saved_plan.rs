@@ -16,6 +16,7 @@ mod summary;
 use std::fmt;
 use std::str::FromStr;
 
+use payments::next_step::{NextStep, ResumeKind};
 use serde::{Deserialize, Serialize};
 
 use crate::approval::ApprovalRequest;
@@ -23,7 +24,6 @@ use crate::plan::StepRefusal;
 use crate::plan_line::{PlanLine, planned_correction};
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
-use payments::recovery::Correction;
 use payments::time::{Instant, Now, format_time_of_day};
 
 pub use completion::VerifiedPlanStepOutcome;
@@ -130,8 +130,7 @@ impl fmt::Display for PlanOrigin {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlanStep {
     pub id: RecordId,
-    /// The name of the planned change, such as `adopt`, which marks the payment as paid.
-    pub step: String,
+    pub step: ResumeKind,
     pub version: Version,
     /// The id of the payment's order, as it was known when this step was planned.
     pub order: Option<OrderId>,
@@ -151,10 +150,12 @@ pub struct SavedPlanStep {
 }
 
 impl SavedPlanStep {
-    /// Returns what tells this step from those that write other rows: its name, and the correction that it is.
-    pub fn kind(&self) -> (&str, Option<Correction>) {
-        let notice = planned_correction(&self.promises);
-        (&self.step, notice.map(|notice| notice.correction))
+    /// Returns the next step that this step carries out. Steps of one kind write the same rows.
+    pub fn kind(&self) -> NextStep {
+        match planned_correction(&self.promises) {
+            Some(notice) => NextStep::Correct(notice.correction),
+            None => NextStep::Resume(self.step),
+        }
     }
 
     /// Checks whether this step, whose request `waits`, may be carried out without approval (break-glass) at `at`, by
@@ -165,8 +166,8 @@ impl SavedPlanStep {
         at: Instant,
     ) -> Result<(), StepRefusal> {
         let why = match (self.kind(), waits.break_glass_from) {
-            (("adopt", None), Some(from)) if at >= from => return Ok(()),
-            (("adopt", None), Some(from)) => {
+            (NextStep::Resume(ResumeKind::Adopt), Some(from)) if at >= from => return Ok(()),
+            (NextStep::Resume(ResumeKind::Adopt), Some(from)) => {
                 return Err(StepRefusal::new(
                     format!("An approver may still respond to {} in time.", waits.number),
                     format!(
@@ -175,9 +176,9 @@ impl SavedPlanStep {
                     ),
                 ));
             }
-            (("adopt", None), None) => "This request cannot skip approval.",
-            ((_, Some(_)), _) => "A correction cannot skip approval.",
-            ((_, None), _) => {
+            (NextStep::Resume(ResumeKind::Adopt), None) => "This request cannot skip approval.",
+            (NextStep::Correct(_), _) => "A correction cannot skip approval.",
+            _ => {
                 "This step cannot skip approval. Break-glass can only mark a payment as paid with an existing charge."
             }
         };
@@ -189,7 +190,7 @@ impl SavedPlanStep {
 
     /// Returns the charge with which this step marks its payment as paid, unless it is a correction or runs a command.
     pub fn plainly_adopted_charge(&self) -> Option<&payments::ids::ProviderRef> {
-        if self.kind() != ("adopt", None)
+        if self.kind() != NextStep::Resume(ResumeKind::Adopt)
             || crate::plan::planned_external_command(&self.promises).is_some()
         {
             return None;

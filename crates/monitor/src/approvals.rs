@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::snapshot::Snapshot;
-use guard::action::recovery_step_label;
+use guard::action::action_label;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
 use guard::saved_plan::{PlanId, PlanSummary};
 use payments::policy::OperatorContext;
@@ -110,7 +110,7 @@ pub fn group_plan_summary(request: &ApprovalRequest) -> Option<&PlanSummary> {
 pub fn describe_requested_action(request: &ApprovalRequest) -> String {
     match group_plan_summary(request) {
         Some(summary) => format!("resume {} payments", summary.planned_count_and_amount().0),
-        None => format!("{} ({})", recovery_step_label(&request.action), request.id),
+        None => format!("{} ({})", action_label(&request.action), request.id),
     }
 }
 

@@ -2,20 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use guard::action::recovery_step_short_name;
 use guard::payment_state::PaymentState;
-use guard::plan::decide_recovery_for_lease_holder;
 use guard::record_history::RecordWithHistory;
 use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
 use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
+use payments::next_step::{NextStep, ResumeKind};
 use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::RecoveryStep;
 use payments::time::Instant;
-
-const WAIT_STEP_NAME: &str = "wait";
 
 /// A summary of the provider look-up of one payment. It applies to the version of the record that was looked up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,10 +20,7 @@ pub struct PaymentLookupSummary {
     pub version: Version,
     pub at: Instant,
     pub state: PaymentState,
-    /// The short name of the payment's next recovery step.
-    pub next: String,
-    /// Whether the payment can be resumed as part of a bulk plan.
-    pub is_finishable: bool,
+    pub next: NextStep,
     /// What the extra charge holds, if the purchase was charged twice. It may differ from the payment's amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub too_much: Option<Money>,
@@ -46,21 +39,6 @@ impl PaymentLookupSummary {
         let record = &history.detail.record;
         let expired_at = record.lease.until.filter(|until| *until <= now);
         let at = expired_at.map_or(history.at, |until| until.max(history.at));
-        let holder = context.operator_as_lease_holder();
-        let step = decide_recovery_for_lease_holder(history, context, &holder, at).step;
-        let is_leased_to_another = record.lease.is_live(at) && record.lease.holder != Some(holder);
-        let next = if is_leased_to_another {
-            WAIT_STEP_NAME
-        } else {
-            recovery_step_short_name(&step)
-        };
-        let is_final = matches!(
-            step,
-            RecoveryStep::Adopt { .. }
-                | RecoveryStep::FinishAsFailed { .. }
-                | RecoveryStep::FinishAsReversed { .. }
-                | RecoveryStep::Correct { .. }
-        );
         let balance = history.balance()?;
         let twice =
             (balance.discrepancies.iter()).filter(|one| one.kind == FindingKind::ChargedTwice);
@@ -71,14 +49,8 @@ impl PaymentLookupSummary {
             at: history.newest_provider_look_up()?.started_at,
             state: PaymentState::from_balance(&balance),
             too_much: extra.reduce(|sum, one| sum.checked_add(&one).unwrap_or(sum)),
-            next: next.to_owned(),
-            is_finishable: is_final && history.open_resume_request().is_none(),
+            next: history.next_step(context, at),
         })
-    }
-
-    /// Returns true if the next recovery step is to wait and then look the payment up at the provider again.
-    pub fn is_next_step_wait(&self) -> bool {
-        self.next == WAIT_STEP_NAME
     }
 
     /// Summarises a record from the only finding that live reconciliation has about it. This is used until the record
@@ -88,14 +60,19 @@ impl PaymentLookupSummary {
         finding: &ReconciliationFinding,
     ) -> Option<Self> {
         let state = PaymentState::from_finding_kind(finding.kind)?;
-        let is_finishable = state == PaymentState::Charged && finding.money == record.money;
+        let next = if state == PaymentState::ChargedTwice {
+            NextStep::Refund
+        } else if state == PaymentState::Charged && finding.money == record.money {
+            NextStep::Resume(ResumeKind::Adopt)
+        } else {
+            NextStep::LookUp
+        };
         Some(Self {
             id: record.id.clone(),
             version: record.version.clone(),
             at: finding.at,
             state,
-            next: if is_finishable { "adopt" } else { "lookup" }.to_owned(),
-            is_finishable,
+            next,
             too_much: finding
                 .money
                 .clone()
@@ -167,11 +144,11 @@ mod tests {
         let step_after = |seconds| {
             let now = Seconds(seconds).after(record.at);
             PaymentLookupSummary::from_newest_lookup(&record, &sample_operator_context(), now)
-                .map(|summary| (summary.next, summary.is_finishable))
+                .map(|summary| summary.next)
         };
 
-        assert_eq!(step_after(4), Some(("wait".to_owned(), false)));
-        assert_eq!(step_after(5), Some(("adopt".to_owned(), true)));
-        assert_eq!(step_after(3_600), Some(("adopt".to_owned(), true)));
+        assert_eq!(step_after(4), Some(NextStep::Wait));
+        assert_eq!(step_after(5), Some(NextStep::Resume(ResumeKind::Adopt)));
+        assert_eq!(step_after(3_600), Some(NextStep::Resume(ResumeKind::Adopt)));
     }
 }

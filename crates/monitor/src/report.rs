@@ -11,6 +11,7 @@ use payments::ids::{ProviderRef, RecordId};
 use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
 use payments::names::PaymentDisplayInfo;
+use payments::next_step::ResumeKind;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
@@ -137,7 +138,7 @@ pub struct AffectedPayment {
     /// What ends that state, in the imperative.
     pub next: Option<String>,
     /// The action of the audit log with which an operator last resumed the payment.
-    pub resumed_with: Option<String>,
+    pub resumed_with: Option<ResumeKind>,
     /// What the provider keeps for the payment's purchase.
     pub kept: Totals,
     /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
@@ -270,7 +271,7 @@ impl IncidentReport {
 
 /// Whether an entry of the audit log is an attempt to finish a payment or to let the service retry it.
 pub fn is_resume_attempt(entry: &LogEntry) -> bool {
-    ["adopt", "fail", "reverse", "not_charged", "hand_back"].contains(&entry.action.as_str())
+    entry.action.parse::<ResumeKind>().is_ok()
 }
 
 /// Groups actions by person, kind, result, ticket and reason, in the order of their first occurrence.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::report::is_resume_attempt;
+use guard::action::LoggedAction;
 use guard::log::LogEntry;
 use guard::saved_plan::PlanId;
 use payments::ids::LogId;
@@ -112,15 +113,11 @@ impl RecentWork {
 
 /// Words the actions that end something. Notes, holds and approvals do not.
 fn describe(action: &str, count: usize) -> Option<String> {
-    let what = match action {
-        "adopt" => "marked as paid",
-        "fail" => "marked as failed",
-        "reverse" => "marked as reversed",
-        "not_charged" => "marked as not charged",
-        "hand_back" => "left to the service's retry",
-        "hand_over" => "escalated",
-        "acknowledge" => "acknowledged",
-        _ => return None,
+    let what = match LoggedAction::parse(action) {
+        LoggedAction::Resume(kind) => kind.result(),
+        LoggedAction::Escalate => "escalated",
+        LoggedAction::Acknowledge => "acknowledged",
+        LoggedAction::LookUp | LoggedAction::Other => return None,
     };
     Some(format!("{count} {what}"))
 }

@@ -204,16 +204,6 @@ impl Balance {
         extra.filter_map(|entry| entry.charge.kept()).collect()
     }
 
-    /// Says what ends the purchase's state, in the imperative.
-    pub fn exit(&self) -> Option<String> {
-        match self.refund_obstacle {
-            Some(obstacle) if self.state == State::ChargedTwice => {
-                Some(format!("escalate it, because {}", obstacle.description()))
-            }
-            Some(_) | None => self.state.exit().map(str::to_owned),
-        }
-    }
-
     pub fn has(&self, kind: FindingKind) -> bool {
         self.discrepancies.iter().any(|one| one.kind == kind)
     }

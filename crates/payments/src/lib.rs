@@ -16,6 +16,7 @@ pub mod live;
 pub mod mask;
 pub mod money;
 pub mod names;
+pub mod next_step;
 pub mod payment;
 pub mod policy;
 pub mod query;

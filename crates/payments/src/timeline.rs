@@ -15,6 +15,9 @@ pub struct TimelineEntry {
     pub reference: Option<String>,
     /// The amount of the timeline entry's event, if that event involves money.
     pub money: Option<Money>,
+    /// Whether the entry is a webhook without a valid signature, which is shown and never believed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unverified: bool,
 }
 
 impl TimelineEntry {

@@ -1,5 +1,6 @@
 //! Remembers the results that contradicted their plans, so that no later run repeats the mistake.
 
+use payments::next_step::ResumeKind;
 use serde_json::json;
 
 use crate::act::call::{GuardedCallOutcome, call_guarded_function};
@@ -20,7 +21,7 @@ pub struct ContradictedChange {
     pub plan_hash: PlanHash,
     pub detail: String,
     /// The name of the recovery step that made the change, such as `adopt` (mark as paid).
-    pub step: String,
+    pub step: ResumeKind,
     /// The consistency rule that the change violated, if a rule check is what revealed the problem.
     pub rule: Option<String>,
     /// The hash of the SQL functions that were installed in the database when the change was made.

@@ -31,10 +31,11 @@ use payments::evidence::{
     UnknownIdReason,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
+use payments::next_step::{NextStep, check_resumable};
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{
-    self, NoChargeVerdict, RecoveryStep, StepRefusal, evaluate_no_charge_proof,
+    self, Decision, NoChargeVerdict, RecoveryStep, StepRefusal, evaluate_no_charge_proof,
     explain_unprovable_charge_absence,
 };
 use payments::time::{Instant, Seconds};
@@ -262,13 +263,10 @@ fn recovery_step_for_record(
             now,
         )
     });
-    if let Some(decision) = &decision {
-        step.instruction = key
-            .detail
-            .and_then(|detail| FinishViaAppInstruction::for_recovery_step(detail, &decision.step))
+    if let Some((detail, decision)) = key.detail.zip(decision.as_ref()) {
+        step.instruction = FinishViaAppInstruction::for_recovery_step(detail, &decision.step)
             .map(|own| own.text_including_command());
-        (step.next, step.why, step.look_again) =
-            support_action_for_recovery_step(decision.row, decision.step.clone());
+        recommend_next_step(detail, decision, &mut step);
         let is_done = (key.detail).is_some_and(|detail| detail.record.status == RecordStatus::Done);
         if is_done && step.instruction.is_none() && step.next != Some(SupportNextStep::Wait) {
             step.instruction = order_completion_instruction(case, key);
@@ -397,30 +395,24 @@ pub fn reported_charge_changes(case: &SupportCase) -> Vec<ReportedChargeChange> 
         .collect()
 }
 
-/// Converts a recovery step to the next action that a support answer recommends.
-fn support_action_for_recovery_step(
-    row: u8,
-    step: RecoveryStep,
-) -> (Option<SupportNextStep>, Option<String>, Option<Instant>) {
-    match step {
-        // Row 1: a worker may still be running.
-        RecoveryStep::Refuse(StepRefusal { why, .. }) if row == 1 => {
-            (Some(SupportNextStep::Wait), Some(why), None)
-        }
-        RecoveryStep::Refuse(StepRefusal { why, .. }) => {
-            (Some(SupportNextStep::Escalate), Some(why), None)
-        }
-        RecoveryStep::NothingToDo => (None, None, None),
-        RecoveryStep::LookUpFirst { why } => (Some(SupportNextStep::Lookup), Some(why), None),
-        RecoveryStep::Wait { why, look_again } => {
-            (Some(SupportNextStep::Wait), Some(why), Some(look_again))
-        }
-        RecoveryStep::Adopt { .. }
-        | RecoveryStep::FinishAsFailed { .. }
-        | RecoveryStep::FinishAsReversed { .. }
-        | RecoveryStep::Correct { .. }
-        | RecoveryStep::LetRetry
-        | RecoveryStep::FinishAsNotCharged => (Some(SupportNextStep::Resume), None, None),
+/// Sets a payment's next step and its reason. The verdict judges the whole purchase afterwards, and adds a refund.
+fn recommend_next_step(
+    detail: &RecordDetail,
+    decision: &Decision,
+    step: &mut RecommendedRecoveryStep,
+) {
+    let next = NextStep::choose(detail, decision, None);
+    step.next = (next != NextStep::Nothing).then_some(next.into());
+    if let RecoveryStep::Refuse(StepRefusal { why, .. })
+    | RecoveryStep::LookUpFirst { why }
+    | RecoveryStep::Wait { why, .. } = &decision.step
+    {
+        step.why = Some(why.clone());
+    } else if let Err(refusal) = check_resumable(detail, &decision.step) {
+        step.why = Some(refusal.why);
+    }
+    if let RecoveryStep::Wait { look_again, .. } = decision.step {
+        step.look_again = Some(look_again);
     }
 }
 

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use payments::next_step::NextStep;
+
+/// The released form of [`NextStep`] in tickets and bundles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SupportNextStep {
@@ -17,6 +20,19 @@ pub enum SupportNextStep {
     /// Escalate to payments on-call.
     #[serde(rename = "hand_over")]
     Escalate,
+}
+
+impl From<NextStep> for SupportNextStep {
+    fn from(step: NextStep) -> Self {
+        match step {
+            NextStep::Resume(_) | NextStep::Correct(_) => Self::Resume,
+            NextStep::Refund => Self::RefundOne,
+            NextStep::Escalate => Self::Escalate,
+            NextStep::LookUp => Self::Lookup,
+            NextStep::Wait => Self::Wait,
+            NextStep::Nothing => Self::TellCustomer,
+        }
+    }
 }
 
 impl SupportNextStep {

@@ -22,6 +22,7 @@ use guard::server::unmapped_key_table_warning;
 use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
+use payments::next_step::NextStep;
 use payments::terms::Corrections;
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
@@ -112,7 +113,7 @@ pub async fn run(
         PlanSaveOutcome::Plan { .. } if proposal.planned.is_some() => true,
         PlanSaveOutcome::Plan { .. }
         | PlanSaveOutcome::Nothing
-        | PlanSaveOutcome::Impossible(_) => proposal.step == "nothing",
+        | PlanSaveOutcome::Impossible(_) => proposal.step == NextStep::Nothing,
     };
     let is_settled = |proposal: &ProposedRecoveryStep| {
         let rows = watched.get(&proposal.record.id);
@@ -144,7 +145,9 @@ fn save_plan(
     variable: EnvVarReader<'_>,
 ) -> Result<PlanSaveOutcome, Failure> {
     if proposals.iter().all(|proposal| proposal.planned.is_none()) {
-        let is_withheld = |one: &ProposedRecoveryStep| one.withheld.and(one.correction).is_some();
+        let is_withheld = |proposal: &ProposedRecoveryStep| {
+            proposal.withheld.and(proposal.step.correction()).is_some()
+        };
         return Ok(if proposals.iter().any(is_withheld) {
             PlanSaveOutcome::Impossible(Corrections::TURNED_OFF.to_owned())
         } else {

@@ -15,6 +15,7 @@ use guard::saved_plan::{
 };
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::ids::RecordId;
+use payments::next_step::ResumeKind;
 use payments::text::glyphs::Charset;
 use payments::text::safe_truncated_text;
 use payments::text::wide::wrap_to_width;
@@ -23,11 +24,7 @@ use payments::time::{self, Instant, Seconds};
 /// The width at which the indented explanation of a recovery step is wrapped.
 const EXPLANATION_WRAP_WIDTH: usize = 76;
 
-/// The name that output and JSON use for the recovery step that marks a payment as paid. It is part of the released
-/// interface.
-pub const MARK_AS_PAID_STEP_NAME: &str = "adopt";
-
-/// Explains [`MARK_AS_PAID_STEP_NAME`]. Text output that shows the name prints this once.
+/// Explains the released name `adopt`. Text output that shows the name prints this once.
 pub const MARK_AS_PAID_EXPLANATION: &str =
     "adopt: mark the payment as paid, using the charge that the provider already has.";
 
@@ -64,8 +61,8 @@ pub fn plan_json(
         json!({
             "scope": record.id.scope,
             "key": record.id.key,
-            "step": proposal.step,
-            "correction": proposal.correction,
+            "step": proposal.step.plan_name(),
+            "correction": proposal.step.correction(),
             "planned": id.is_some() && proposal.planned.is_some(),
             "needs_approval": proposal.approval != ApprovalRequirement::No,
             "payment": record.payment,
@@ -142,7 +139,10 @@ pub fn print_plan(
     let is_large = proposals.len() > MAX_PAYMENTS_PRINTED_SINGLY;
     for proposal in proposals.iter().filter(|_| !is_large) {
         let record = &proposal.record;
-        let mut head = vec![format!("{:<9}", proposal.step), record.id.to_string()];
+        let mut head = vec![
+            format!("{:<9}", proposal.step.plan_name()),
+            record.id.to_string(),
+        ];
         head.extend(record.money.as_ref().map(ToString::to_string));
         let order = record.order.as_ref().map(ToString::to_string);
         let order = proposal.order_code.clone().or(order);
@@ -168,11 +168,7 @@ pub fn print_plan(
         print_payments_left_out_of_plan(&summary, out);
     }
     out.print_line("");
-    if !is_large
-        && proposals
-            .iter()
-            .any(|proposal| proposal.step == MARK_AS_PAID_STEP_NAME)
-    {
+    if !is_large && proposals.iter().any(|proposal| proposal.step.marks_paid()) {
         out.print_line(MARK_AS_PAID_EXPLANATION);
     }
     match saved {
@@ -305,7 +301,7 @@ pub struct ResumeResultPrinter {
     advice: Option<String>,
     /// Whether `--watch` has waited for the recovery steps that were left to the payment service.
     has_watched: bool,
-    /// Whether a printed step is named [`MARK_AS_PAID_STEP_NAME`], so that the text has to explain the name.
+    /// Whether a printed step is named `adopt`, so that the text has to explain the name.
     has_adopt: bool,
 }
 
@@ -355,7 +351,7 @@ impl ResumeResultPrinter {
             || status.needs_attention()
             || (status == PlanStepStatus::NotAttempted && *count == 1)
         {
-            self.has_adopt |= step == MARK_AS_PAID_STEP_NAME;
+            self.has_adopt |= step.parse() == Ok(ResumeKind::Adopt);
             out.print_line(&format!("{step:<9}  {id}  {}", status.label()));
             for line in detail.lines() {
                 print_indented(line, out);

@@ -9,6 +9,7 @@ use payments::evidence::{
     RefundState,
 };
 use payments::money::Money;
+use payments::next_step::NextStep;
 use payments::record::{Lease, RecordDetail};
 use payments::recovery::{Decision, RecoveryStep};
 use payments::text::page::ExportDocument;
@@ -16,7 +17,7 @@ use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;
 use triage::page::charges::{Advice, ChargeRow};
-use triage::page::summary::{Amounts, NextStep, PurchaseSummary};
+use triage::page::summary::{Amounts, PurchaseSummary};
 use triage::reply::{ReplyLanguage, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep};
 
@@ -127,22 +128,12 @@ pub fn build_record_details_page(
     add_provider_lookups_section(record_facts, &mut page);
     add_timeline_section(record_facts, &mut page);
     let next = record_facts.resume_request_awaiting_service().map_or_else(
-        || match triage.map(|verdict| NextStep::choose(verdict, Some(&decision.step))) {
-            Some(NextStep::Refund(charges)) => {
-                let named = charges
-                    .iter()
-                    .map(|one| format!("{} ({})", one.charge, one.money));
-                format!(
-                    "refund {} at the provider.",
-                    named.collect::<Vec<_>>().join(" and ")
-                )
-            }
-            Some(NextStep::Answer(next)) if next != SupportNextStep::TellCustomer => {
-                format!("{}.", next.description())
-            }
-            Some(NextStep::Recover(_) | NextStep::Answer(_)) | None => {
-                describe_next_step(&decision.step)
-            }
+        || {
+            let own = NextStep::choose(&record_facts.detail, decision, None);
+            triage
+                .filter(|verdict| !verdict.yields_to(own))
+                .and_then(describe_purchase_step)
+                .unwrap_or_else(|| describe_next_step(&decision.step))
         },
         |waiting| {
             format!(
@@ -421,4 +412,16 @@ pub fn describe_next_step(step: &RecoveryStep) -> String {
             format!("{title}: the provider never made a charge. Needs approval.")
         }
     }
+}
+
+fn describe_purchase_step(verdict: &SupportCaseVerdict) -> Option<String> {
+    let next = verdict.purchase_step();
+    if next == SupportNextStep::RefundOne {
+        let refunds = verdict.named_refunds().into_iter();
+        let named: Vec<String> = refunds
+            .map(|refund| format!("{} ({})", refund.charge, refund.money))
+            .collect();
+        return Some(format!("refund {} at the provider.", named.join(" and ")));
+    }
+    (next != SupportNextStep::TellCustomer).then(|| format!("{}.", next.description()))
 }

@@ -1,11 +1,11 @@
-//! The checklist of an incident: every purchase that is not over, counted once under its state and its exit.
+//! The checklist of an incident: every purchase that is not over, counted once under its state and its next step.
 //!
 //! The Overview draws it, and its next step, the coach and the debrief read it.
 
 use std::collections::{BTreeMap, HashSet};
 
 use super::ConsoleData;
-use guard::action::{CORRECTION_STEP_NAME, recovery_step_label};
+use guard::action::LoggedAction;
 use guard::payment_state::PaymentState;
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::Snapshot;
@@ -13,44 +13,18 @@ use payments::balance::{FindingKind, State};
 use payments::ids::{OrderId, RecordId};
 use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
+use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
+use payments::recovery::Correction;
 
-/// What ends the state of a line's purchases. The lines are worked through in this order.
+/// Whether a line can be worked on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Exit {
-    Resume(ResumeKind),
-    Refund,
-    /// A correction, which is planned only when no other step but reversals is left.
-    Correct(ResumeKind),
-    /// A person opens the purchase, and takes the step that its page names.
-    Decide,
-    /// The provider has to be asked.
-    Ask,
-    /// The provider, a worker, an approver or the service has the next move.
-    Wait,
+pub enum Queue {
+    Open,
+    /// A colleague has the purchases.
     Escalated,
     /// The lists are full, and these payments follow when others are done.
     Later,
-}
-
-/// What a resume does to a payment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ResumeKind {
-    Paid,
-    Failed,
-    Reversed,
-    OrderPaid,
-}
-
-impl ResumeKind {
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Paid => recovery_step_label("adopt"),
-            Self::Failed => recovery_step_label("fail"),
-            Self::Reversed => recovery_step_label("reverse"),
-            Self::OrderPaid => "pay the order",
-        }
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,12 +49,13 @@ impl Subject {
         }
     }
 
-    fn correction(self) -> ResumeKind {
+    /// Returns the correction that stands for all those of a line, so that one state has one line of corrections.
+    fn correction(self) -> Correction {
         match self {
-            Self::Payment(PaymentState::Refunded) => ResumeKind::Reversed,
-            Self::Finding(FindingKind::NoOrder) => ResumeKind::OrderPaid,
+            Self::Payment(PaymentState::Refunded) => Correction::RefundedRow,
+            Self::Finding(FindingKind::NoOrder) => Correction::WaitingOrder,
             Self::Payment(_) | Self::Finding(_) | Self::Unasked | Self::Unlisted => {
-                ResumeKind::Paid
+                Correction::FailedRow
             }
         }
     }
@@ -89,8 +64,30 @@ impl Subject {
 /// Identifies a line of the checklist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LineKey {
-    pub exit: Exit,
+    pub queue: Queue,
+    pub step: NextStep,
     pub subject: Subject,
+}
+
+impl LineKey {
+    fn open(mut step: NextStep, subject: Subject) -> Self {
+        if let NextStep::Correct(correction) = &mut step {
+            *correction = subject.correction();
+        }
+        Self {
+            queue: Queue::Open,
+            step,
+            subject,
+        }
+    }
+
+    fn escalated(subject: Subject) -> Self {
+        Self {
+            queue: Queue::Escalated,
+            step: NextStep::Wait,
+            subject,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -114,18 +111,27 @@ pub struct Checklist {
 }
 
 impl Checklist {
-    /// Returns the lines with this kind of exit.
-    pub fn with_exit(
+    /// Returns the open lines with this kind of next step.
+    pub fn with_step(
         &self,
-        is_wanted: impl Fn(Exit) -> bool,
+        is_wanted: impl Fn(NextStep) -> bool,
     ) -> impl Iterator<Item = (&LineKey, &Purchases)> {
         self.lines
             .iter()
-            .filter(move |(key, _)| is_wanted(key.exit))
+            .filter(move |(key, _)| key.queue == Queue::Open && is_wanted(key.step))
     }
 
-    pub fn count(&self, is_wanted: impl Fn(Exit) -> bool) -> usize {
-        self.with_exit(is_wanted).map(|(_, all)| all.count).sum()
+    pub fn queued(&self, queue: Queue) -> usize {
+        let lines = self.lines.iter().filter(|(key, _)| key.queue == queue);
+        lines.map(|(_, all)| all.count).sum()
+    }
+
+    pub fn unescalated(&self) -> usize {
+        self.queued(Queue::Open) + self.queued(Queue::Later)
+    }
+
+    pub fn count(&self, is_wanted: impl Fn(NextStep) -> bool) -> usize {
+        self.with_step(is_wanted).map(|(_, all)| all.count).sum()
     }
 
     /// Whether a line counts this payment, or another one of this order.
@@ -141,24 +147,24 @@ impl Checklist {
 
     /// Returns the payments of the purchases that owe a refund.
     pub fn to_refund(&self) -> Vec<RecordId> {
-        let lines = self.with_exit(|exit| exit == Exit::Refund);
+        let lines = self.with_step(|step| step == NextStep::Refund);
         lines.flat_map(|(_, all)| all.ids.clone()).collect()
     }
 
     /// Moves the reversals to the corrections' lines if nothing else can be resumed, because one plan then has both.
     fn join_reversals_to_corrections(&mut self) {
-        let reversal = Exit::Resume(ResumeKind::Reversed);
-        let has_others = self.count(|exit| matches!(exit, Exit::Resume(_)) && exit != reversal) > 0;
-        if has_others || self.count(|exit| matches!(exit, Exit::Correct(_))) == 0 {
+        let reversal = NextStep::Resume(ResumeKind::Reverse);
+        let has_others = self.count(NextStep::goes_before_corrections) > 0;
+        if has_others || self.count(|step| matches!(step, NextStep::Correct(_))) == 0 {
             return;
         }
         let moved: Vec<_> = self
             .lines
-            .extract_if(.., |key, _| key.exit == reversal)
+            .extract_if(.., |key, _| key.step == reversal)
             .collect();
         for (key, all) in moved {
-            let exit = Exit::Correct(ResumeKind::Reversed);
-            let line = self.lines.entry(LineKey { exit, ..key }).or_default();
+            let step = NextStep::Correct(Correction::RefundedRow);
+            let line = self.lines.entry(LineKey { step, ..key }).or_default();
             line.count += all.count;
             line.ids.extend(all.ids);
             line.rule = line.rule.or(all.rule);
@@ -207,7 +213,10 @@ impl ConsoleData {
         }
         for record in self.risk_free_open_payments() {
             let known = self.state_and_step(record);
-            if known.as_ref().is_some_and(|one| one.is_finishable) {
+            if known
+                .as_ref()
+                .is_some_and(|known| known.next.fits_bulk_plan())
+            {
                 self.add_open_payment(&mut list, record, known.as_ref());
             }
         }
@@ -216,7 +225,8 @@ impl ConsoleData {
         let unlisted = counted.unwrap_or(0).saturating_sub(listed.len());
         if unlisted > 0 {
             let key = LineKey {
-                exit: Exit::Later,
+                queue: Queue::Later,
+                step: NextStep::LookUp,
                 subject: Subject::Unlisted,
             };
             list.lines.entry(key).or_default().count = unlisted;
@@ -243,23 +253,36 @@ impl ConsoleData {
         known: Option<&PaymentLookupSummary>,
     ) {
         let subject = known.map_or(Subject::Unasked, |one| Subject::Payment(one.state));
-        let exit = match known {
-            _ if self.is_left_to_service(&record.id) => Exit::Wait,
-            Some(one) if one.is_finishable => finishing_exit(one, subject),
-            _ if self.is_escalated(&record.id) => Exit::Escalated,
-            None => Exit::Ask,
-            Some(one) if one.state == PaymentState::ChargedTwice => Exit::Refund,
-            // Only the finding is known so far, and the look-up that names the step is on its way.
-            Some(one) if one.state == PaymentState::Refunded && one.next == "lookup" => Exit::Ask,
-            Some(_) if self.is_leased_to_another(record) => Exit::Wait,
-            Some(_) if self.needs_manual_attention(record) => Exit::Decide,
-            Some(_) => Exit::Wait,
-        };
+        let key = self.line_of_open_payment(record, known.map(|known| known.next), subject);
         let is_twice = subject == Subject::Payment(PaymentState::ChargedTwice);
         let too_much = known.and_then(|one| one.too_much.as_ref());
         let money = too_much.filter(|_| is_twice).or(record.money.as_ref());
         let purchase = (Some(&record.id), record.order.as_ref());
-        list.add(LineKey { exit, subject }, purchase, money);
+        list.add(key, purchase, money);
+    }
+
+    /// Chooses the line for a payment's next step. A step that is taken for one payment at a time needs a person.
+    fn line_of_open_payment(
+        &self,
+        record: &Record,
+        next: Option<NextStep>,
+        subject: Subject,
+    ) -> LineKey {
+        let step = match next {
+            _ if self.is_left_to_service(&record.id) => NextStep::Wait,
+            Some(step) if step.fits_bulk_plan() => step,
+            _ if self.is_escalated(&record.id) => return LineKey::escalated(subject),
+            None => NextStep::LookUp,
+            Some(NextStep::Refund) => NextStep::Refund,
+            // Only the finding is known so far, and the lookup that names the step is on its way.
+            Some(NextStep::LookUp) if subject == Subject::Payment(PaymentState::Refunded) => {
+                NextStep::LookUp
+            }
+            Some(_) if self.is_leased_to_another(record) => NextStep::Wait,
+            Some(_) if self.needs_manual_attention(record) => NextStep::Escalate,
+            Some(_) => NextStep::Wait,
+        };
+        LineKey::open(step, subject)
     }
 
     /// Adds the findings of one purchase under the most urgent of them, unless an open payment stands for the purchase.
@@ -278,19 +301,23 @@ impl ConsoleData {
         let known = (survey.zip(first.record.as_ref())).and_then(|(all, id)| all.newest_result(id));
         // A look-up from before the refund is being repeated.
         let known = known.filter(|one| one.state != PaymentState::ChargedTwice);
-        let exit = match (known, &first.record) {
-            _ if ids.any(|id| self.was_escalated(id)) => Exit::Escalated,
-            (_, Some(_)) if first.kind == FindingKind::ChargedTwice => Exit::Refund,
-            (_, Some(id)) if self.is_left_to_service(id) => Exit::Wait,
-            (Some(one), _) if one.is_finishable => finishing_exit(one, subject),
+        let step = match (known, &first.record) {
+            (_, Some(_)) if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
+            (_, Some(id)) if self.is_left_to_service(id) => NextStep::Wait,
+            (Some(known), _) if known.next.fits_bulk_plan() => known.next,
             (None, Some(_)) if first.kind.may_be_corrected() && self.allows_corrections() => {
-                Exit::Correct(subject.correction())
+                NextStep::Correct(subject.correction())
             }
-            _ => Exit::Decide,
+            _ => NextStep::Escalate,
         };
         let same = findings.iter().filter(|one| one.kind == first.kind);
         let money = same.filter_map(|one| one.money.as_ref());
-        list.add(LineKey { exit, subject }, purchase, money).rule = Some(first.kind.rule_id());
+        let key = if ids.any(|id| self.was_escalated(id)) {
+            LineKey::escalated(subject)
+        } else {
+            LineKey::open(step, subject)
+        };
+        list.add(key, purchase, money).rule = Some(first.kind.rule_id());
     }
 
     /// Whether a worker or a colleague holds a payment's lease, so that every step would be refused.
@@ -306,18 +333,10 @@ impl ConsoleData {
         let log = self.snapshot().and_then(|all| all.log.value());
         self.is_escalated(id)
             || log.into_iter().flatten().any(|entry| {
-                (entry.action.as_str(), entry.result.as_deref()) == ("hand_over", Some("done"))
+                LoggedAction::parse(&entry.action) == LoggedAction::Escalate
+                    && entry.result.as_deref() == Some("done")
                     && entry.target.as_ref() == Some(id)
             })
-    }
-}
-
-fn finishing_exit(known: &PaymentLookupSummary, subject: Subject) -> Exit {
-    match known.next.as_str() {
-        CORRECTION_STEP_NAME => Exit::Correct(subject.correction()),
-        "adopt" => Exit::Resume(ResumeKind::Paid),
-        "fail" => Exit::Resume(ResumeKind::Failed),
-        _ => Exit::Resume(ResumeKind::Reversed),
     }
 }
 

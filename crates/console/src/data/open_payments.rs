@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::ConsoleData;
-use guard::action::CORRECTION_STEP_NAME;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
+use payments::next_step::NextStep;
 use payments::record::Record;
+use payments::time::Now;
 
 /// Identifies the payments that one line of the Overview screen counts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -78,6 +79,13 @@ impl ConsoleData {
         })
     }
 
+    /// Returns the next step of a payment that has been read in full.
+    pub fn next_step(&self, id: &RecordId, now: Now) -> Option<NextStep> {
+        let record = self.records.get(id)?;
+        let at = self.database_time_for_ages(now).max(record.at);
+        Some(record.next_step(&self.setup.context, at))
+    }
+
     pub fn payment_state_at_provider(&self, record: &Record) -> Option<PaymentState> {
         self.state_and_step(record).map(|one| one.state)
     }
@@ -143,9 +151,8 @@ impl ConsoleData {
         declined.retain(|record| self.is_bulk_resumable(record));
         let open = [self.unresolved_records(), declined].concat();
         let has_ordinary_step = |record: &&Record| {
-            self.state_and_step(record).is_some_and(|one| {
-                one.is_finishable && !matches!(one.next.as_str(), CORRECTION_STEP_NAME | "reversed")
-            })
+            self.state_and_step(record)
+                .is_some_and(|known| known.next.goes_before_corrections())
         };
         let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
         if !open.iter().any(has_ordinary_step) {
@@ -175,7 +182,7 @@ impl ConsoleData {
 
     pub fn is_bulk_resumable(&self, record: &Record) -> bool {
         self.state_and_step(record)
-            .is_some_and(|one| one.is_finishable)
+            .is_some_and(|known| known.next.fits_bulk_plan())
     }
 
     /// Whether a payment needs manual attention: the provider has responded about it, no bulk plan can resume it, and
@@ -186,8 +193,8 @@ impl ConsoleData {
         };
         // Proving that there is no charge takes a second look-up, which only a person can store.
         let can_only_wait =
-            surveyed.is_next_step_wait() && surveyed.state != PaymentState::NoCharge;
-        !surveyed.is_finishable
+            surveyed.next == NextStep::Wait && surveyed.state != PaymentState::NoCharge;
+        !surveyed.next.fits_bulk_plan()
             && !can_only_wait
             && !self.is_escalated_or_awaiting_action(&record.id)
     }

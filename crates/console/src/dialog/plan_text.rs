@@ -3,18 +3,18 @@
 use super::steps::labelled_row;
 use crate::texts::{NEEDS_APPROVAL_NOTICE, WILL_NOT_HAPPEN_HEADING};
 use crate::ui::{Line, StyleRole};
-use guard::action::records_a_charge;
 use guard::plan::{PlanAssumptions, planned_external_command};
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{PlanSummary, Subtotal};
 use payments::ids::PlanHash;
+use payments::next_step::ResumeKind;
 
 /// The maximum number of problems that are listed. Further problems are only counted.
 const MAX_PROBLEMS_LISTED: usize = 50;
 
 /// Lists the effects of one step in order, with what it relies on and what it guarantees.
 pub(super) fn step_lines(
-    step: &str,
+    step: Option<ResumeKind>,
     hash: &PlanHash,
     promises: &[PlanLine],
     wording: &PlanAssumptions,
@@ -33,7 +33,7 @@ pub(super) fn step_lines(
     lines.push(labelled_row("RELIES ON", wording.relies_on.join(" · ")));
     let runs_team_code = planned_external_command(promises).is_some()
         || promises.contains(&PlanLine::ApplicationMayRefund);
-    if records_a_charge(step) && !runs_team_code {
+    if step.is_some_and(ResumeKind::records_a_charge) && !runs_team_code {
         lines.push(no_charge_line());
     } else {
         lines.extend([

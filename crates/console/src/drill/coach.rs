@@ -2,7 +2,7 @@
 
 use super::{Drill, IncidentProgress};
 use crate::data::ConsoleData;
-use crate::data::checklist::{Checklist, Exit, ResumeKind};
+use crate::data::checklist::Checklist;
 use crate::model::Model;
 use crate::msg::ReportStatus;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -10,6 +10,7 @@ use crate::screen::overview::OverviewLinkTarget;
 use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
 use monitor::plans::{OpenPlan, open_plans};
 use payments::ids::RecordId;
+use payments::next_step::{NextStep, ResumeKind};
 use payments::recovery::RecoveryStep;
 use payments::time::{Now, time_until};
 
@@ -52,7 +53,7 @@ fn on_overview(
 ) -> String {
     let mut plans = data.snapshot().into_iter().flat_map(open_plans);
     let opens_refunds = step.is_some_and(
-        |step| matches!(step.item, Some(OverviewLinkTarget::Line(key)) if key.exit == Exit::Refund),
+        |step| matches!(step.item, Some(OverviewLinkTarget::Line(key)) if key.step == NextStep::Refund),
     );
     match step.and_then(|step| Some((step.key?, &step.what))) {
         _ if opens_refunds && (list.to_refund().iter()).all(|id| drill.refunded.contains(id)) => {
@@ -68,7 +69,7 @@ fn on_overview(
         None if plans.any(|plan| matches!(plan, OpenPlan::Waiting(_))) => {
             format!("Wait for the approval. {OPEN_APPROVER_HINT}")
         }
-        None if list.count(|exit| exit != Exit::Escalated) > 0 => {
+        None if list.unescalated() > 0 => {
             "Wait, and watch the checklist. The rest is not final yet.".to_owned()
         }
         None if !list.lines.is_empty() => {
@@ -81,8 +82,8 @@ fn on_overview(
 
 /// Whether the next plan has a step that needs an approver. Corrections follow when no other step is left.
 fn needs_approver(list: &Checklist) -> bool {
-    list.count(|exit| exit == Exit::Resume(ResumeKind::Reversed)) > 0
-        || list.count(|exit| matches!(exit, Exit::Resume(_))) == 0
+    list.count(|step| step == NextStep::Resume(ResumeKind::Reverse)) > 0
+        || list.count(|step| matches!(step, NextStep::Resume(_))) == 0
 }
 
 /// Returns the hint for an empty checklist.

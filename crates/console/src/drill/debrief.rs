@@ -2,11 +2,12 @@
 
 use super::Drill;
 use crate::data::ConsoleData;
-use crate::data::checklist::{Exit, LineKey, Purchases};
+use crate::data::checklist::{LineKey, Purchases, Queue};
 use crate::data::lesson::IncidentDetectionRule;
 use crate::msg::ReportStatus;
-use guard::action::recovery_step_label;
+use guard::action::action_label;
 use guard::log::LogEntry;
+use payments::next_step::NextStep;
 use payments::text::page::ExportDocument;
 use payments::time::Now;
 
@@ -106,20 +107,21 @@ fn logged_action_lines(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
         format!(
             "{} {}{target}: {result}",
             drill.timer_text_at(entry.at),
-            recovery_step_label(&entry.action).replace('_', " ")
+            action_label(&entry.action).replace('_', " ")
         )
     };
     ends.map(line).collect()
 }
 
 fn checklist_line((key, all): (&LineKey, &Purchases)) -> String {
-    let next = match key.exit {
-        Exit::Resume(mark) | Exit::Correct(mark) => mark.label(),
-        Exit::Refund => "refund the extra charge",
-        Exit::Decide => "open and decide",
-        Exit::Ask | Exit::Later => "ask the provider",
-        Exit::Wait => "wait",
-        Exit::Escalated => "wait for the colleague to whom it is escalated",
+    let next = match key.step {
+        _ if key.queue == Queue::Escalated => "wait for the colleague to whom it is escalated",
+        NextStep::Refund => "refund the extra charge",
+        NextStep::Escalate => "open and decide",
+        NextStep::LookUp => "ask the provider",
+        NextStep::Resume(_) | NextStep::Correct(_) | NextStep::Wait | NextStep::Nothing => {
+            key.step.label()
+        }
     };
     let money = if all.money.is_empty() {
         String::new()

@@ -11,10 +11,11 @@
 //!  WHY  6 payments   pod-b was killed after calling labpay
 //! ```
 
+use payments::next_step::NextStep;
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::data::checklist::{Exit, LineKey, Subject};
+use crate::data::checklist::{LineKey, Subject};
 use crate::data::latest_poll::DataFreshness;
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::effect::{Effect, RefundScope};
@@ -246,7 +247,7 @@ impl OverviewScreenState {
 fn open_line(data: &ConsoleData, key: LineKey) -> UiRequests {
     let all = data.checklist().lines.remove(&key).unwrap_or_default();
     match (all.ids.as_slice(), all.rule, key.subject) {
-        _ if key.exit == Exit::Refund => DialogToOpen::Refunds(RefundScope {
+        _ if key.step == NextStep::Refund => DialogToOpen::Refunds(RefundScope {
             ids: all.ids,
             cause: None,
         })

@@ -17,6 +17,7 @@ use payments::live::{
 };
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
+use payments::next_step::{NextStep, ResumeKind};
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
 
@@ -58,7 +59,7 @@ fn finding(kind: FindingKind, of: &Record) -> ReconciliationFinding {
     }
 }
 
-fn looked_up(number: u64, state: PaymentState, next: &str) -> PaymentLookupSummary {
+fn looked_up(number: u64, state: PaymentState, next: NextStep) -> PaymentLookupSummary {
     let record = payment(number);
     PaymentLookupSummary {
         too_much: None,
@@ -66,8 +67,7 @@ fn looked_up(number: u64, state: PaymentState, next: &str) -> PaymentLookupSumma
         version: record.version,
         at: ago(5),
         state,
-        next: next.to_owned(),
-        is_finishable: next == "fail",
+        next,
     }
 }
 
@@ -133,8 +133,12 @@ fn bad_night() -> Snapshot {
             ..OpenPaymentCountsWithoutRisk::default()
         }),
         survey: Some(Arc::new(BackgroundProviderLookups::new(vec![
-            looked_up(5, PaymentState::Declined, "fail"),
-            looked_up(6, PaymentState::Abandoned, "escalate"),
+            looked_up(
+                5,
+                PaymentState::Declined,
+                NextStep::Resume(ResumeKind::Fail),
+            ),
+            looked_up(6, PaymentState::Abandoned, NextStep::Escalate),
         ]))),
         details: Arc::new(details()),
         ..healthy()

@@ -66,7 +66,7 @@ pub fn requested_retry(state: ResumeRequestState) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
-        action: guard::approval::ResumeDecisionKind::LetRetry,
+        action: payments::next_step::ResumeKind::LetRetry,
         provider_ref: None,
         at,
         id: record.id,
@@ -435,7 +435,7 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
         .track_own_retry_request(id(), Some(ResumeId(6)));
     let older = ResumeRequest {
         number: ResumeId(6),
-        action: guard::approval::ResumeDecisionKind::LetRetry,
+        action: payments::next_step::ResumeKind::LetRetry,
         provider_ref: None,
         ..requested_retry(ResumeRequestState::Refused)
     };
@@ -478,7 +478,7 @@ fn what_others_released_for_retry_is_shown_and_not_announced() {
 fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     let other = |state| ResumeRequest {
         number: ResumeId(8),
-        action: guard::approval::ResumeDecisionKind::LetRetry,
+        action: payments::next_step::ResumeKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
         ..requested_retry(state)
@@ -684,7 +684,7 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
     shows_not(&console, "released for retry ");
     let two = ResumeRequest {
         number: ResumeId(8),
-        action: guard::approval::ResumeDecisionKind::LetRetry,
+        action: payments::next_step::ResumeKind::LetRetry,
         provider_ref: None,
         ..requested_retry(ResumeRequestState::Taken)
     };
@@ -721,7 +721,7 @@ fn the_audit_screen_lists_them_open_ones_first() {
     let mut console = console(ResumeRequestState::Waiting);
     let done = ResumeRequest {
         number: ResumeId(9),
-        action: guard::approval::ResumeDecisionKind::LetRetry,
+        action: payments::next_step::ResumeKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
         ..requested_retry(ResumeRequestState::Finished)

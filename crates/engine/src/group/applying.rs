@@ -19,7 +19,7 @@ use guard::saved_plan::{
 };
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
-use payments::recovery::Correction;
+use payments::next_step::NextStep;
 use store::WriteSessionKeeper;
 use store::contradictions::ContradictedChange;
 
@@ -63,7 +63,7 @@ pub struct ApplyPlanJob<'a> {
     applied: BTreeSet<PlanHash>,
     /// The kinds of resume step, such as `adopt`, whose first change in this run (the canary) has been verified. Each
     /// kind is tracked separately, because it writes different rows.
-    verified: BTreeSet<(&'a str, Option<Correction>)>,
+    verified: BTreeSet<NextStep>,
     /// The reason why this run of the resume plan has stopped.
     halted: Option<&'static str>,
     /// The changes of earlier runs whose result contradicted their resume plan, as recorded in the audit log.
@@ -172,7 +172,7 @@ impl<'a> ApplyPlanJob<'a> {
             .unwrap_or(UNEXPECTED_RESULT_STOP_MESSAGE);
         let report = |PlanStepWithResult { step, result }: PlanStepWithResult<'_>| PlanStepReport {
             id: step.id.clone(),
-            step: step.step.clone(),
+            step: step.step.as_str().to_owned(),
             result: result
                 .unwrap_or_else(|| PlanStepResult::new(PlanStepStatus::NotAttempted, why)),
         };
@@ -186,7 +186,7 @@ impl<'a> ApplyPlanJob<'a> {
         let read = self.session.read_records(&ids).await;
         let report = |(step, after): (&&SavedPlanStep, _)| PlanStepReport {
             id: step.id.clone(),
-            step: step.step.clone(),
+            step: step.step.as_str().to_owned(),
             result: verified_step_result(step, after),
         };
         steps.iter().zip(read).map(report).collect()

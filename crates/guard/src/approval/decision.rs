@@ -3,11 +3,12 @@
 //! Unlike a retry, none of them can cause a charge. The service only records what the provider has
 //! already reported.
 
-use super::request::{ResumeDecisionKind, ResumeRequest};
+use super::request::ResumeRequest;
 use super::retry_result::EffectVerification;
 use crate::plan_line::PlanEffectVerification;
 use crate::record_history::RecordWithHistory;
 use payments::ids::ResumeId;
+use payments::next_step::ResumeKind;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 
@@ -20,7 +21,7 @@ pub const MAX_DECISIONS_PER_POLL: usize = 1_000;
 impl ResumeRequest {
     /// Whether this request lets the service call the provider again, which may charge.
     pub fn is_retry(&self) -> bool {
-        self.action == ResumeDecisionKind::LetRetry
+        self.action == ResumeKind::LetRetry
     }
 
     /// Returns true if this is a resume decision that ends the payment operation, and the payment service has yet to
@@ -36,11 +37,11 @@ impl ResumeRequest {
             .as_ref()
             .map_or("the charge", |charge| charge.as_str());
         match self.action {
-            ResumeDecisionKind::Adopt => format!("record {charge} as paid"),
-            ResumeDecisionKind::Fail => format!("record {charge} as failed"),
-            ResumeDecisionKind::Reverse => format!("record {charge} as failed and refunded"),
-            ResumeDecisionKind::NotCharged => "record the payment as not charged".to_owned(),
-            ResumeDecisionKind::LetRetry => "retry the payment".to_owned(),
+            ResumeKind::Adopt => format!("record {charge} as paid"),
+            ResumeKind::Fail => format!("record {charge} as failed"),
+            ResumeKind::Reverse => format!("record {charge} as failed and refunded"),
+            ResumeKind::NotCharged => "record the payment as not charged".to_owned(),
+            ResumeKind::LetRetry => "retry the payment".to_owned(),
         }
     }
 }
@@ -73,7 +74,7 @@ pub fn verify_resume_decision_applied(
     after: &RecordWithHistory,
 ) -> Vec<EffectVerification> {
     let record = &after.detail.record;
-    let wanted = if decision.action == ResumeDecisionKind::Adopt {
+    let wanted = if decision.action == ResumeKind::Adopt {
         PaymentStatus::Succeeded
     } else {
         PaymentStatus::Failed

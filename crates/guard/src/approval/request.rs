@@ -1,5 +1,6 @@
 //! Approval requests and retry requests, as they are stored.
 
+use payments::next_step::ResumeKind;
 use serde::{Deserialize, Serialize};
 
 use super::super::action::{ApprovalRule, GuardedChange};
@@ -318,39 +319,12 @@ impl ResumeRequestState {
     }
 }
 
-/// The kind of resume that was decided for a payment, such as marking it as paid or letting the service retry.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    Default,
-    PartialEq,
-    Eq,
-    Serialize,
-    Deserialize,
-    strum::EnumString,
-    strum::IntoStaticStr,
-)]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "snake_case")]
-pub enum ResumeDecisionKind {
-    Adopt,
-    Fail,
-    Reverse,
-    NotCharged,
-    /// The payment service may retry the payment. This is the only kind of resume that can cause a charge.
-    #[default]
-    #[serde(rename = "hand_back")]
-    #[strum(serialize = "hand_back")]
-    LetRetry,
-}
-
 /// An operator's resume decision that the payment service is to carry out, together with its current state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResumeRequest {
     pub number: ResumeId,
     #[serde(default)]
-    pub action: ResumeDecisionKind,
+    pub action: ResumeKind,
     /// The provider id of the charge that the service is asked to record for the payment.
     #[serde(default)]
     pub provider_ref: Option<ProviderRef>,

@@ -15,11 +15,12 @@ use payments::environment::EnvironmentKind;
 use payments::evidence::LiveOrTestMode;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
+use payments::next_step::{NextStep, check_resumable};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{self, Correction, Decision, RecoveryStep};
-use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
+use payments::terms::OperatorHoldKind;
 use payments::time::{self, Instant, Now};
 
 /// The format of a plan's hash, named after the release that introduced it. It does not follow the
@@ -52,7 +53,7 @@ pub fn decide_recovery_for_lease_holder(
         context.provider_guarantees_for_record(&record_facts.detail.record),
         &context.policy,
     );
-    recovery::next_step(
+    let mut decision = recovery::next_step(
         &record_facts.detail,
         &record_facts.evidence,
         &record_facts.reported_charge_changes(),
@@ -60,7 +61,68 @@ pub fn decide_recovery_for_lease_holder(
         policy,
         &terms,
         now,
-    )
+    );
+    if let Err(refusal) = check_charge_mode(&decision.step, record_facts, context) {
+        decision.step = RecoveryStep::Refuse(refusal);
+    }
+    decision
+}
+
+impl RecordWithHistory {
+    /// Returns this operator's next step at the database's time `at`. It is a resume only if a plan can be made for it.
+    pub fn next_step(&self, context: &OperatorContext, at: Instant) -> NextStep {
+        if check_no_unclaimed_resume_request(self).is_err() {
+            return NextStep::Wait;
+        }
+        let decision = decide_recovery_for_lease_holder(
+            self,
+            context,
+            &context.operator_as_lease_holder(),
+            at,
+        );
+        if decision.step == RecoveryStep::LetRetry
+            && check_no_open_retry_or_operator_hold(self).is_err()
+        {
+            return NextStep::Wait;
+        }
+        NextStep::choose(&self.detail, &decision, self.balance().as_ref())
+    }
+}
+
+/// Refuses a charge in the wrong mode, which the database rejects whatever the policy says.
+fn check_charge_mode(
+    step: &RecoveryStep,
+    record: &RecordWithHistory,
+    context: &OperatorContext,
+) -> Result<(), StepRefusal> {
+    let (RecoveryStep::Adopt { charge }
+    | RecoveryStep::FinishAsFailed { charge, .. }
+    | RecoveryStep::FinishAsReversed { charge }
+    | RecoveryStep::Correct { charge, .. }) = step
+    else {
+        return Ok(());
+    };
+    let is_wrong = if context.environment.kind == EnvironmentKind::Production {
+        charge.mode == Some(LiveOrTestMode::Test)
+    } else {
+        charge.mode == Some(LiveOrTestMode::Live)
+            && record
+                .detail
+                .terms
+                .staging_charges
+                .allows_only_test_charges()
+    };
+    if !is_wrong {
+        return Ok(());
+    }
+    Err(StepRefusal::new(
+        format!(
+            "The provider responded in the wrong mode (test or live) for {}.",
+            context.environment.banner_text()
+        ),
+        "Production needs a live key, and other environments need a test key. Check \
+         the API key and `kind`. For a copy of production, see staging_charges in [finish].",
+    ))
 }
 
 /// Returns the change that resuming the payment would make if `holder` held its lease. The change is based on this
@@ -286,15 +348,7 @@ fn plan_resume(
     let terms = &record_facts.detail.terms;
     let step =
         decide_recovery_for_lease_holder(record_facts, context, holder, record_facts.at).step;
-    let is_decline_without_row =
-        matches!(step, RecoveryStep::FinishAsFailed { .. }) && terms.fails_without_payment_row();
-    let payment = || match (&record.payment, terms.payment_row) {
-        (None, PaymentRowInsertTiming::First) if !is_decline_without_row => Err(StepRefusal::new(
-            "The payment of this record is not known.",
-            "Escalate the record.",
-        )),
-        (payment, _) => Ok(payment.clone()),
-    };
+    check_resumable(&record_facts.detail, &step)?;
     // Builds the lines that finish the payment with a charge. `what` is shown before the charge's
     // id.
     let ends = |charge: &ObservedCharge,
@@ -320,7 +374,7 @@ fn plan_resume(
             &charge.provider_ref,
             record_facts.newest_resume_request_id(),
         ));
-        Ok::<_, StepRefusal>((evidence, payment()?, lines))
+        Ok::<_, StepRefusal>((evidence, record.payment.clone(), lines))
     };
     let adopt = |charge: ObservedCharge, correction| {
         let money = charge.money();
@@ -335,15 +389,6 @@ fn plan_resume(
             ends(&charge, &what, PaymentStatus::Succeeded, correction)?;
         let instruction =
             FinishViaAppInstruction::for_recording_charge(&record_facts.detail, &charge);
-        if let Some(step) = instruction
-            .as_ref()
-            .filter(|step| step.not_runnable.is_some())
-        {
-            return Err(StepRefusal::new(
-                step.text_including_command(),
-                "Record the payment in your application, or correct the command.",
-            ));
-        }
         if let Some(command) = instruction.and_then(|instruction| instruction.command) {
             let newest = record_facts.newest_resume_request_id();
             promises.push(PlanLine::RunCommand { command, newest });
@@ -377,35 +422,7 @@ fn plan_resume(
             promises,
         ))
     };
-    // The database rejects the wrong mode whatever the policy says, so refuse before the operator
-    // types the phrase.
-    let other_mode = if context.environment.kind == EnvironmentKind::Production {
-        Some(LiveOrTestMode::Test)
-    } else {
-        record_facts
-            .detail
-            .terms
-            .staging_charges
-            .allows_only_test_charges()
-            .then_some(LiveOrTestMode::Live)
-    };
     match step {
-        RecoveryStep::Adopt { charge }
-        | RecoveryStep::FinishAsFailed { charge, .. }
-        | RecoveryStep::FinishAsReversed { charge }
-        | RecoveryStep::Correct { charge, .. }
-            if other_mode.is_some() && charge.mode == other_mode =>
-        {
-            let why = format!(
-                "The provider responded in the wrong mode (test or live) for {}.",
-                context.environment.banner_text()
-            );
-            Err(StepRefusal::new(
-                why,
-                "Production needs a live key, and other environments need a test key. Check \
-                 the API key and `kind`. For a copy of production, see staging_charges in [finish].",
-            ))
-        }
         RecoveryStep::Adopt { charge } => adopt(charge, None),
         RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
             adopt(charge, Some(correction))
@@ -434,7 +451,7 @@ fn plan_resume(
             Ok((
                 GuardedChange::LetRetry {
                     proof,
-                    payment: payment()?,
+                    payment: record.payment.clone(),
                     money: record.money.clone(),
                     terms,
                 },
@@ -445,7 +462,7 @@ fn plan_resume(
             let (proof, terms) = require_no_charge_proof(record_facts, context)?;
             let change = GuardedChange::NotCharged {
                 proof,
-                payment: payment()?,
+                payment: record.payment.clone(),
                 money: record.money.clone(),
                 terms,
             };

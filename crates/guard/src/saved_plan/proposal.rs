@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::{MAX_PLAN_STEPS, SavedPlanStep};
-use crate::action::{GuardedChange, RequestedAction};
+use crate::action::RequestedAction;
 use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
 use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
-use payments::evidence::Evidence;
+use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{EvidenceId, OrderId, ProviderRef};
+use payments::next_step::{NextStep, ResumeKind};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{Correction, Decision, RecoveryStep};
@@ -32,10 +33,7 @@ pub struct ProposedRecoveryStep {
     pub order_code: Option<String>,
     /// What the provider look-up has shown about the payment's money.
     pub state: Option<PaymentState>,
-    /// The name of the step: `adopt`, `fail`, `reverse`, `not_charged`, `hand_back`, `wait`, `refuse` or `nothing`.
-    pub step: &'static str,
-    /// The correction that the step is.
-    pub correction: Option<Correction>,
+    pub step: NextStep,
     /// The correction that is refused only because corrections are off.
     pub withheld: Option<Correction>,
     /// The effect of the recovery step, or the reason why nothing is done.
@@ -52,15 +50,6 @@ pub struct ProposedRecoveryStep {
     pub planned: Option<SavedPlanStep>,
     pub(super) progress: ApprovalProgress,
     pub(super) assumptions: Option<PlanAssumptions>,
-    batch: BulkPlanEligibility,
-}
-
-/// Whether a recovery step may be part of a plan for many payments.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum BulkPlanEligibility {
-    Adopt,
-    Fail,
-    Alone,
 }
 
 impl ProposedRecoveryStep {
@@ -96,17 +85,20 @@ impl ProposedRecoveryStep {
         } = current_recovery_decision(&record, context);
         let awaits_payment =
             next.marks_paid() && record.detail.terms.adopt == ResumeExecutor::Service;
-        let refused = match plan_requested_action(RequestedAction::Resume, &record, context, now) {
-            Ok(plan) => {
+        let chosen = record.next_step(context, record.at);
+        let plan = plan_requested_action(RequestedAction::Resume, &record, context, now);
+        let refused = match (plan, chosen.resume_kind()) {
+            (Ok(plan), Some(kind)) => {
                 return Self {
                     instruction: record.instruction_for_application(&next),
                     awaits_payment,
                     retry: ClientRetry::after(&next, &record.detail, record.at),
                     progress: plan.approval_status(&record, context),
-                    ..Self::from_plan(&plan, record.at)
+                    ..Self::from_plan(&plan, chosen, kind, record.at)
                 };
             }
-            Err(refused) => refused,
+            (Ok(_), None) => format!("The next step is to {}.", chosen.label()),
+            (Err(refused), _) => refused.to_string(),
         };
         if let Some(decision) = record.resume_request_awaiting_service() {
             let why = format!(
@@ -121,7 +113,7 @@ impl ProposedRecoveryStep {
                     .instruction_for_application(&next)
                     .and(record.instruction_for_pending_resume()),
                 awaits_payment,
-                ..Self::excluded_from_plan(record.detail.record, "wait", why)
+                ..Self::excluded_from_plan(record.detail.record, NextStep::Wait, why)
             };
         }
         let agreement = RecordedPaidState::from_record_detail(&record.detail);
@@ -131,27 +123,32 @@ impl ProposedRecoveryStep {
             .filter(|step| step.not_runnable.is_some());
         let (step, why) = match next {
             RecoveryStep::NothingToDo if has_own_step => {
-                ("nothing", agreement.describe().to_owned())
+                (NextStep::Nothing, agreement.describe().to_owned())
             }
-            RecoveryStep::NothingToDo => ("nothing", refused.to_string()),
+            RecoveryStep::NothingToDo => (NextStep::Nothing, refused),
             RecoveryStep::Wait { why, look_again } => {
                 let again = time::format_timestamp(look_again.max(record.at));
-                (
-                    "wait",
-                    format!(
-                        "{why} Plan again after {again}. A look-up is stored only with \
-                     --act."
-                    ),
-                )
+                let mut why = format!("{why} Plan again after {again}.");
+                if record
+                    .evidence
+                    .iter()
+                    .any(|lookup| lookup.id == Some(UNSTORED_LOOK_UP_ID))
+                    && record.newest_provider_look_up().is_some_and(|lookup| {
+                        matches!(lookup.outcome, LookupOutcome::NotFound { .. })
+                    })
+                {
+                    why.push_str(" This lookup is not stored, so it does not count as proof.");
+                }
+                (NextStep::Wait, why)
             }
-            RecoveryStep::LookUpFirst { why } => ("wait", format!("{why} Plan again.")),
+            RecoveryStep::LookUpFirst { why } => (NextStep::Wait, format!("{why} Plan again.")),
             RecoveryStep::Refuse(_)
             | RecoveryStep::Adopt { .. }
             | RecoveryStep::FinishAsFailed { .. }
             | RecoveryStep::FinishAsReversed { .. }
             | RecoveryStep::Correct { .. }
             | RecoveryStep::LetRetry
-            | RecoveryStep::FinishAsNotCharged => ("refuse", refused.to_string()),
+            | RecoveryStep::FinishAsNotCharged => (NextStep::Escalate, refused),
         };
         Self {
             withheld,
@@ -169,13 +166,13 @@ impl ProposedRecoveryStep {
     ) -> Self {
         let decision = current_recovery_decision(&record, context);
         let (step, why) = if decision.step == RecoveryStep::NothingToDo {
-            ("nothing", format!("The record is done. {why}"))
+            (NextStep::Nothing, format!("The record is done. {why}"))
         } else if let RecoveryStep::Refuse(refused) = decision.step
             && decision.row <= LAST_RULE_DECIDED_WITHOUT_PROVIDER
         {
-            ("refuse", format!("{refused} {why}"))
+            (NextStep::Escalate, format!("{refused} {why}"))
         } else {
-            ("refuse", why.to_owned())
+            (NextStep::Escalate, why.to_owned())
         };
         Self {
             order_code: record.detail.terms.step_facts.order_code,
@@ -183,11 +180,10 @@ impl ProposedRecoveryStep {
         }
     }
 
-    fn excluded_from_plan(record: Record, step: &'static str, why: String) -> Self {
+    fn excluded_from_plan(record: Record, step: NextStep, why: String) -> Self {
         Self {
             record,
             step,
-            correction: None,
             withheld: None,
             why,
             charge: None,
@@ -200,11 +196,10 @@ impl ProposedRecoveryStep {
             planned: None,
             progress: ApprovalProgress::NotNeeded,
             assumptions: None,
-            batch: BulkPlanEligibility::Alone,
         }
     }
 
-    fn from_plan(plan: &Plan, planned_at: Instant) -> Self {
+    fn from_plan(plan: &Plan, step: NextStep, kind: ResumeKind, planned_at: Instant) -> Self {
         let record = plan.record();
         let change = plan.planned_change();
         let promises: Vec<String> = plan
@@ -212,17 +207,9 @@ impl ProposedRecoveryStep {
             .iter()
             .map(PlanLine::description)
             .collect();
-        let batch = if matches!(change, GuardedChange::Adopt { .. }) {
-            BulkPlanEligibility::Adopt
-        } else if change.can_be_batched() {
-            BulkPlanEligibility::Fail
-        } else {
-            BulkPlanEligibility::Alone
-        };
         Self {
             record: record.clone(),
-            step: change.as_str(),
-            correction: change.correction(),
+            step,
             withheld: None,
             why: format!("{}.", promises.join("; ")),
             charge: change.charge_id().cloned(),
@@ -234,7 +221,7 @@ impl ProposedRecoveryStep {
             retry: None,
             planned: Some(SavedPlanStep {
                 id: record.id.clone(),
-                step: change.as_str().to_owned(),
+                step: kind,
                 version: record.version.clone(),
                 order: record.order.clone(),
                 named_order: None,
@@ -245,7 +232,6 @@ impl ProposedRecoveryStep {
             }),
             progress: ApprovalProgress::NotNeeded,
             assumptions: Some(plan.assumptions_and_guarantees().clone()),
-            batch,
         }
     }
 
@@ -254,8 +240,7 @@ impl ProposedRecoveryStep {
     pub fn showing_withheld_correction(self) -> Self {
         match self.withheld {
             Some(correction) => Self {
-                step: correction.action(),
-                correction: Some(correction),
+                step: NextStep::Correct(correction),
                 ..self
             },
             None => self,
@@ -270,12 +255,14 @@ impl ProposedRecoveryStep {
 
     /// Whether the step is planned, and is one that a correction in the same plan could hold up.
     pub fn goes_before_corrections(&self) -> bool {
-        self.planned.is_some() && self.correction.is_none() && self.step != "reverse"
+        self.planned.is_some() && self.step.goes_before_corrections()
     }
 
     fn order_to_mark_paid(&self) -> Option<&OrderId> {
-        let order = self.record.order.as_ref();
-        order.filter(|_| self.batch == BulkPlanEligibility::Adopt)
+        if !self.step.marks_paid() {
+            return None;
+        }
+        self.record.order.as_ref()
     }
 
     fn exclude_as_conflict(&mut self, why: &str) {
@@ -283,7 +270,7 @@ impl ProposedRecoveryStep {
         *self = Self {
             order_code: self.order_code.take(),
             state: self.state,
-            ..Self::excluded_from_plan(self.record.clone(), "refuse", why)
+            ..Self::excluded_from_plan(self.record.clone(), NextStep::Escalate, why)
         };
     }
 }
@@ -293,7 +280,7 @@ impl ProposedRecoveryStep {
 pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> Vec<ProposedRecoveryStep> {
     let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
         .into_iter()
-        .partition(|proposal| proposal.correction.is_some());
+        .partition(|proposal| proposal.step.correction().is_some());
     exclude_unbatchable_steps(&mut others);
     if others
         .iter()
@@ -332,8 +319,7 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
         } else if let Some(charge) = shared_charge {
             proposal.exclude_as_conflict(&format!("Another record also uses charge {charge}."));
-        } else if proposal.batch == BulkPlanEligibility::Alone && proposal.planned.take().is_some()
-        {
+        } else if !proposal.step.fits_bulk_plan() && proposal.planned.take().is_some() {
             "A plan for many payments only marks them as paid, failed or reversed. Plan this step separately with \
              unstuck resume SCOPE KEY"
                 .clone_into(&mut proposal.why);

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use payments::next_step::NextStep;
 use serde::{Deserialize, Serialize};
 
 use super::ProposedRecoveryStep;
-use crate::action::recovery_step_label;
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
 use crate::plan_line::{PlanLine, planned_correction};
@@ -85,11 +85,12 @@ impl Subtotal {
     /// Returns the label of this subtotal, which names its payment state if it has one, and otherwise its recovery
     /// step.
     pub fn label(&self) -> &str {
-        match (self.state, self.step.as_str()) {
+        match (self.state, NextStep::from_plan_name(&self.step)) {
             (Some(state), _) => state.label(),
-            (None, "wait") => "must wait",
-            (None, "refuse") => "need a person",
-            (None, step) => recovery_step_label(step),
+            (None, Some(NextStep::Wait)) => "must wait",
+            (None, Some(NextStep::Escalate)) => "need a person",
+            (None, Some(step)) => step.label(),
+            (None, None) => &self.step,
         }
     }
 
@@ -137,7 +138,11 @@ impl PlanSummary {
         for proposal in proposals {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
-                Subtotal::add_payment(&mut summary.planned, (proposal.step, None), money);
+                Subtotal::add_payment(
+                    &mut summary.planned,
+                    (proposal.step.plan_name(), None),
+                    money,
+                );
                 summary.needing_approval +=
                     usize::from(proposal.approval != ApprovalRequirement::No);
                 if summary.command.is_none() {
@@ -146,7 +151,7 @@ impl PlanSummary {
                 }
             } else if let Some(subtotal) = Subtotal::add_payment(
                 &mut summary.exceptions,
-                (proposal.step, proposal.state),
+                (proposal.step.plan_name(), proposal.state),
                 money,
             ) && subtotal.examples.len() < MAX_EXAMPLES_PER_GROUP
             {

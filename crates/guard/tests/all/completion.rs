@@ -1,14 +1,13 @@
 //! How the read-back of a step that only stores a decision is summed up.
 
 use crate::samples::requested_retry;
-use guard::approval::{
-    ResumeDecisionKind, ResumeRequest, ResumeRequestState, verify_resume_decision_applied,
-};
+use guard::approval::{ResumeRequest, ResumeRequestState, verify_resume_decision_applied};
 use guard::plan_line::{PlanEffectVerification, PlanLine};
 use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use guard::saved_plan::VerifiedPlanStepOutcome;
 use payments::ids::{ProviderRef, ResumeId};
+use payments::next_step::ResumeKind;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples::stuck_record_detail;
@@ -31,7 +30,7 @@ fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
 fn decided(state: ResumeRequestState) -> RecordWithHistory {
     let mut facts = sample_record_with_look_ups(stuck_record_detail(), Vec::new());
     facts.resumes.push(ResumeRequest {
-        action: ResumeDecisionKind::Adopt,
+        action: ResumeKind::Adopt,
         provider_ref: Some(ProviderRef::new("ch_1")),
         ..requested_retry(state, 0)
     });

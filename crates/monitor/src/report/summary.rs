@@ -7,6 +7,7 @@ use guard::payment_state::PaymentState;
 use guard::saved_plan::PlanId;
 use payments::balance::State;
 use payments::money::{Money, Totals};
+use payments::next_step::ResumeKind;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
 use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport, is_resume_attempt};
@@ -77,14 +78,16 @@ fn what_happened(report: &IncidentReport) -> String {
 /// Says what became of a payment, in words that follow a number.
 fn fate(payment: &AffectedPayment) -> &'static str {
     use AffectedPaymentOutcome::{Disagrees, NotPaid, Open, Paid, Unconfirmed};
-    match (payment.outcome, payment.resumed_with.as_deref()) {
+    match (payment.outcome, payment.resumed_with) {
         (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
-        (Paid, Some("adopt")) => "charged but not recorded, and since marked as paid",
+        (Paid, Some(ResumeKind::Adopt)) => "charged but not recorded, and since marked as paid",
         (Paid, _) => "paid",
-        (NotPaid, Some("reverse")) if payment.kept.iter().any(|sum| sum.minor > 0) => {
+        (NotPaid, Some(ResumeKind::Reverse)) if payment.kept.iter().any(|sum| sum.minor > 0) => {
             "charged twice, and since refunded and marked as reversed"
         }
-        (NotPaid, Some("reverse")) => "charged and refunded, and since marked as reversed",
+        (NotPaid, Some(ResumeKind::Reverse)) => {
+            "charged and refunded, and since marked as reversed"
+        }
         (NotPaid, _) => "not paid",
         (Open(PaymentState::NotKnown) | Unconfirmed, _) => "whose result is NOT KNOWN",
         (Open(PaymentState::NoCharge), _) => "without a charge",
@@ -352,7 +355,7 @@ mod tests {
             one.record.changed_at = seconds_before_sample_now(600);
             one.outcome = AffectedPaymentOutcome::Paid;
             one.state = State::Clear(Basis::Bundle);
-            one.resumed_with = Some("adopt".to_owned());
+            one.resumed_with = Some(ResumeKind::Adopt);
         }
         report
     }

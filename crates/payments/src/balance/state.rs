@@ -1,4 +1,4 @@
-//! The one state of a purchase, and its exit.
+//! The one state of a purchase.
 
 use super::{Basis, Discrepancy, Doubt, DoubtKind, Ledger, OpenEnd, RecordState, Role, RowReading};
 
@@ -46,26 +46,6 @@ impl State {
             Self::Stuck => "stuck",
             Self::Clear(_) => "clear",
         }
-    }
-
-    /// Says what ends the state, in the imperative.
-    pub(super) fn exit(self) -> Option<&'static str> {
-        Some(match self {
-            Self::NotKnown => "check it with unstuck triage",
-            Self::Disputed | Self::NotCollected | Self::OtherAmount => "escalate it",
-            Self::ChargedTwice => "refund the extra charge",
-            Self::RefundNotSent => {
-                "escalate it, because the refund may have been paid in another way"
-            }
-            Self::NotRecorded => "mark it as paid with unstuck resume",
-            Self::NoOrder => "pay the order if it waits, and otherwise escalate it",
-            Self::RefundedStillOpen => "mark it as reversed with unstuck resume",
-            Self::RefundNotBooked => "book the refund in your application",
-            Self::HoldLeftBehind => "capture or release the hold in your application",
-            Self::NotFinal => "wait",
-            Self::Stuck => "resume it",
-            Self::Clear(_) => return None,
-        })
     }
 
     /// Whether a purchase in this state lets its incident end.

@@ -169,14 +169,8 @@ impl ReportedChargeChange {
     /// Extracts the changes to charges that the webhook events and settlement report lines in a record's timeline
     /// report. Events with an invalid signature are left out.
     pub fn from_payment_timeline(entries: &[TimelineEntry]) -> Vec<Self> {
-        let forged = |entry: &TimelineEntry| {
-            entry
-                .detail
-                .as_ref()
-                .is_some_and(|text| text.contains("signature not valid"))
-        };
         let in_lane = |lane: &'static str| entries.iter().filter(move |entry| entry.lane == lane);
-        let events = in_lane("webhook").filter(|entry| !forged(entry));
+        let events = in_lane("webhook").filter(|entry| !entry.is_unverified);
         let events = events.filter_map(|entry| {
             Some(Self {
                 provider_ref: ProviderRef::new(entry.reference.as_deref()?),

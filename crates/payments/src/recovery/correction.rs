@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::next_step::ResumeKind;
+
 /// A step that is off until `corrections = true` in `[finish]`, and always needs an approver.
 ///
 /// The database knows it as an `adopt` or a `reverse` with this name, and checks it in `queries/install/corrections.sql`.
@@ -37,12 +39,12 @@ impl Correction {
         self.into()
     }
 
-    /// Returns the step's name in plans, JSON and the audit log.
-    pub fn action(self) -> &'static str {
+    /// Returns the resume that the correction is in plans, JSON and the audit log.
+    pub fn resume_kind(self) -> ResumeKind {
         if self.marks_paid() {
-            "adopt"
+            ResumeKind::Adopt
         } else {
-            "reverse"
+            ResumeKind::Reverse
         }
     }
 

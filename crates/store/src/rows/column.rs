@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use payments::next_step::ResumeKind;
 use serde_json::Value;
 
 use super::ResultRowReader;
-use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeRequestState, StoredPlan};
+use guard::approval::{ApprovalState, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
 use payments::balance::PaymentRowState;
 use payments::environment::EnvironmentKind;
@@ -127,7 +128,7 @@ checked! {
         _ => Self::Id,
     });
     ApprovalState: String, "an approval state" = |word: &String| word.parse().ok();
-    ResumeDecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
+    ResumeKind: String, "a kind of decision" = |word: &String| word.parse().ok();
     ResumeRequestState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     PaymentRowState: String, "a payment state" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);

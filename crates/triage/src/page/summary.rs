@@ -4,7 +4,7 @@
 
 use payments::balance::State;
 use payments::money::Totals;
-use payments::recovery::RecoveryStep;
+use payments::next_step::NextStep;
 
 use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
@@ -50,37 +50,31 @@ pub struct Amounts {
     pub kept: Totals,
 }
 
-/// The one next step of a purchase.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NextStep<'a> {
-    Refund(Vec<&'a ChargeToRefund>),
-    /// The step of the recovery table for the payment that was opened.
-    Recover(&'a RecoveryStep),
-    /// That payment needs nothing, so the answer to the ticket decides.
-    Answer(SupportNextStep),
-}
-
-impl<'a> NextStep<'a> {
-    /// Chooses the step. The recovery table refuses a payment that was charged twice, so the refund comes first.
-    pub fn choose(verdict: &'a SupportCaseVerdict, step: Option<&'a RecoveryStep>) -> Self {
-        let refunds: Vec<&ChargeToRefund> = verdict
-            .orders
+impl SupportCaseVerdict {
+    /// Returns the charges that the page names for a refund.
+    pub fn named_refunds(&self) -> Vec<&ChargeToRefund> {
+        self.orders
             .iter()
             .flat_map(OrderVerdict::certain_refunds)
-            .collect();
-        match step {
-            _ if verdict.next == SupportNextStep::RefundOne && refunds.is_empty() => {
-                Self::Answer(SupportNextStep::Escalate)
-            }
-            _ if verdict.next == SupportNextStep::RefundOne => Self::Refund(refunds),
-            Some(RecoveryStep::LookUpFirst { .. })
-                if verdict.next == SupportNextStep::TellCustomer =>
-            {
-                Self::Answer(verdict.next)
-            }
-            None | Some(RecoveryStep::NothingToDo) => Self::Answer(verdict.next),
-            Some(step) => Self::Recover(step),
+            .collect()
+    }
+
+    /// Returns the next step of the whole purchase. A refund that names no charge needs a person.
+    pub fn purchase_step(&self) -> SupportNextStep {
+        if self.next == SupportNextStep::RefundOne && self.named_refunds().is_empty() {
+            return SupportNextStep::Escalate;
         }
+        self.next
+    }
+
+    /// Whether the page shows the step of the payment that was opened, and not that of the whole purchase.
+    pub fn yields_to(&self, own: NextStep) -> bool {
+        !matches!(
+            (self.next, own),
+            (SupportNextStep::RefundOne, _)
+                | (SupportNextStep::TellCustomer, NextStep::LookUp)
+                | (_, NextStep::Nothing)
+        )
     }
 }
 
@@ -88,8 +82,7 @@ impl PurchaseSummary {
     pub fn new(case: &SupportCase, verdict: &SupportCaseVerdict) -> Self {
         let (tone, state, meaning) = headline(verdict);
         let cause = (verdict.cause).filter(|cause| *cause != DoubleChargeCause::Unknown);
-        let needs_person =
-            NextStep::choose(verdict, None) == NextStep::Answer(SupportNextStep::Escalate);
+        let needs_person = verdict.purchase_step() == SupportNextStep::Escalate;
         let reason = verdict.because.first().filter(|_| needs_person);
         Self {
             tone,

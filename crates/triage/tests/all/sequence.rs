@@ -12,6 +12,7 @@ fn entry(second: i64, lane: &str, what: &str, detail: &str) -> TimelineEntry {
         detail: Some(detail.to_owned()),
         reference: None,
         money: None,
+        is_unverified: false,
     }
 }
 

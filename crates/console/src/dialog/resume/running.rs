@@ -6,7 +6,7 @@ use crate::data::ConsoleData;
 use crate::dialog::steps::{DialogPhase, DialogWizardState, refusal_needing_new_plan};
 use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
 use crate::requests::UiRequests;
-use guard::action::{RequestedAction, records_a_charge};
+use guard::action::RequestedAction;
 use guard::plan::{OperatorInput, StepRefusal};
 use guard::saved_plan::{ApprovalVerdict, ConfirmedPlan};
 use payments::time::Now;
@@ -15,7 +15,7 @@ impl ResumeDialog {
     /// Whether the plan may start by itself when it is approved. A step that rests on finding no charge may not.
     pub(super) fn starts_by_itself(&self) -> bool {
         let mut steps = self.draft.iter().flat_map(|draft| draft.plan.steps());
-        steps.all(|step| records_a_charge(&step.step))
+        steps.all(|step| step.step.records_a_charge())
     }
 
     fn confirmed(

@@ -12,7 +12,6 @@ use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row
 use crate::effect::ReviewSubject;
 use crate::ui::{Line, StyleRole};
 use crate::{decision, retry_text};
-use guard::action::recovery_step_label;
 use guard::approval::ApprovalState;
 use guard::plan::PlanAssumptions;
 use guard::plan_line::PlanLine;
@@ -195,7 +194,7 @@ impl ResumeDialog {
         let what = match plan.only_step() {
             Some(step) => format!(
                 "{} ({}, {money})",
-                recovery_step_label(&step.step),
+                step.step.label(),
                 data.payment_display_label(&step.id)
             ),
             None => format!("resume {count} payments ({money})"),
@@ -346,7 +345,12 @@ fn one_step_lines(
     now: Now,
 ) -> Vec<Line> {
     let mut lines = vec![Line::empty()];
-    lines.extend(step_lines(&step.step, &step.hash, &step.promises, wording));
+    lines.extend(step_lines(
+        Some(step.step),
+        &step.hash,
+        &step.promises,
+        wording,
+    ));
     // A step that finishes the record says in that line what the client's retry gets.
     if !step
         .promises

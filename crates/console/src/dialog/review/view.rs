@@ -11,9 +11,9 @@ use crate::dialog::steps::step_name::{PHRASE, REASON, REQUEST, RESULT};
 use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row};
 use crate::effect::ReviewSubject;
 use crate::ui::{Line, StyleRole};
-use guard::action::records_a_charge;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanStepStatus};
+use payments::next_step::ResumeKind;
 use payments::record::Record;
 use payments::time::{Now, format_time_of_day};
 
@@ -203,10 +203,12 @@ fn many_request_lines(review: &ApprovalReview) -> Vec<Line> {
         )
     }));
     // No plan for many has such a step, but any request can name a plan in its reason.
-    for request in review
-        .waiting_requests()
-        .filter(|one| !records_a_charge(&one.action))
-    {
+    for request in review.waiting_requests().filter(|request| {
+        !request
+            .action
+            .parse()
+            .is_ok_and(ResumeKind::records_a_charge)
+    }) {
         let warning = format!(
             "!! {} does not belong in a plan for many payments.",
             request.number
@@ -225,7 +227,12 @@ fn request_lines(request: &ApprovalRequest) -> Vec<Line> {
                 .append_plain("  The plan cannot be read, so it cannot be approved."),
         ],
         Some(plan) => [
-            step_lines(&request.action, &plan.hash, &plan.promises, &plan.wording),
+            step_lines(
+                request.action.parse().ok(),
+                &plan.hash,
+                &plan.promises,
+                &plan.wording,
+            ),
             record_lines(&plan.record),
         ]
         .concat(),

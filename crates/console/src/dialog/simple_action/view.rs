@@ -54,9 +54,8 @@ impl SingleRecordDialog {
                 "Reading the record. {NOTHING_SENT_NOTICE}."
             ))],
             (DialogPhase::Plan, Some(plan)) => {
-                let step = plan.planned_change().as_str();
                 let lines = step_lines(
-                    step,
+                    None,
                     plan.hash(),
                     plan.planned_effects(),
                     plan.assumptions_and_guarantees(),

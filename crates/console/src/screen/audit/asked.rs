@@ -4,7 +4,7 @@ use crate::data::ConsoleData;
 use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Span, StyleRole};
-use guard::action::recovery_step_label;
+use guard::action::action_label;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use monitor::approvals::group_plan_summary;
 use monitor::snapshot::Snapshot;
@@ -93,7 +93,7 @@ pub fn approval_request_cells(
         let money = request.money.as_ref().map(ToString::to_string);
         let money = money.unwrap_or_else(|| "?".to_owned());
         (
-            recovery_step_label(&request.action),
+            action_label(&request.action),
             data.payment_display_label(&request.id),
             money,
         )

@@ -4,7 +4,7 @@ use crate::data::ConsoleData;
 use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Span, StyleRole};
-use guard::action::recovery_step_label;
+use guard::action::action_label;
 use guard::log::LogEntry;
 use payments::ids::LogId;
 use payments::time::format_time_of_day;
@@ -60,7 +60,7 @@ pub fn log_entry_screen_cells(data: &ConsoleData, entry: &LogEntry) -> Vec<Span>
         .target
         .as_ref()
         .map(|id| data.payment_display_label(id));
-    let mut cells = log_entry_cells(entry, recovery_step_label(&entry.action), target);
+    let mut cells = log_entry_cells(entry, action_label(&entry.action), target);
     cells.remove(1);
     cells
 }

@@ -1,11 +1,11 @@
-//! The one next step of the Overview, which is the first exit of the checklist that is up to this operator. The coach of
+//! The one next step of the Overview, which is the first step of the checklist that is up to this operator. The coach of
 //! a drill repeats it.
 
 use std::collections::BTreeMap;
 
 use super::OverviewLinkTarget;
 use super::summary::{beyond_checklist, link_target_for_alarm};
-use crate::data::checklist::{Checklist, Exit, LineKey, ResumeKind};
+use crate::data::checklist::{Checklist, Queue};
 use crate::data::{ConsoleData, WriteMode};
 use crate::msg::ReportStatus;
 use crate::ui::{Line, StyleRole};
@@ -15,6 +15,8 @@ use monitor::approvals::{describe_requested_action, group_plan_id};
 use monitor::plans::{OpenPlan, open_plans};
 use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
+use payments::next_step::{NextStep, ResumeKind};
+use payments::recovery::Correction;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuggestedAction {
@@ -69,12 +71,12 @@ pub fn suggest_next_action(data: &ConsoleData, list: &Checklist) -> Option<Sugge
         let alarm = others.find_map(|alarm| beyond_checklist(alarm, snapshot, list))?;
         Some(answer_alarm(&alarm, snapshot))
     };
-    // Without a provider, or without a list, the checklist has no exit to offer.
+    // Without a provider, or without a list, the checklist has no next step to offer.
     let cannot_ask = data.setup.context.terms.is_empty() || data.unresolved_records().is_empty();
     let own_advice = assessment.waiting.as_ref().filter(|_| cannot_ask);
     follow_plans(data, snapshot, list)
         .or_else(|| own_advice.map(|alarm| SuggestedAction::elsewhere(alarm.next.clone())))
-        .or_else(|| take_exit(data, list))
+        .or_else(|| first_own_step(data, list))
         .or_else(|| write_report(data, snapshot, list))
         .or_else(other_alarm)
         .or_else(|| wait(list))
@@ -95,7 +97,8 @@ fn follow_plans(
         | OpenPlan::Running(_) => None,
     });
     // A plan whose payments are done, or need something else by now, holds nobody up.
-    let is_pending = list.count(|exit| matches!(exit, Exit::Resume(_) | Exit::Correct(_))) > 0;
+    let is_pending =
+        list.count(|step| matches!(step, NextStep::Resume(_) | NextStep::Correct(_))) > 0;
     let follow = |plan: &OpenPlan<'_>| match plan {
         OpenPlan::Starting(request) | OpenPlan::Approved(request)
             if is_own(request) && group_plan_id(request).is_none() =>
@@ -174,11 +177,11 @@ pub(super) fn is_plan_under_way(data: &ConsoleData) -> bool {
     })
 }
 
-/// Returns the first exit that needs the operator. Corrections wait for the refunds of a written sheet, because those
+/// Returns the first step that needs the operator. Corrections wait for the refunds of a written sheet, because those
 /// payments then need one too, and one plan with one approval can do both.
-fn take_exit(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn first_own_step(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let doubles = list.to_refund();
-    let refund = list.with_exit(|exit| exit == Exit::Refund).next();
+    let refund = list.with_step(|step| step == NextStep::Refund).next();
     let refund = refund.map(|(key, _)| OverviewLinkTarget::Line(*key));
     let provider = provider_of_open_payments(data);
     let count = doubles.len();
@@ -202,33 +205,33 @@ fn take_exit(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
             ..SuggestedAction::elsewhere(format!("make the {refunds} of the sheet at {provider}"))
         })
     };
-    resume(data, list, |exit| matches!(exit, Exit::Resume(_)))
+    resume(data, list, |step| matches!(step, NextStep::Resume(_)))
         .or_else(list_refunds)
         .or_else(|| decide(data, list))
         .or_else(make_refunds)
-        .or_else(|| resume(data, list, |exit| matches!(exit, Exit::Correct(_))))
+        .or_else(|| resume(data, list, |step| matches!(step, NextStep::Correct(_))))
         .or_else(|| ask(data, list))
 }
 
 fn resume(
     data: &ConsoleData,
     list: &Checklist,
-    is_wanted: fn(Exit) -> bool,
+    is_wanted: fn(NextStep) -> bool,
 ) -> Option<SuggestedAction> {
-    let mut marks: BTreeMap<ResumeKind, usize> = BTreeMap::new();
-    for (LineKey { exit, .. }, all) in list.with_exit(is_wanted) {
-        if let Exit::Resume(mark) | Exit::Correct(mark) = exit {
-            *marks.entry(*mark).or_default() += all.count;
-        }
+    let mut marks: BTreeMap<NextStep, usize> = BTreeMap::new();
+    for (key, all) in list.with_step(is_wanted) {
+        *marks.entry(key.step).or_default() += all.count;
     }
     let count: usize = marks.values().sum();
-    let steps = marks
-        .iter()
-        .map(|(mark, some)| match mark.label().strip_prefix("mark ") {
-            _ if marks.len() == 1 => mark.label().to_owned(),
-            Some(result) => format!("{some} {result}"),
-            None => format!("{some} with their order"),
-        });
+    let steps = marks.iter().map(
+        |(step, some)| match (step.correction(), step.resume_kind()) {
+            _ if marks.len() == 1 => step.label().to_owned(),
+            (Some(Correction::WaitingOrder), _) => format!("{some} with their order"),
+            (_, Some(ResumeKind::Adopt)) => format!("{some} as paid"),
+            (_, Some(ResumeKind::Reverse)) => format!("{some} as reversed"),
+            _ => format!("{some} as failed"),
+        },
+    );
     let what = format!("resume {count}: {}", steps.collect::<Vec<_>>().join(", "));
     let note = match data.setup.acting {
         WriteMode::On => " (shows the plan first)",
@@ -238,8 +241,8 @@ fn resume(
 }
 
 fn decide(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
-    let (key, all) = list.with_exit(|exit| exit == Exit::Decide).next()?;
-    let more = match list.count(|exit| exit == Exit::Decide) - 1 {
+    let (key, all) = list.with_step(|step| step == NextStep::Escalate).next()?;
+    let more = match list.count(|step| step == NextStep::Escalate) - 1 {
         0 => String::new(),
         more => format!(" ({more} more after it)"),
     };
@@ -261,7 +264,7 @@ fn decide(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
 
 fn ask(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let provider = provider_of_open_payments(data);
-    let about = match list.count(|exit| exit == Exit::Ask) {
+    let about = match list.count(|step| step == NextStep::LookUp) {
         0 => return None,
         _ if data.asks_in_background() => {
             return Some(SuggestedAction::elsewhere(format!(
@@ -269,7 +272,7 @@ fn ask(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
             )));
         }
         1 => "this payment".to_owned(),
-        count if list.count(|exit| exit == Exit::Later) > 0 => {
+        count if list.queued(Queue::Later) > 0 => {
             format!("the {count} oldest payments")
         }
         count => format!("{count} payments"),
@@ -295,7 +298,7 @@ fn write_report(
         work.operator == data.setup.context.operator.as_str()
             && written.is_none_or(|(_, at)| at < work.last_at)
     });
-    (has_news && list.count(|exit| exit != Exit::Escalated) == 0)
+    (has_news && list.unescalated() == 0)
         .then(|| SuggestedAction::press("e", "write the incident report".to_owned(), ""))
 }
 
@@ -310,7 +313,7 @@ fn answer_alarm(alarm: &Alarm, snapshot: &Snapshot) -> SuggestedAction {
 }
 
 fn wait(list: &Checklist) -> Option<SuggestedAction> {
-    let what = if list.count(|exit| exit == Exit::Wait) > 0 {
+    let what = if list.count(|step| step == NextStep::Wait) > 0 {
         "wait: unstuck keeps checking the payments that are not final"
     } else {
         "nothing here: the rest is escalated"

@@ -3,7 +3,7 @@
 use super::next_step::{provider_of_open_payments, suggest_next_action};
 use super::{OverviewLinkTarget, OverviewRow, style_for_alarm_level};
 use crate::data::ConsoleData;
-use crate::data::checklist::{Checklist, Exit};
+use crate::data::checklist::{Checklist, Queue};
 use crate::data::latest_poll::DataFreshness;
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::msg::ReportStatus;
@@ -19,6 +19,7 @@ use monitor::cause::{self, RecordsWithSameCause};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::trend::SignalCountHistory;
+use payments::next_step::NextStep;
 use payments::rule::RuleReport;
 use payments::text::glyphs::Charset;
 use payments::time::{
@@ -180,8 +181,9 @@ pub fn overview_summary_rows(data: &ConsoleData, width: usize, now: Now) -> Vec<
 /// Whether the provider is being asked, and has not answered about any payment yet.
 fn is_asking_first(data: &ConsoleData, list: &Checklist) -> bool {
     data.asks_in_background()
-        && list.count(|exit| exit == Exit::Ask) > 0
-        && list.count(|exit| !matches!(exit, Exit::Ask | Exit::Later)) == 0
+        && list.count(|step| step == NextStep::LookUp) > 0
+        && list.count(|step| step != NextStep::LookUp) == 0
+        && list.queued(Queue::Escalated) == 0
 }
 
 /// Brings the alarm about stuck payments up to date with what the provider has said about them.

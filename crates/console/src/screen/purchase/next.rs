@@ -6,9 +6,8 @@ use crate::data::team::ConsoleUserRole;
 use crate::screen::record::next_recovery_step_lines;
 use crate::ui::{Line, StyleRole};
 use payments::ids::RecordId;
-use payments::recovery::RecoveryStep;
+use payments::next_step::NextStep;
 use payments::time::Now;
-use triage::page::summary::NextStep;
 use triage::verdict::{ChargeToRefund, SupportCaseVerdict, SupportNextStep};
 
 /// Returns the lines of the next step. Support can only reply and escalate, so it gets its own words.
@@ -26,37 +25,45 @@ pub(super) fn next_step_lines(
         ])];
     }
     if data.setup.team.seat == ConsoleUserRole::Support {
-        let next = match NextStep::choose(verdict, None) {
-            NextStep::Answer(next) => next,
-            NextStep::Refund(_) | NextStep::Recover(_) => verdict.next,
-        };
-        return vec![line(for_support(next))];
+        return vec![line(for_support(verdict.purchase_step()))];
     }
-    let step = data.next_recovery_step(id, now);
-    match NextStep::choose(verdict, step.as_ref()) {
-        NextStep::Refund(charges) => vec![refund(&charges)],
-        // The page's own look-up is not stored, and a proof that there is no charge needs stored ones.
-        NextStep::Recover(RecoveryStep::LookUpFirst { .. })
-            if page.look_up.result().is_some()
-                && data
-                    .newest_known_record(id)
-                    .is_none_or(|record| !data.is_bulk_resumable(record))
-                && !data.is_left_to_service(id) =>
+    if let Some(own) = own_step(data, id, now)
+        && verdict.yields_to(own)
+    {
+        // The page's own lookup is not stored, and a proof that there is no charge needs stored ones.
+        if own == NextStep::LookUp
+            && page.look_up.result().is_some()
+            && data
+                .newest_known_record(id)
+                .is_none_or(|record| !data.is_bulk_resumable(record))
+            && !data.is_left_to_service(id)
         {
-            vec![line(&[
+            return vec![line(&[
                 "ask the provider again (press ",
                 "l",
                 "), so that its answer is stored.",
-            ])]
+            ])];
         }
-        NextStep::Recover(_) => next_recovery_step_lines(data, id, now),
-        NextStep::Answer(SupportNextStep::Escalate | SupportNextStep::RefundOne)
-            if data.is_escalated(id) =>
-        {
-            vec![line(&["nothing here, because it is escalated."])]
-        }
-        NextStep::Answer(next) => vec![line(for_on_call(next))],
+        return next_recovery_step_lines(data, id, now);
     }
+    let next = verdict.purchase_step();
+    if next == SupportNextStep::RefundOne {
+        return vec![refund(&verdict.named_refunds())];
+    }
+    if next == SupportNextStep::Escalate && data.is_escalated(id) {
+        return vec![line(&["nothing here, because it is escalated."])];
+    }
+    vec![line(for_on_call(next))]
+}
+
+/// Returns the step of the payment alone, because the verdict has the balance of its purchase.
+fn own_step(data: &ConsoleData, id: &RecordId, now: Now) -> Option<NextStep> {
+    let decision = data.recovery_decision(id, now)?;
+    Some(NextStep::choose(
+        &data.records.get(id)?.detail,
+        &decision,
+        None,
+    ))
 }
 
 /// Builds the line from pieces that alternate between text and the name of a key.

@@ -4,7 +4,6 @@ use crate::data::ConsoleData;
 use crate::decision;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
-use guard::action::recovery_step_label;
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
@@ -390,10 +389,10 @@ fn unconfirmed_recovery_step_text(
     step: &RecoveryStep,
 ) -> Option<String> {
     let known = data.state_and_step(data.newest_known_record(id)?)?;
-    (known.is_finishable && matches!(step, RecoveryStep::LookUpFirst { .. })).then(|| {
+    (known.next.fits_bulk_plan() && matches!(step, RecoveryStep::LookUpFirst { .. })).then(|| {
         format!(
             "resume (press a, then r) to {}. No new charge.",
-            recovery_step_label(&known.next)
+            known.next.label()
         )
     })
 }

@@ -10,9 +10,9 @@ use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Span, StyleRole};
-use guard::action::{recovery_step_label, recovery_step_short_name};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
 use payments::record::Record;
 use payments::time::format_timestamp;
 use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
@@ -66,21 +66,7 @@ pub fn record_list_columns(
         ),
     ];
     let order: CellBuilder = |data, r, _| span_or_placeholder(data.order_number_of_record(r), "-");
-    let next: (Column, CellBuilder) = (next, |data, r, now| {
-        let Span { role, text } = next_recovery_step_cell(data, r, now);
-        let can_be_paid = matches!(
-            data.payment_state_at_provider(r),
-            Some(PaymentState::Declined | PaymentState::InCheckout | PaymentState::Abandoned)
-        );
-        let text = match text.as_str() {
-            "escalate" if data.is_escalated(&r.id) => "escalated",
-            // The recovery table refuses an attempt that the customer can still complete.
-            "escalate" if can_be_paid => "still payable",
-            step => recovery_step_label(step),
-        };
-        let text = text.to_owned();
-        Span { role, text }
-    });
+    let next: (Column, CellBuilder) = (next, next_step_cell);
     let mut columns: Vec<(Column, CellBuilder)> = Vec::new();
     if data.has_idempotency_table() {
         columns.extend(record_id_columns());
@@ -198,10 +184,11 @@ pub fn records_export_sheet(
     now: Now,
 ) -> ExportSheet {
     let row = |record: &Record| {
-        let (one, next) = (
-            record.clone(),
-            next_recovery_step_cell(data, record, now).text,
-        );
+        let one = record.clone();
+        let next = match retry_text::open_retry_status_label(data, &record.id, now) {
+            Some(status) => status.text,
+            None => listed_next_step(data, record, now).list_name().to_owned(),
+        };
         let mut cells = vec![
             one.id.scope.to_string(),
             one.id.key.to_string(),
@@ -228,22 +215,38 @@ pub fn records_export_sheet(
     )
 }
 
-fn next_recovery_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
-    if let Some(retry_text) = retry_text::open_retry_status_label(data, &record.id, now) {
-        return retry_text;
+fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
+    if let Some(status) = retry_text::open_retry_status_label(data, &record.id, now) {
+        return status;
     }
+    let can_be_paid = matches!(
+        data.payment_state_at_provider(record),
+        Some(PaymentState::Declined | PaymentState::InCheckout | PaymentState::Abandoned)
+    );
+    let step = listed_next_step(data, record, now);
+    let text =
+        if matches!(step, NextStep::Escalate | NextStep::Refund) && data.is_escalated(&record.id) {
+            "escalated"
+        } else if step == NextStep::Escalate && can_be_paid {
+            // The recovery table refuses an attempt that the customer can still complete.
+            "still payable"
+        } else {
+            step.label()
+        };
+    unstyled_text_cell(&text)
+}
+
+fn listed_next_step(data: &ConsoleData, record: &Record, now: Now) -> NextStep {
     let has_look_up = data
         .records
         .get(&record.id)
         .is_some_and(|history| !history.evidence.is_empty());
     if !has_look_up && let Some(surveyed) = data.state_and_step(record) {
-        return unstyled_text_cell(&surveyed.next);
+        return surveyed.next;
     }
-    match data.next_recovery_step(&record.id, now) {
-        Some(step) => unstyled_text_cell(&recovery_step_short_name(&step)),
-        None if record.lease.is_live(data.database_time_for_ages(now)) => {
-            unstyled_text_cell(&"wait")
-        }
-        None => unstyled_text_cell(&"lookup"),
+    match data.next_step(&record.id, now) {
+        Some(step) => step,
+        None if record.lease.is_live(data.database_time_for_ages(now)) => NextStep::Wait,
+        None => NextStep::LookUp,
     }
 }

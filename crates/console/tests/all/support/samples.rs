@@ -697,6 +697,7 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordWithHistory {
             detail: detail.map(Into::into),
             reference: reference.map(Into::into),
             money: None,
+            is_unverified: false,
         }
     };
     RecordWithHistory {

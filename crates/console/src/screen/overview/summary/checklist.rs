@@ -1,14 +1,15 @@
-//! Draws the checklist: one line for each state, with its count, its money and the key of its exit.
+//! Draws the checklist: one line for each state, with its count, its money and the key of its next step.
 
 use super::super::OverviewLinkTarget;
 use super::super::next_step::is_plan_under_way;
 use super::SummaryBuilder;
 use crate::data::ConsoleData;
-use crate::data::checklist::{Checklist, Exit, LineKey, Purchases, Subject};
+use crate::data::checklist::{Checklist, LineKey, Purchases, Queue, Subject};
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::ui::{Line, StyleRole};
 use guard::payment_state::PaymentState;
 use monitor::snapshot::Snapshot;
+use payments::next_step::NextStep;
 
 /// The columns that a line needs besides its count, its state and its money.
 const OTHER_COLUMNS_WIDTH: usize = 35;
@@ -34,7 +35,7 @@ impl SummaryBuilder {
         });
         for (key, all) in &list.lines {
             let mut money = money_rows(all, room).into_iter();
-            let (press, does) = exit_words(data, list, *key, all);
+            let (press, does) = step_words(data, list, *key, all);
             let line = Line::new(StyleRole::Heading, format!("{:>digits$} ", all.count))
                 .append_styled(
                     style(key.subject),
@@ -84,32 +85,32 @@ fn money_rows(all: &Purchases, room: usize) -> Vec<String> {
     }
 }
 
-/// Returns the key of a line's exit, if it has one, and what it does.
-fn exit_words(
+/// Returns the key of a line's next step, if it has one, and what it does.
+fn step_words(
     data: &ConsoleData,
     list: &Checklist,
     key: LineKey,
     all: &Purchases,
 ) -> (&'static str, &'static str) {
-    let has_ordinary_steps = list.count(|exit| matches!(exit, Exit::Resume(_))) > 0;
-    match key.exit {
-        Exit::Correct(_) if has_ordinary_steps && is_plan_under_way(data) => {
+    let has_ordinary_steps = list.count(|step| matches!(step, NextStep::Resume(_))) > 0;
+    match key.step {
+        _ if key.queue == Queue::Escalated => ("", "escalated"),
+        _ if key.queue == Queue::Later => ("", "after the others"),
+        NextStep::Correct(_) if has_ordinary_steps && is_plan_under_way(data) => {
             ("", "in a second plan")
         }
-        Exit::Correct(_) if has_ordinary_steps => ("F", "in a second plan"),
-        Exit::Resume(_) | Exit::Correct(_) if is_plan_under_way(data) => {
+        NextStep::Correct(_) if has_ordinary_steps => ("F", "in a second plan"),
+        NextStep::Resume(_) | NextStep::Correct(_) if is_plan_under_way(data) => {
             ("", "a plan is under way")
         }
-        Exit::Resume(mark) | Exit::Correct(mark) => ("F", mark.label()),
-        Exit::Refund if data.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
-        Exit::Refund => ("Enter", "refund list"),
-        Exit::Decide => ("Enter", "open and decide"),
-        Exit::Ask if data.asks_in_background() => ("", "asking"),
-        Exit::Ask if data.setup.context.terms.is_empty() => ("", "no provider is set up"),
-        Exit::Ask => ("L", "ask the provider"),
-        Exit::Wait => ("", "wait"),
-        Exit::Escalated => ("", "escalated"),
-        Exit::Later => ("", "after the others"),
+        NextStep::Resume(_) | NextStep::Correct(_) => ("F", key.step.label()),
+        NextStep::Refund if data.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
+        NextStep::Refund => ("Enter", "refund list"),
+        NextStep::Escalate => ("Enter", "open and decide"),
+        NextStep::LookUp if data.asks_in_background() => ("", "asking"),
+        NextStep::LookUp if data.setup.context.terms.is_empty() => ("", "no provider is set up"),
+        NextStep::LookUp => ("L", "ask the provider"),
+        NextStep::Wait | NextStep::Nothing => ("", key.step.label()),
     }
 }
 

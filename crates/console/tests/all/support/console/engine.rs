@@ -37,7 +37,9 @@ impl Console {
                 let steps = plan.steps().iter();
                 batch(
                     steps
-                        .map(|step| report(&step.id, &step.step, self.apply(run, &plan, step)))
+                        .map(|step| {
+                            report(&step.id, step.step.as_str(), self.apply(run, &plan, step))
+                        })
                         .collect(),
                 )
             }

@@ -1,0 +1,180 @@
+//! The one next step of a payment, which the report, the lists, the checklist, tickets and plans all read.
+//!
+//! Only the recovery table can lead to a resume, so nothing advises one that a plan would refuse. The balance says what
+//! is left to do where the table has no step.
+
+mod names;
+
+use serde::{Deserialize, Serialize};
+
+use crate::application::FinishViaAppInstruction;
+use crate::balance::{Balance, State};
+use crate::record::{RecordDetail, RecordStatus};
+use crate::recovery::{Correction, Decision, RecoveryStep, StepRefusal};
+use crate::terms::PaymentRowInsertTiming;
+
+/// The row of the recovery table that refuses a payment while somebody else holds its lease.
+const LEASE_ROW: u8 = 1;
+
+/// What to do next about a payment. An incident is worked through in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub enum NextStep {
+    Resume(ResumeKind),
+    /// Refund the extra charges that the balance names.
+    Refund,
+    Correct(Correction),
+    /// A person has to decide, or to act in the application.
+    Escalate,
+    LookUp,
+    /// The provider, a worker or the service has the next move.
+    Wait,
+    Nothing,
+}
+
+/// What a resume does. Plans, decisions and the audit log store these names.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::EnumString,
+    strum::IntoStaticStr,
+    strum::VariantArray,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum ResumeKind {
+    Adopt,
+    Fail,
+    Reverse,
+    NotCharged,
+    /// The service may retry the payment. This is the only kind of resume that can cause a charge.
+    #[default]
+    #[serde(rename = "hand_back")]
+    #[strum(serialize = "hand_back")]
+    LetRetry,
+}
+
+impl ResumeKind {
+    /// Whether the resume only records a charge that the provider has reported. The other kinds rest on finding no
+    /// charge, and are planned, approved and started for one payment at a time.
+    pub fn records_a_charge(self) -> bool {
+        matches!(self, Self::Adopt | Self::Fail | Self::Reverse)
+    }
+}
+
+impl NextStep {
+    /// Derives the next step from the recovery table's decision, and from the balance if there is one.
+    pub fn choose(detail: &RecordDetail, decision: &Decision, balance: Option<&Balance>) -> Self {
+        if check_resumable(detail, &decision.step).is_err() {
+            return Self::Escalate;
+        }
+        let owes_refund = balance.is_some_and(|balance| balance.refunds_owed().next().is_some());
+        let is_leased = decision.row == LEASE_ROW
+            && !matches!(detail.record.status, RecordStatus::Unrecognised(_));
+        match decision.step {
+            RecoveryStep::Adopt { .. } => Self::Resume(ResumeKind::Adopt),
+            RecoveryStep::FinishAsFailed { .. } => Self::Resume(ResumeKind::Fail),
+            RecoveryStep::FinishAsReversed { .. } => Self::Resume(ResumeKind::Reverse),
+            RecoveryStep::FinishAsNotCharged => Self::Resume(ResumeKind::NotCharged),
+            RecoveryStep::LetRetry => Self::Resume(ResumeKind::LetRetry),
+            RecoveryStep::Correct { correction, .. } => Self::Correct(correction),
+            _ if owes_refund => Self::Refund,
+            RecoveryStep::Wait { .. } => Self::Wait,
+            RecoveryStep::LookUpFirst { .. } => Self::LookUp,
+            RecoveryStep::Refuse(_) if is_leased => Self::Wait,
+            RecoveryStep::Refuse(_) => Self::Escalate,
+            RecoveryStep::NothingToDo => balance.map_or(Self::Nothing, |balance| {
+                Self::beside_finished_payment(balance.state)
+            }),
+        }
+    }
+
+    /// Returns the step of a payment that needs nothing itself. Another payment of its purchase may have a resume,
+    /// which only a lookup of that one shows.
+    fn beside_finished_payment(state: State) -> Self {
+        if state == State::NotFinal {
+            return Self::Wait;
+        }
+        if state.is_over() {
+            return Self::Nothing;
+        }
+        if matches!(
+            state,
+            State::NotKnown | State::NotRecorded | State::RefundedStillOpen | State::Stuck
+        ) {
+            return Self::LookUp;
+        }
+        Self::Escalate
+    }
+
+    /// Returns what a plan would do, or `None` if this step cannot be planned.
+    pub fn resume_kind(self) -> Option<ResumeKind> {
+        match self {
+            Self::Resume(kind) => Some(kind),
+            Self::Correct(correction) => Some(correction.resume_kind()),
+            Self::Refund | Self::Escalate | Self::LookUp | Self::Wait | Self::Nothing => None,
+        }
+    }
+
+    pub fn correction(self) -> Option<Correction> {
+        let Self::Correct(correction) = self else {
+            return None;
+        };
+        Some(correction)
+    }
+
+    pub fn marks_paid(self) -> bool {
+        self.resume_kind() == Some(ResumeKind::Adopt)
+    }
+
+    /// Whether a plan for many payments may have this step.
+    pub fn fits_bulk_plan(self) -> bool {
+        self.resume_kind().is_some_and(ResumeKind::records_a_charge)
+    }
+
+    /// Whether a correction in the same plan could hold this step up. A reversal waits for an approver anyway.
+    pub fn goes_before_corrections(self) -> bool {
+        matches!(self, Self::Resume(ResumeKind::Adopt | ResumeKind::Fail))
+    }
+}
+
+/// Refuses a resume that the evidence allows, but that nothing could carry out for this payment.
+pub fn check_resumable(detail: &RecordDetail, step: &RecoveryStep) -> Result<(), StepRefusal> {
+    let needs_payment = match step {
+        RecoveryStep::Refuse(_)
+        | RecoveryStep::NothingToDo
+        | RecoveryStep::LookUpFirst { .. }
+        | RecoveryStep::Wait { .. } => return Ok(()),
+        RecoveryStep::FinishAsFailed { .. } if detail.terms.fails_without_payment_row() => false,
+        RecoveryStep::Adopt { .. }
+        | RecoveryStep::FinishAsFailed { .. }
+        | RecoveryStep::FinishAsReversed { .. }
+        | RecoveryStep::FinishAsNotCharged
+        | RecoveryStep::LetRetry
+        | RecoveryStep::Correct { .. } => detail.terms.payment_row == PaymentRowInsertTiming::First,
+    };
+    if needs_payment && detail.record.payment.is_none() {
+        return Err(StepRefusal::new(
+            "The payment of this record is not known.",
+            "Escalate the record.",
+        ));
+    }
+    if step.marks_paid()
+        && let Some(instruction) = FinishViaAppInstruction::for_recovery_step(detail, step)
+        && instruction.not_runnable.is_some()
+    {
+        return Err(StepRefusal::new(
+            instruction.text_including_command(),
+            "Record the payment in your application, or correct the command.",
+        ));
+    }
+    Ok(())
+}
