@@ -12,7 +12,7 @@ WITH due AS MATERIALIZED (
   FROM webhook_events w
   WHERE w.applied_at_raw > {($1::timestamptz - interval '5 minutes') as webhook_events.applied_at}
     AND w.applied_at_raw <= {($2::timestamptz - interval '5 minutes') as webhook_events.applied_at}
-    AND w.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CHARGEBACK')
+    AND w.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CAPTURE_REFUSED', 'CHARGEBACK')
   UNION
   (SELECT w.provider_ref, w.type, w.is_verified
   FROM webhook_events w
@@ -23,15 +23,17 @@ WITH due AS MATERIALIZED (
   LIMIT 1000)
 ),
 refs AS MATERIALIZED (
-  SELECT DISTINCT d.provider_ref FROM due d WHERE d.is_verified AND d.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CHARGEBACK')
+  SELECT DISTINCT d.provider_ref FROM due d WHERE d.is_verified AND d.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CAPTURE_REFUSED', 'CHARGEBACK')
 ),
 charges AS MATERIALIZED (
   SELECT w.provider_ref, max(w.received_at) AS at,
     max(w.captured_minor) FILTER (WHERE w.type = 'CAPTURE') AS amount,
     max(w.currency) AS currency,
     bool_or(w.type IN ('REFUND', 'CANCELLATION', 'CANCEL_OR_REFUND')) AS is_returned,
-    (array_agg(w.type ORDER BY w.received_at DESC)
-      FILTER (WHERE w.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CHARGEBACK', 'CHARGEBACK_REVERSED', 'SECOND_CHARGEBACK')))[1] AS latest
+    -- A refused request changes nothing, so it counts only if there is no other event. In the mappings that `init` wrote up to
+    -- 0.4.0 it has the type of a capture that failed later, and only its event id tells the two apart.
+    (array_agg(w.type ORDER BY (w.type = 'CAPTURE_REFUSED' OR (w.type = 'CAPTURE_FAILED' AND w.event_id LIKE '%:CAPTURE')) IS TRUE, w.received_at DESC)
+      FILTER (WHERE w.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CAPTURE_REFUSED', 'CHARGEBACK', 'CHARGEBACK_REVERSED', 'SECOND_CHARGEBACK')))[1] AS latest
   FROM webhook_events w
   WHERE w.is_verified AND w.provider_ref_raw IN (SELECT {r.provider_ref as webhook_events.provider_ref} FROM refs r)
   GROUP BY w.provider_ref

@@ -102,8 +102,14 @@ async fn check_compares_the_notifications_with_the_payments() {
     for (change, code) in [
         (add("AUTHORISATION", 300), 2),
         (set("paid"), 0),
+        (
+            add("CAPTURE", 250)
+                + "; UPDATE shop.notifications SET success = false WHERE event_code = 'CAPTURE'",
+            0,
+        ),
         (add("CHARGEBACK", 200), 2),
         (add("CHARGEBACK_REVERSED", 100), 0),
+        (add("CAPTURE_FAILED", 50), 2),
     ] {
         shop.ground.run(&change).await;
         let ran = operator.run(&["check"]);

@@ -58,7 +58,7 @@ impl<'t> AdyenNotificationTable<'t> {
         let table = self.table;
         let (psp, code) = (&self.psp_reference.written, self.event_code.text_sql());
         let kind = format!(
-            "CASE WHEN NOT {} THEN {code} || '_FAILED'\n  WHEN {code} = 'AUTHORISATION' AND NOT EXISTS (\n    \
+            "CASE WHEN NOT {} THEN {code} || '_REFUSED'\n  WHEN {code} = 'AUTHORISATION' AND NOT EXISTS (\n    \
              SELECT 1 FROM (SELECT n.{code} AS code FROM {} n LIMIT {CAPTURE_SEARCH_ROW_LIMIT}) n WHERE n.code = 'CAPTURE') THEN 'CAPTURE'\n  \
              ELSE {code} END",
             self.success.written, table.written

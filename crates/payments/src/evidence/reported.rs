@@ -38,6 +38,7 @@ const CHARGE_CHANGE_BY_WEBHOOK_KEYWORD: &[(&[&str], Option<ChargeChangeKind>)] =
             "uncaptured",
             "not_",
             "capture_failed",
+            "refund_refused",
         ],
         None,
     ),
