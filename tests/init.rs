@@ -4,6 +4,7 @@ mod by_values;
 pub(crate) mod recovery;
 mod shops;
 mod stored_ids;
+mod totals;
 
 use demo::sql;
 use discover::{

@@ -5,6 +5,7 @@
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
 use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::evidence::best_scoring_column;
+use super::failure_reason::find_failure_reason;
 use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn};
 use super::order::DiscoveredOrderTable;
 use super::proposal::{ProposedDatabaseMapping, ProposedTableMapping};
@@ -27,9 +28,15 @@ impl DiscoveredDatabase {
         let mut payments = payments.clone();
         self.map_provider_column(&mut payments, table, provider);
         self.map_currency_and_email(&mut payments, table);
+        if let Some(reason) = find_failure_reason(table, &payments) {
+            payments.set_field_mapping("failure_reason", reason, Sure);
+        }
         proposal.refunds = refunds::find_refunds(&self.tables, (table, &payments));
         if let Some(order) = &self.related.order {
             proposal.orders = order.orders_table_mapping();
+            if let (Some(orders), Some(total)) = (&mut proposal.orders, &order.total) {
+                total.add_to(orders, &payments);
+            }
             map_amount_and_time_from_order(&mut payments, table, order);
             match (&order.hop, &self.related.unpaid_orders) {
                 (None, _) => {

@@ -11,6 +11,7 @@ mod empty_keys;
 pub mod environment;
 mod evidence;
 mod examples;
+mod failure_reason;
 mod field;
 mod finish;
 mod identity;

@@ -13,6 +13,7 @@ use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
 use super::roles;
 use super::states::{MappedPaymentState, classify_status_values, state_implied_by_name};
+use super::total::OrderTotal;
 use super::values::SampledRowValues;
 use mapping::ColumnRoleSource;
 
@@ -47,6 +48,8 @@ pub struct DiscoveredOrderTable {
     pub(super) email: Option<OwnOrParentTableColumn>,
     pub(super) status: Option<CatalogueColumn>,
     pub(super) paid: Option<ColumnRoleSource>,
+    /// The order's total, if the paid orders prove it.
+    pub(super) total: Option<OrderTotal>,
     /// The statuses of orders that were cancelled or have expired.
     pub(super) ended: Vec<String>,
     /// How many of the recent orders have no payment row.
@@ -94,6 +97,7 @@ impl DatabaseInspector<'_> {
             order.code_in_document = self.find_order_number_in_json(parent.table).await;
         }
         self.read_order_states(&mut order, table, payments).await;
+        order.total = self.find_proven_total(&order, table, payments).await;
         Some(order)
     }
 
@@ -178,6 +182,7 @@ impl DiscoveredOrderTable {
             email: None,
             status: None,
             paid: None,
+            total: None,
             ended: Vec::new(),
             without_payment: 0,
         }
@@ -238,7 +243,7 @@ impl DiscoveredOrderTable {
             }
             relation.set_field_mapping("paid", paid.clone(), Sure);
         }
-        let adds_something = !relation.entries.is_empty();
+        let adds_something = !relation.entries.is_empty() || self.total.is_some();
         let scoped = self.derived_ids().filter(|_| self.is_numbered_per_scope);
         let id = scoped.map_or_else(|| one(&self.key), |(_, id)| ColumnRoleSource::Sql(id));
         relation.set_field_mapping("id", id, Sure);
