@@ -1,7 +1,9 @@
 //! Corrections from the command line, with an operator and an approver who have logins of their own.
 
 mod application;
+mod assumptions;
 mod database;
+mod disclosure;
 mod planning;
 mod races;
 mod refusals;
@@ -21,7 +23,8 @@ const PRICE: i64 = 2_500;
 
 const TABLES: &str = "
     CREATE SCHEMA shop;
-    CREATE TABLE shop.orders (id text PRIMARY KEY, email text, status text NOT NULL);
+    CREATE TABLE shop.orders (id text PRIMARY KEY, email text, status text NOT NULL, total bigint);
+    CREATE TABLE shop.inbox (id text PRIMARY KEY, intent text, received timestamptz DEFAULT now(), applied timestamptz);
     CREATE TABLE shop.payments (
       id text PRIMARY KEY, order_id text NOT NULL REFERENCES shop.orders, request text NOT NULL, status text NOT NULL, intent text, reason text,
       cents bigint DEFAULT 2500, currency text DEFAULT 'EUR',
@@ -39,7 +42,9 @@ const MAPPING: &str = r#"
     email = "email"
     status = "status"
     paid = ["paid"]
-    cancelled = ["cancelled"]
+    waiting = ["reserved"]
+cancelled = ["cancelled"]
+total = "total"
     [schemas.shop.tables.payments]
     from = "shop.payments"
     id = "id"
@@ -158,6 +163,8 @@ impl Shop {
         for name in ["sale1", "sale2", "sale3"] {
             shop.charged(name, "paid", "paid").await;
         }
+        let announced = "INSERT INTO shop.events (payment, topic) SELECT id, 'payment.succeeded' FROM shop.payments";
+        shop.ground.run(announced).await;
         shop
     }
 

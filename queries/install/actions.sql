@@ -409,7 +409,8 @@ BEGIN
   glass := false;
   SELECT v.kind INTO place FROM unstuck.environment v;
   SELECT v.amount INTO most FROM unstuck.approval_limit v WHERE v.currency = pg_catalog.upper(t.currency);
-  IF p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
+  -- A client may see further reasons for an approval, such as a repeated order. One that it names is checked and used.
+  IF o ->> 'approval' IS NULL AND p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
      AND unstuck.correction(o) IS NULL AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
      AND (p_action = 'fail' OR EXISTS (
        SELECT 1 FROM unstuck.evidence v, pg_catalog.jsonb_array_elements(v.observed) AS h(one)
@@ -527,7 +528,8 @@ BEGIN
     why := pg_catalog.format('The look-up was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
   END IF;
   IF outcome IS NULL AND wanted IN ('succeeded', 'failed') THEN
-    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t, unstuck.counted_charges(o, e.observed), wanted, o) c;
+    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t,
+      unstuck.counted_charges(o, CASE wanted WHEN 'succeeded' THEN unstuck.without_other_parts(t, e.observed) ELSE e.observed END), wanted, o) c;
   ELSIF outcome IS NULL AND wanted = 'reversed' THEN
     SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_reversed(t, unstuck.counted_charges(o, e.observed), o) c;
   ELSIF outcome IS NULL THEN

@@ -67,6 +67,8 @@ BEGIN
       OR (t.paid_once AND s ->> 'order_standing' <> 'unpaid')) THEN
     why := pg_catalog.format('Order %s is %s, so it does not simply wait for this payment. Escalate it.', t.order_id,
       coalesce(s ->> 'order_status', s ->> 'order_standing'));
+  ELSIF p_action = 'adopt' AND s ->> 'order_standing' = 'unpaid' AND NOT (s ->> 'order_is_waiting')::boolean THEN
+    why := pg_catalog.format('Order %s is %s, so somebody may be holding it. Escalate it.', t.order_id, s ->> 'order_status');
   ELSIF charge @> '{"refunds": [{"state": "pending"}]}' THEN
     why := pg_catalog.format('A refund of charge %s is pending. Wait, then look the payment up again.', charge ->> 'ref');
   ELSIF acknowledged IS NOT NULL THEN

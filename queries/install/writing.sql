@@ -19,6 +19,25 @@ BEGIN
 END
 $body$;
 
+-- The charges of a look-up without those of the order's other paid payments, if this payment brings them to exactly the order's total.
+-- A part that was refunded or disputed stays, and so prevents the step.
+CREATE OR REPLACE FUNCTION unstuck.without_other_parts(t unstuck.target, p_observed jsonb) RETURNS jsonb
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  parts jsonb := CASE WHEN pg_catalog.jsonb_array_length(p_observed) > 1 THEN unstuck.service_parts(t) END;
+BEGIN
+  IF (parts ->> 'completes')::boolean IS NOT TRUE THEN
+    RETURN p_observed;
+  END IF;
+  RETURN (
+    SELECT coalesce(pg_catalog.jsonb_agg(h.one), '[]'::jsonb)
+    FROM pg_catalog.jsonb_array_elements(p_observed) AS h(one)
+    WHERE (h.one ->> 'class' = 'succeeded' AND coalesce((h.one ->> 'refunded')::bigint, 0) = 0 AND parts -> 'refs' ?| unstuck.refs(h.one)) IS NOT TRUE
+  );
+END
+$body$;
+
 -- Checks the order. It is written only if the plan says so, by naming its version. `order_write` is then `all`, or `keep_status`
 -- for an order that is further on than paid.
 CREATE OR REPLACE FUNCTION unstuck.check_order(o jsonb, t unstuck.target, p_action text, OUT order_write text, OUT outcome text, OUT why text)
@@ -29,10 +48,15 @@ DECLARE
   standing text := s ->> 'order_standing';
   planned  text := o -> 'expect' ->> 'order_version';
   guarded  boolean := unstuck.service_writes(t, 'adopt') AND ((s ->> 'order_must_be_paid')::boolean OR (s ->> 'order_is_written')::boolean);
+  parts    jsonb := CASE WHEN p_action = 'adopt' AND standing NOT IN ('paid', 'later') THEN unstuck.service_parts(t) END;
 BEGIN
   IF p_action = 'adopt' AND ((standing = 'cancelled' AND (t.paid_once OR guarded)) OR (guarded AND standing IN ('missing', 'expired', 'unclear'))) THEN
     outcome := 'refused';
     why := pg_catalog.format('Order %s is %s, so the payment cannot be marked as paid. Escalate it.', t.order_id, coalesce(s ->> 'order_status', standing));
+  ELSIF (parts ->> 'paid')::numeric < (parts ->> 'total')::numeric THEN
+    outcome := 'refused';
+    why := pg_catalog.format('Order %s has a total of %s %s (minor units), and its payments would cover only %s. Escalate it.',
+      t.order_id, parts ->> 'total', t.currency, parts ->> 'paid');
   ELSIF planned IS NULL THEN
     RETURN;
   ELSIF planned IS DISTINCT FROM s ->> 'order_version' THEN

@@ -111,7 +111,8 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
   CASE WHEN {has orders.paid} AND ordered.standing <> 'missing' THEN ordered.standing IN ('paid', 'later') END AS is_order_paid,
   jsonb_strip_nulls(jsonb_build_object(
     'order', CASE WHEN ordered.standing IS NOT NULL THEN jsonb_build_object('standing', ordered.standing, 'status', ordered.status,
-      'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment) END,
+      'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment,
+      'may_be_held', ordered.standing = 'unpaid' AND NOT ordered.is_waiting) END,
     'is_record_done', l.is_record_done,
     'is_record_open', l.has_open_record,
 -- if payments.finished_here, payments.order_id

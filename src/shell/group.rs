@@ -118,8 +118,10 @@ impl BulkPaymentTaskRunner {
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
-                let (proposals, gaps) = planning.into_proposals();
-                return draw_plan(session, &proposals, gaps);
+                let bulk = planning.into_proposals(None).await;
+                let mut draft = draw_plan(session, &bulk.steps, bulk.gaps);
+                draft.plan = draft.plan.leaving_out(bulk.charged_left_out);
+                return BulkTaskResponse::Planned(Box::new(draft));
             };
             progress.record_completed_batch(batch.len(), elapsed());
             self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
@@ -137,7 +139,7 @@ impl BulkPaymentTaskRunner {
         self.report_look_ups(BulkTaskProgress::with_total(1), batch)
             .await;
         let (proposal, gaps) = planning.into_proposed_step_for_one_payment();
-        draw_plan(session, proposal.as_slice(), gaps)
+        BulkTaskResponse::Planned(Box::new(draw_plan(session, proposal.as_slice(), gaps)))
     }
 
     async fn report_look_ups(
@@ -219,10 +221,9 @@ fn draw_plan(
     session: &OperatorSession,
     proposals: &[ProposedRecoveryStep],
     gaps: Vec<String>,
-) -> BulkTaskResponse {
+) -> DraftPlan {
     let (origin, context) = (session.plan_origin(), &session.context);
-    let draft = DraftPlan::new(origin, proposals, gaps, context, clock::now());
-    BulkTaskResponse::Planned(Box::new(draft))
+    DraftPlan::new(origin, proposals, gaps, context, clock::now())
 }
 
 async fn load_approval_requests(

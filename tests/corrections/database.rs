@@ -117,3 +117,48 @@ async fn an_acknowledgement_is_seen_under_the_lock() {
         .await
         .is("refused", "was acknowledged");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_order_is_seen_under_the_lock() {
+    let mut shop = Shop::open().await;
+    shop.charged("a", "failed", "on_hold").await;
+    let mut max = operator(&mut shop).await;
+    let call = call_for(&mut shop, &mut max, Some("failed_row")).await;
+    max.go("adopt", "do_adopt", &call)
+        .await
+        .is("refused", "may be holding it");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_is_paid_only_by_parts_that_reach_its_total() {
+    let mut shop = Shop::open().await;
+    shop.charged("a", "pending", "unpaid").await;
+    let mut max = operator(&mut shop).await;
+    let gift_card = "INSERT INTO shop.payments (id, order_id, request, status, cents) VALUES ('gift', 'ord_a', 'gift', 'paid', 999)";
+    for (change, refusal) in [
+        (
+            "UPDATE shop.orders SET total = 3500 WHERE id = 'ord_a'",
+            "would cover only 2500",
+        ),
+        (gift_card, "already paid"),
+        (
+            "UPDATE shop.payments SET cents = 1001 WHERE id = 'gift'",
+            "already paid",
+        ),
+        (
+            "UPDATE shop.payments SET cents = 1000, currency = 'USD' WHERE id = 'gift'",
+            "already paid",
+        ),
+    ] {
+        shop.ground.run(change).await;
+        let call = call_for(&mut shop, &mut max, None).await;
+        max.go("adopt", "do_adopt", &call)
+            .await
+            .is("refused", refusal);
+    }
+    let exact = "UPDATE shop.payments SET currency = 'EUR' WHERE id = 'gift'; UPDATE shop.orders SET status = 'paid'";
+    shop.ground.run(exact).await;
+    let call = call_for(&mut shop, &mut max, None).await;
+    max.go("adopt", "do_adopt", &call).await.done();
+    assert!(shop.rows("a").await.starts_with("paid pi_a | paid"));
+}

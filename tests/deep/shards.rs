@@ -132,6 +132,9 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
             } else {
                 "k-102"
             }),
+            "TEXT[]" if is("get_plan_facts") => {
+                query.bind(vec![if nth == 0 { "acme" } else { "k-102" }])
+            }
             "TEXT[]" if is("get_paid_checksums") => query.bind(vec!["2000-01-01T00:00:00Z"]),
             "TEXT[]" => query.bind(vec!["pay:acme:k-102"]),
             "TIMESTAMPTZ" if is("get_key_owners") => query.bind(now),

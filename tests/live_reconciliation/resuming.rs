@@ -149,7 +149,7 @@ async fn a_large_plan_is_looked_up_newest_first_and_listed_oldest_first() {
         firsts.push(batch[0].0.key.to_string());
     }
     assert_eq!(firsts, ["316", "116", "6"]);
-    let (proposals, _) = planning.into_proposals();
+    let proposals = planning.into_proposals(None).await.steps;
     let listed: Vec<RecordId> = proposals.into_iter().map(|one| one.record.id).collect();
     assert_eq!(listed, ids);
 }

@@ -7,6 +7,7 @@
 mod applying;
 mod approving;
 mod canary;
+mod left_out;
 mod planning;
 mod watcher;
 
@@ -14,7 +15,7 @@ use crate::ask_provider::EvidenceFreshness;
 
 pub use applying::{ApplyPlanJob, SECONDS_TO_WAIT_AFTER_COMMAND, SMALL_PLAN_MAX_STEPS};
 pub use approving::BulkApprovalJob;
-pub use planning::PlanningJob;
+pub use planning::{BulkProposals, PlanningJob};
 
 /// The number of payments of a bulk plan that are resumed or approved in one batch.
 pub const BATCH_SIZE: usize = 100;

@@ -25,6 +25,7 @@ mod finishing;
 mod last_look;
 mod pending_command;
 mod phrase;
+mod writes;
 
 pub(super) use binding::{
     check_mapping_and_order_unchanged, plan_hash_inputs_for_mapping_and_order,
@@ -42,6 +43,8 @@ pub use payments::recovery::StepRefusal;
 pub(super) use pending_command::{COMMAND_HASH_PREFIX, plan_hash_part_for_external_command};
 pub use pending_command::{PendingExternalCommand, planned_external_command};
 pub use phrase::ConfirmationPhrase;
+pub(super) use writes::planned_writes;
+pub use writes::{PlannedWrite, WrittenRow};
 
 /// The message with which an expired plan is refused.
 pub const PLAN_EXPIRED_MESSAGE: &str = "The plan has expired.";

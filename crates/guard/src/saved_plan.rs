@@ -7,6 +7,7 @@ mod completion;
 mod confirmed;
 mod draft;
 mod file;
+mod left_out;
 mod progress;
 mod proposal;
 mod result;
@@ -30,11 +31,14 @@ pub use completion::VerifiedPlanStepOutcome;
 pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
 pub use draft::{ApprovalStanding, DraftPlan};
 pub use file::PlanFileError;
+pub use left_out::{ChargedLeftOut, KnownFinding, LeftOutReason};
 pub use progress::BulkTaskProgress;
-pub use proposal::{ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps};
+pub use proposal::{
+    BulkSelection, ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps,
+};
 pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
 pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};
-pub use summary::{PlanSummary, Subtotal};
+pub use summary::{PlanEffects, PlanSummary, Subtotal};
 
 /// The maximum number of steps in one plan.
 pub const MAX_PLAN_STEPS: usize = 10_000;
@@ -238,6 +242,12 @@ impl SavedPlan {
             expires_at: context.policy.plan_life.after(now.0),
             steps,
         }
+    }
+
+    #[must_use]
+    pub fn leaving_out(mut self, charged: Vec<ChargedLeftOut>) -> Self {
+        self.summary.charged_left_out = charged;
+        self
     }
 
     pub fn steps(&self) -> &[SavedPlanStep] {

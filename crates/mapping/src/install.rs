@@ -26,6 +26,8 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_read_back", "text, text, text", "jsonb"),
     ("service_last_sent", "text, text", "timestamptz"),
     ("service_paid_by", "unstuck.target", "text"),
+    ("service_parts", "unstuck.target", "jsonb"),
+    ("service_earlier_paid", "unstuck.target", "jsonb"),
     ("service_objection", "unstuck.target, text, text", "text"),
     ("service_owner", "unstuck.target, jsonb", "text"),
     ("service_standing", "unstuck.target", "jsonb"),

@@ -30,6 +30,8 @@ pub enum NamedQuery {
     Recoverer,
     Offenders,
     Record,
+    /// Reads what a plan says about each of several operations besides its step.
+    PlanFacts,
     /// Finds the payment operations that send the given idempotency keys to the provider.
     KeyOwners,
     /// Reads the newest paid payments, which are used to test (calibrate) the provider look-ups.

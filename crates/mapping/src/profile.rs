@@ -16,8 +16,9 @@ use payments::application::FinishViaApplicationConfig;
 use payments::policy::RuleParameters;
 use payments::rule::RuleMetadata;
 use payments::terms::{
-    ColumnWriteOnResume, Corrections, IdempotencyRecordWriteOnResume, NonProductionChargeModes,
-    OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport, TableMappingVersion,
+    ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
+    NonProductionChargeModes, OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport,
+    TableMappingVersion,
 };
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
@@ -142,6 +143,7 @@ pub struct QueryProfile {
     pub direct_writes: ServiceRowWriteSupport,
     pub application: Option<FinishViaApplicationConfig>,
     pub corrections: Corrections,
+    pub finish_values: FinishValues,
     /// The version of the table mapping, to which every plan is bound. It is set only if the current version of schema
     /// `unstuck` is installed.
     pub version: Option<TableMappingVersion>,
@@ -202,6 +204,7 @@ impl QueryProfile {
             direct_writes: ServiceRowWriteSupport::default(),
             application: None,
             corrections: Corrections::Off,
+            finish_values: FinishValues::default(),
             version: None,
             signals_off: BTreeMap::new(),
             replacements: Vec::new(),

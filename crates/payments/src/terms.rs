@@ -7,6 +7,7 @@
 mod client_retry;
 mod corrections;
 mod order_effect;
+mod plan_facts;
 mod rows;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use super::time::{Instant, Seconds};
 pub use client_retry::ClientRetry;
 pub use corrections::{CorrectionTerms, Corrections, FinalPaymentFacts};
 pub use order_effect::ResumeEffectOnOrder;
+pub use plan_facts::{FinishValues, InsertedRow, PlanFacts, StepValues, UnappliedWebhook};
 pub use rows::{
     DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
     RowDataForResumeChecks,
@@ -43,6 +45,8 @@ pub struct PaymentMappingDetails {
     pub staging_charges: NonProductionChargeModes,
     #[serde(default, skip_serializing_if = "Corrections::is_off")]
     pub corrections: Corrections,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_facts: Option<Box<PlanFacts>>,
     /// The other payment operations whose provider idempotency key was found on a charge that seemed to belong to this
     /// operation.
     pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
@@ -244,6 +248,7 @@ impl Default for PaymentMappingDetails {
             worker_life: None,
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,
+            plan_facts: None,
             key_owners: Vec::new(),
             application: None,
             step_facts: ApplicationInstructionValues::default(),

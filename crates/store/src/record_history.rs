@@ -1,5 +1,7 @@
 //! Reads one operation with its look-ups, its timeline and its approvals.
 
+mod plan_facts;
+
 use std::time::Duration;
 
 use super::connect::{DatabaseInspection, QueryTransaction};
@@ -189,6 +191,7 @@ impl IdempotencyRecordRow {
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
+            plan_facts: None,
             key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),
             step_facts: self.step_facts,
@@ -259,6 +262,8 @@ impl PgStore {
             })
             .collect();
         let mut requests = Vec::from_iter(bound.named_query_request(NamedQuery::Environment, &[]));
+        requests
+            .extend(bound.named_query_request(NamedQuery::PlanFacts, &plan_facts::parameters(ids)));
         for one in &wanted {
             requests.extend(one.statement_requests(bound));
         }
@@ -275,11 +280,14 @@ impl PgStore {
                 .await?;
             let environment = places.pop().map(|place| place.name);
             let mut all = Vec::with_capacity(wanted.len());
-            for one in &wanted {
-                all.push(
-                    one.read_record_with_history(asking, environment.clone())
-                        .await?,
-                );
+            for (query, facts) in wanted.iter().zip(plan_facts::read(ids, asking).await?) {
+                let mut record = query
+                    .read_record_with_history(asking, environment.clone())
+                    .await?;
+                if let Some(record) = &mut record {
+                    record.detail.terms.plan_facts = Some(Box::new(facts));
+                }
+                all.push(record);
             }
             Ok(all)
         };

@@ -5,9 +5,9 @@ use crate::rows;
 use mapping::profile::SchemaInstallLevel;
 use monitor::store_error::StoreError;
 
-/// The version of schema `unstuck` that this program installs. Each earlier one has a migration in
+/// The version of schema `unstuck` that this program installs. One that changed a table has a migration in
 /// `queries/install/migrations`.
-pub const CURRENT_SCHEMA_VERSION: i32 = 5;
+pub const CURRENT_SCHEMA_VERSION: i32 = 6;
 
 /// The SQL that detects an installation of schema `unstuck` from the system catalogue, because a database user may have
 /// no privilege in that schema. Versions 1 and 2 of the schema stored no version number.
@@ -71,7 +71,7 @@ pub(crate) async fn read_schema_version(
         } if number > CURRENT_SCHEMA_VERSION => {
             (SchemaVersion::Newer(number), SchemaInstallLevel::Current)
         }
-        // No query needs what versions 4 and 5 have added, so every query can read version 3.
+        // No query needs what versions 4 to 6 have added, so every query can read version 3.
         UnstuckSchemaPresence {
             has_number: true, ..
         } if number < CURRENT_SCHEMA_VERSION => {

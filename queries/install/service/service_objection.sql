@@ -34,6 +34,11 @@ SELECT coalesce(
     ) payer (id) WHERE $3::text = 'succeeded' AND {has payments.once}
   ) other
 -- else
-  FROM (SELECT unstuck.service_paid_by($1) AS id WHERE $3::text = 'succeeded') other
+  FROM (SELECT unstuck.service_paid_by($1) AS id WHERE $3::text = 'succeeded'
+  -- if orders.total
+    -- A charge that exists may be the missing part of the total. A retry, which has none, is still refused.
+    AND ($2::text IS NOT NULL AND (unstuck.service_parts($1) ->> 'completes')::boolean) IS NOT TRUE
+  -- end
+  ) other
 -- end
   WHERE other.id IS NOT NULL))

@@ -7,7 +7,7 @@ WITH its AS MATERIALIZED (
 {order_standing}
 SELECT jsonb_build_object(
   'order_standing', o.standing, 'order_status', o.status, 'order_version', o.version, 'order_must_be_paid', o.must_be_paid,
-  'order_is_written', {has orders.written}, 'order_has_other_payment', o.has_other_payment,
+  'order_is_written', {has orders.written}, 'order_has_other_payment', o.has_other_payment, 'order_is_waiting', o.is_waiting,
   'order_ignores_case', {has payments.caseless_order or idempotency_keys.caseless_order},
   'expires_at', CASE WHEN k.is_done THEN k.expires_at END,
   'lacks_response', k.is_done AND (({has idempotency_keys.response_code} AND k.response_code IS NULL)

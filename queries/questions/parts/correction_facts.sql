@@ -8,6 +8,21 @@ correction_facts AS MATERIALIZED (
       WHEN EXISTS (SELECT 1 FROM refunds r WHERE r.payment_id_raw = {c.id as refunds.payment_id})
         THEN format('Your rows have a refund of payment %s.', c.id)
 -- end
+-- if payments.corrected, orders.served, payments.once
+      -- Only a paid payment whose order waits is compared. After 20 hours, a customer who had also paid this amount before is renewing.
+      WHEN c.status <> 'failed' AND EXISTS (SELECT 1 FROM orders o WHERE o.id_raw = {c.order_id as orders.id} AND o.is_served IS NOT TRUE) THEN (
+        SELECT format('The same customer began payment %s of the same amount afterwards, and may have bought the same thing again.',
+          min(p.id) FILTER (WHERE p.created_at > c.created_at))
+        FROM payments p
+        WHERE p.created_at_raw >= {(c.created_at - interval '72 hours') as payments.created_at}
+          AND p.created_at_raw <= {(c.created_at + interval '72 hours') as payments.created_at}
+          AND p.amount = c.amount AND p.currency IS NOT DISTINCT FROM c.currency
+          AND p.order_id <> c.order_id AND p.status NOT IN ('failed', 'refunded') AND (
+          {same_customer}
+          )
+        HAVING bool_or(p.created_at > c.created_at AND p.created_at < c.created_at + interval '20 hours')
+          OR (bool_or(p.created_at > c.created_at) AND NOT bool_or(p.created_at < c.created_at - interval '20 hours')))
+-- end
       WHEN c.status <> 'failed' THEN NULL
       WHEN c.changed_at < now() - interval '72 hours' THEN format('Payment %s failed more than 72 hours ago.', c.id)
       WHEN said.words ~ 'fraud|stolen|lost.?card|pick.?up.?card|blocked|(black|block|deny).?list|sanction|suspici|abuse|complian|\m(risk|radar|aml\M)'
@@ -32,11 +47,7 @@ correction_facts AS MATERIALIZED (
         WHERE p.created_at_raw >= {c.created_at as payments.created_at} AND p.id <> c.id
           AND p.amount = c.amount AND p.currency IS NOT DISTINCT FROM c.currency
           AND CASE WHEN p.order_id = c.order_id THEN NOT {has payments.once} ELSE
-            p.customer_id = c.customer_id OR lower(p.email) = nullif(lower(c.email), '')
-  -- if orders.email
-            OR (SELECT lower(o.email) FROM orders o WHERE o.id_raw = {p.order_id as orders.id} LIMIT 1)
-              = (SELECT nullif(lower(o.email), '') FROM orders o WHERE o.id_raw = {c.order_id as orders.id} LIMIT 1)
-  -- end
+            {same_customer}
           END
         ORDER BY p.created_at_raw LIMIT 1))
 -- end

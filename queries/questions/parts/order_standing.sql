@@ -3,7 +3,7 @@
 -- crates/payments/src/terms/rows.rs. The plan and the installed function both read this part, so they agree.
 -- if orders
 order_row AS MATERIALIZED (
-  SELECT o.id_raw, o.code, o.is_served, o.is_cancelled, coalesce(o.guarded_status, '') AS order_status,
+  SELECT o.id_raw, o.code, o.is_served, o.is_cancelled, o.is_waiting, coalesce(o.guarded_status, '') AS order_status,
     translate(lower(o.guarded_status), '_- ', '') AS letters,
   -- if orders.written
     encode(sha256(convert_to(o.row_version, 'UTF8')), 'hex') AS version
@@ -20,10 +20,12 @@ order_meaning AS MATERIALIZED (
 ),
 order_standing AS MATERIALIZED (
   SELECT s.code, nullif(s.order_status, '') AS status, s.version, {has orders.served} AS must_be_paid,
+    (s.is_waiting OR s.meaning IN ('unpaid', 'first_status')) IS TRUE AS is_waiting,
     CASE
       WHEN s.id_raw IS NULL THEN 'missing'
       WHEN s.is_cancelled THEN 'cancelled'
       WHEN s.is_served THEN 'paid'
+      WHEN s.is_waiting THEN 'unpaid'
       WHEN s.meaning IN ('cancelled', 'refunded') THEN 'cancelled'
       WHEN s.meaning = 'expired' THEN 'expired'
       WHEN s.meaning = 'later_status' AND {has orders.paid_by_status} THEN 'later'
@@ -84,7 +86,8 @@ order_standing AS MATERIALIZED (
 )
 -- else
 order_standing AS (
-  SELECT NULL::text AS code, NULL::text AS status, NULL::text AS version, false AS must_be_paid, NULL::text AS standing, false AS has_other_payment
+  SELECT NULL::text AS code, NULL::text AS status, NULL::text AS version, false AS must_be_paid, false AS is_waiting,
+    NULL::text AS standing, false AS has_other_payment
   WHERE false
 )
 -- end

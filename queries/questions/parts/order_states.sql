@@ -6,7 +6,8 @@ near_orders AS MATERIALIZED (
 ),
 -- end
 unserved AS MATERIALIZED (
-  SELECT p.*, o.id_raw AS order_key, coalesce(o.status, '') AS order_status, o.is_cancelled IS TRUE AS is_cancelled
+  SELECT p.*, o.id_raw AS order_key, coalesce(o.status, '') AS order_status, o.is_cancelled IS TRUE AS is_cancelled,
+    o.is_waiting IS TRUE AS is_waiting
   FROM paid_rows p
   LEFT JOIN near_orders o ON o.id_raw = {p.order_id as orders.id}
   WHERE o.is_paid IS NOT TRUE AND p.order_id IS NOT NULL AND (p.amount > 0) IS NOT FALSE
@@ -103,5 +104,5 @@ order_states AS MATERIALIZED (
     END AS order_state
   FROM unserved u
   JOIN status_meanings named ON named.order_status = u.order_status
-  CROSS JOIN LATERAL (SELECT CASE WHEN u.is_cancelled THEN 'cancelled' ELSE named.meaning END AS meaning) m
+  CROSS JOIN LATERAL (SELECT CASE WHEN u.is_cancelled THEN 'cancelled' WHEN u.is_waiting THEN 'unpaid' ELSE named.meaning END AS meaning) m
 )

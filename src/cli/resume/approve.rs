@@ -12,7 +12,7 @@ use config::settings::Settings;
 use console::data::WriteMode;
 use engine::group::BulkApprovalJob;
 use engine::session::OperatorSession;
-use guard::approval::ApprovalRequest;
+use guard::approval::{ApprovalRequest, ApprovalRequirement};
 use guard::plan::OperatorInput;
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanId, PlanStepReport};
@@ -173,5 +173,11 @@ fn describe_approval_request(request: &ApprovalRequest) -> String {
         .chain(promises.map(PlanLine::description))
         .collect();
     lines.push(facts.join("; "));
+    if let Some(plan) = &request.plan {
+        lines.extend(report::effect_lines(&plan.wording));
+        if let ApprovalRequirement::Yes(why) = &plan.need {
+            lines.push(why.clone());
+        }
+    }
     lines.join("\n")
 }

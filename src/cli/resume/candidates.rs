@@ -1,4 +1,4 @@
-//! Finds the finished payments for which `resume --all` considers a correction.
+//! Finds the finished payments for which `resume --all` considers a correction, and the findings that it leaves out.
 
 use std::collections::BTreeSet;
 
@@ -7,6 +7,7 @@ use crate::cli::out::Failure;
 use config::settings::Settings;
 use engine::live::ReconciliationRunMode;
 use engine::observer::SnapshotDetailLevel;
+use guard::saved_plan::KnownFinding;
 use payments::ids::RecordId;
 use payments::live::is_live_reconciliation_rule;
 use payments::rule::RuleState;
@@ -15,6 +16,7 @@ use pgconnect::EnvVarReader;
 #[derive(Default)]
 pub struct CorrectionCandidates {
     pub ids: BTreeSet<RecordId>,
+    pub findings: Vec<KnownFinding>,
     /// Why there may be more of them.
     pub gap: Option<String>,
 }
@@ -47,7 +49,20 @@ impl CorrectionCandidates {
                 "NOT KNOWN: more payments may need a correction, because {why}."
             ))
         });
+        let mut findings = Vec::new();
+        for summary in &snapshot.live {
+            for (listed, is_acknowledged) in [
+                (&summary.findings, false),
+                (&summary.acknowledged_findings, true),
+            ] {
+                findings.extend(listed.iter().map(|finding| KnownFinding {
+                    finding: finding.clone(),
+                    is_acknowledged,
+                }));
+            }
+        }
         Ok(Self {
+            findings,
             ids: snapshot.correction_candidates(),
             gap,
         })

@@ -17,7 +17,7 @@ use engine::executor::LookupStorage;
 use engine::group::PlanningJob;
 use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{ProposedRecoveryStep, SavedPlan};
+use guard::saved_plan::{ChargedLeftOut, ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
 use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
@@ -30,6 +30,8 @@ use triage::search_term::SearchTerm;
 
 /// The word that takes the place of the idempotency scope when the user names a payment by its id.
 const KEYWORD_BEFORE_PAYMENT_ID: &str = "payment";
+
+const CORRECTIONS_FOLLOW: &str = "The next plan searches for payments that need a correction, so plan again when this one is done.";
 
 pub async fn run(
     args: &ResumeArgs,
@@ -48,6 +50,8 @@ pub async fn run(
         keeping,
         gaps: Vec::new(),
         left_out: 0,
+        charged_left_out: Vec::new(),
+        caveat: None,
     };
     let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
         Some((scope, key)) => vec![
@@ -60,15 +64,17 @@ pub async fn run(
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         planner.gaps.push(warning.to_string());
     }
-    let saved = save_plan(&proposals, &session, variable)?;
-    if !args.json && (planner.gaps.is_empty() || !proposals.is_empty()) {
+    let saved = save_plan(&proposals, &planner.charged_left_out, &session, variable)?;
+    if !args.json {
+        planner.print_left_out(proposals.is_empty(), out);
         report::print_plan(&proposals, &saved, settings, out);
-    }
-    if !args.json && planner.left_out > 0 {
-        out.print_line(&format!(
-            "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
-            planner.left_out
-        ));
+        if settings.acting == WriteMode::Off
+            && proposals
+                .iter()
+                .any(|proposal| proposal.step == NextStep::Wait)
+        {
+            out.print_line("A lookup is stored only with --act.");
+        }
     }
     let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable);
     let key_stores = &session.server.unmapped_key_stores;
@@ -100,6 +106,11 @@ pub async fn run(
                 last_rehearsal.map(|last| last.to_json()).into(),
             );
             fields.insert("left_out".to_owned(), planner.left_out.into());
+            fields.insert(
+                "charged_left_out".to_owned(),
+                report::left_out_json(&planner.charged_left_out),
+            );
+            fields.insert("caveat".to_owned(), planner.caveat.clone().into());
             fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
         }
         out.print_json(&plan);
@@ -141,6 +152,7 @@ fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&Record
 
 fn save_plan(
     proposals: &[ProposedRecoveryStep],
+    left_out: &[ChargedLeftOut],
     session: &OperatorSession,
     variable: EnvVarReader<'_>,
 ) -> Result<PlanSaveOutcome, Failure> {
@@ -158,7 +170,8 @@ fn save_plan(
         return Ok(PlanSaveOutcome::Impossible(why.clone()));
     }
     let now = clock::now();
-    let plan = SavedPlan::new(session.plan_origin(), proposals, &session.context, now);
+    let plan = SavedPlan::new(session.plan_origin(), proposals, &session.context, now)
+        .leaving_out(left_out.to_vec());
     Ok(PlanSaveOutcome::Plan {
         id: PlanFiles::locate(variable)?.save(&plan, now)?,
         expires_at: plan.expires_at(),
@@ -192,9 +205,33 @@ struct ResumePlanner<'a> {
     gaps: Vec<String>,
     /// The number of open payments that were not asked about, because they are known to have no money.
     left_out: usize,
+    charged_left_out: Vec<ChargedLeftOut>,
+    /// Why more charged payments may be left out than were counted.
+    caveat: Option<String>,
 }
 
 impl ResumePlanner<'_> {
+    fn print_left_out(&self, is_empty: bool, out: &mut Out<'_>) {
+        if is_empty && self.gaps.is_empty() {
+            let is_all_clear = self.charged_left_out.is_empty() && self.caveat.is_none();
+            out.print_line(if is_all_clear {
+                "There is nothing to resume."
+            } else {
+                "No payment is stuck, so there is no plan."
+            });
+        }
+        report::print_charged_left_out(&self.charged_left_out, out);
+        if let Some(caveat) = &self.caveat {
+            out.print_line(caveat);
+        }
+        if self.left_out > 0 {
+            out.print_line(&format!(
+                "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
+                self.left_out
+            ));
+        }
+    }
+
     async fn plan_single_record(
         &mut self,
         typed: RecordId,
@@ -273,19 +310,31 @@ impl ResumePlanner<'_> {
         let mut planning = PlanningJob::new(self.session, &ids, self.keeping);
         look_up_all(&mut planning, ids.len(), out).await;
         let mut finished = Vec::new();
-        if self.session.server.allows_corrections && !planning.has_ordinary_steps() {
+        let mut compared = None;
+        if !self.session.server.allows_corrections {
+            // An empty plan looks like an all-clear, so it needs a comparison even if nothing can be corrected.
+            if ids.is_empty() {
+                let candidates = Box::pin(CorrectionCandidates::find(settings, variable)).await?;
+                self.caveat = candidates.gap;
+                compared = Some(candidates.findings);
+            }
+        } else if planning.has_ordinary_steps() {
+            self.caveat = Some(CORRECTIONS_FOLLOW.to_owned());
+        } else {
             let mut candidates = Box::pin(CorrectionCandidates::find(settings, variable)).await?;
             for id in &ids {
                 candidates.ids.remove(id);
             }
             self.gaps.extend(candidates.gap);
+            compared = Some(candidates.findings);
             finished.extend(candidates.ids);
             planning = planning.followed_by(&finished);
             look_up_all(&mut planning, finished.len(), out).await;
         }
-        let (proposals, gaps) = planning.into_proposals();
-        self.gaps.extend(gaps);
-        Ok(proposals)
+        let bulk = planning.into_proposals(compared).await;
+        self.gaps.extend(bulk.gaps);
+        self.charged_left_out = bulk.charged_left_out;
+        Ok(bulk.steps)
     }
 
     /// Returns the id of every record that is stuck or has an unknown outcome, without duplicates.

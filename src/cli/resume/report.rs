@@ -9,9 +9,10 @@ use crate::cli::out::{ExitCode, Out};
 use crate::shell::report::money_json;
 use config::settings::Settings;
 use guard::approval::ApprovalRequirement;
+use guard::plan::PlanAssumptions;
 use guard::saved_plan::{
-    ApprovalReview, PlanId, PlanStepReport, PlanStepResult, PlanStepStatus, PlanSummary,
-    ProposedRecoveryStep, Subtotal,
+    ApprovalReview, ChargedLeftOut, PlanEffects, PlanId, PlanStepReport, PlanStepResult,
+    PlanStepStatus, PlanSummary, ProposedRecoveryStep, Subtotal,
 };
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::ids::RecordId;
@@ -72,6 +73,8 @@ pub fn plan_json(
             "amount_minor": money.map(|money| money.minor),
             "currency": money.map(|money| money.currency.code()),
             "detail": proposal.why,
+            "writes": proposal.assumptions.as_ref().map_or(&[][..], |step| &step.writes),
+            "warning": proposal.assumptions.as_ref().and_then(|step| step.warning.as_ref()),
             "retry": proposal.retry,
             "application_step": proposal.instruction.as_ref().map(application_instruction_json),
             "recorded": watched.get(&record.id).map(|agreement| agreement.is_recorded_as_paid()),
@@ -133,7 +136,6 @@ pub fn print_plan(
     out: &mut Out<'_>,
 ) {
     if proposals.is_empty() {
-        out.print_line("There is nothing to resume.");
         return;
     }
     let is_large = proposals.len() > MAX_PAYMENTS_PRINTED_SINGLY;
@@ -149,6 +151,9 @@ pub fn print_plan(
         head.extend(order.map(|order| format!("order {order}")));
         out.print_line(&head.join("  "));
         print_indented(&proposal.why, out);
+        for line in proposal.assumptions.iter().flat_map(effect_lines) {
+            print_indented(&line, out);
+        }
         if let Some(step) = &proposal.instruction
             && !step.sentences.is_empty()
         {
@@ -195,6 +200,7 @@ pub fn print_plan(
                 out.print_line(&format!("Afterwards, the client's retry {retry}."));
             }
             if is_large {
+                print_effects(&summary.effects, out);
                 print_corrections(&summary.corrections, out);
                 if let Some(step) = &summary.application_step {
                     out.print_line(&format!(
@@ -222,6 +228,47 @@ pub fn print_plan(
             ));
         }
     }
+}
+
+/// Returns the lines with one step's writes and its warning.
+pub fn effect_lines(step: &PlanAssumptions) -> impl Iterator<Item = String> {
+    let writes = step
+        .writes_text()
+        .map(|writes| format!("Writes: {writes}."));
+    writes.into_iter().chain(
+        step.warning
+            .iter()
+            .map(|warning| format!("Warning: {warning}")),
+    )
+}
+
+fn print_effects(effects: &PlanEffects, out: &mut Out<'_>) {
+    if !effects.writes.is_empty() {
+        out.print_line("Writes:");
+    }
+    for write in &effects.writes {
+        print_indented(write, out);
+    }
+    if let Some(warning) = &effects.warning {
+        out.print_line("Warning:");
+        print_indented(warning, out);
+    }
+}
+
+pub fn print_charged_left_out(left_out: &[ChargedLeftOut], out: &mut Out<'_>) {
+    if !left_out.is_empty() {
+        out.print_line("Left out:");
+    }
+    for group in left_out {
+        print_indented(&group.sentence(), out);
+    }
+}
+
+pub fn left_out_json(left_out: &[ChargedLeftOut]) -> Value {
+    left_out
+        .iter()
+        .map(|group| json!({ "reason": group.reason, "count": group.count, "money": money_json(&group.money) }))
+        .collect()
 }
 
 fn print_totals(subtotals: &[Subtotal], out: &mut Out<'_>) {
@@ -258,12 +305,17 @@ pub fn print_approval_review(review: &ApprovalReview, out: &mut Out<'_>) {
         out.print_line("The whole plan, as its author saw it:");
         print_totals(&stated.planned, out);
         print_payments_left_out_of_plan(stated, out);
+        print_charged_left_out(&stated.charged_left_out, out);
     }
     if review.waiting_requests().next().is_some() {
         out.print_line("Waiting for approval:");
         print_totals(&review.subtotals(), out);
     }
+    print_effects(&review.effects(), out);
     print_corrections(&review.corrections(), out);
+    for reason in review.reasons_for_approval() {
+        out.print_line(&safe_truncated_text(&reason));
+    }
     if let Some(command) = review.first_planned_command() {
         out.print_line(&format!(
             "A command runs for each payment, starting with: {command}"
@@ -320,9 +372,12 @@ impl ResumeResultPrinter {
 
     pub fn add_approval_review(&mut self, review: &ApprovalReview) {
         let stated = review.requester_summary().cloned().unwrap_or_default();
-        self.review = Some(
-            json!({ "waiting": plan_subtotals_json(&review.subtotals()), "totals": plan_subtotals_json(&stated.planned), "exceptions": plan_subtotals_json(&stated.exceptions) }),
-        );
+        self.review = Some(json!({
+            "waiting": plan_subtotals_json(&review.subtotals()),
+            "totals": plan_subtotals_json(&stated.planned),
+            "exceptions": plan_subtotals_json(&stated.exceptions),
+            "charged_left_out": left_out_json(&stated.charged_left_out),
+        }));
     }
 
     pub fn push(&mut self, report: PlanStepReport, out: &mut Out<'_>) {

@@ -5,7 +5,7 @@ use crate::texts::{NEEDS_APPROVAL_NOTICE, WILL_NOT_HAPPEN_HEADING};
 use crate::ui::{Line, StyleRole};
 use guard::plan::{PlanAssumptions, planned_external_command};
 use guard::plan_line::PlanLine;
-use guard::saved_plan::{PlanSummary, Subtotal};
+use guard::saved_plan::{PlanEffects, PlanSummary, Subtotal};
 use payments::ids::PlanHash;
 use payments::next_step::ResumeKind;
 
@@ -30,6 +30,12 @@ pub(super) fn step_lines(
         effects.map(|(promise, nth)| Line::plain(format!(" {nth}  {}", promise.description()))),
     );
     lines.push(Line::empty());
+    lines.extend(
+        wording
+            .writes_text()
+            .map(|writes| labelled_row("WRITES", writes)),
+    );
+    lines.extend(wording.warning.as_deref().map(warning_line));
     lines.push(labelled_row("RELIES ON", wording.relies_on.join(" · ")));
     let runs_team_code = planned_external_command(promises).is_some()
         || promises.contains(&PlanLine::ApplicationMayRefund);
@@ -92,7 +98,25 @@ pub(super) fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
         .exceptions
         .iter()
         .map(|subtotal| Line::plain(subtotal.table_row()));
-    heading.into_iter().chain(rows).collect()
+    let charged = summary
+        .charged_left_out
+        .iter()
+        .map(|group| labelled_row("LEFT OUT", group.sentence()));
+    heading.into_iter().chain(rows).chain(charged).collect()
+}
+
+/// Lists the writes and the warning of a plan for many payments.
+pub(super) fn write_lines(effects: &PlanEffects) -> Vec<Line> {
+    let mut lines = Vec::new();
+    if !effects.writes.is_empty() {
+        lines.push(labelled_row("WRITES", effects.writes.join("; ")));
+    }
+    lines.extend(effects.warning.as_deref().map(warning_line));
+    lines
+}
+
+fn warning_line(warning: &str) -> Line {
+    Line::new(StyleRole::Caution, format!(" ! {warning}"))
 }
 
 pub(super) fn exclusion_reason_lines(summary: &PlanSummary) -> Vec<Line> {

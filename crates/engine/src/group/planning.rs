@@ -1,6 +1,6 @@
 //! Looks up a group of payments and proposes a step for each. No payment is changed.
 
-use guard::saved_plan::{ProposedRecoveryStep, select_bulk_steps};
+use guard::saved_plan::{ChargedLeftOut, KnownFinding, ProposedRecoveryStep, select_bulk_steps};
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 
@@ -29,6 +29,13 @@ impl BatchOrder {
             Self::OldestFirst
         }
     }
+}
+
+pub struct BulkProposals {
+    pub steps: Vec<ProposedRecoveryStep>,
+    pub charged_left_out: Vec<ChargedLeftOut>,
+    /// A sentence for each thing that could not be read or looked up.
+    pub gaps: Vec<String>,
 }
 
 pub struct PlanningJob<'a> {
@@ -65,7 +72,7 @@ impl<'a> PlanningJob<'a> {
 
     /// Whether the payments that were looked up so far give a plan that leaves corrections out.
     pub fn has_ordinary_steps(&self) -> bool {
-        let mut selected = select_bulk_steps(self.proposals.clone()).into_iter();
+        let mut selected = select_bulk_steps(self.proposals.clone()).steps.into_iter();
         selected.any(|one| one.goes_before_corrections())
     }
 
@@ -149,9 +156,23 @@ impl<'a> PlanningJob<'a> {
         )
     }
 
-    /// Returns the proposed resume steps, and a message for each payment that could not be read or looked up. Only the
-    /// steps that cannot cause a charge are included in the plan.
-    pub fn into_proposals(self) -> (Vec<ProposedRecoveryStep>, Vec<String>) {
-        (select_bulk_steps(self.proposals), self.gaps)
+    /// Returns the proposed steps, of which only those that cannot cause a charge are planned. `compared` has the findings
+    /// of a comparison that was made for this plan.
+    pub async fn into_proposals(mut self, compared: Option<Vec<KnownFinding>>) -> BulkProposals {
+        let selection = select_bulk_steps(self.proposals);
+        let charged_left_out = match self.session.charged_left_out(&selection, compared).await {
+            Ok(counted) => counted,
+            Err(why) => {
+                self.gaps.push(format!(
+                    "NOT KNOWN: the charged payments that are left out could not be counted: {why}."
+                ));
+                Vec::new()
+            }
+        };
+        BulkProposals {
+            steps: selection.steps,
+            charged_left_out,
+            gaps: self.gaps,
+        }
     }
 }

@@ -9,7 +9,7 @@ use crate::plan::{
     COMMAND_HASH_PREFIX, describe_guarantees, expected_order_version, hash_plan_parts,
     order_id_hash_input, plan_hash_inputs_for_mapping_and_order,
     plan_hash_part_for_external_command, plan_lines_for_uncharged_payment,
-    plan_lines_to_record_charge,
+    plan_lines_to_record_charge, planned_writes,
 };
 use crate::plan_line::{CorrectionNotice, PlanLine};
 use payments::ids::ProviderRef;
@@ -84,6 +84,7 @@ impl StoredPlan {
         ];
         message == describe_guarantees(&self.change, &self.promises)
             && self.plan_lines_match_change(terms)
+            && wording.writes == planned_writes(&self.change, &self.promises, &self.record, terms)
     }
 
     /// Whether the effects that the stored plan lists are the ones that planning its change would produce. Only the

@@ -11,8 +11,8 @@ use payments::calibration::LookUpCalibrationResult;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{ChargeOwner, Evidence};
 use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Operator, OrderId, PlanHash, ProviderRef, RecordId, ResumeId,
-    Version,
+    ApprovalId, Attempt, EvidenceId, Operator, OrderId, PaymentId, PlanHash, ProviderRef, RecordId,
+    ResumeId, Version,
 };
 use payments::money::Money;
 use payments::policy::Policy;
@@ -54,6 +54,14 @@ pub fn approval_needed(
                 "{why}, so it always needs approval. There is no paid payment with which to \
                  test the provider's API key, so the approver also has to confirm the \
                  account and the links."
+            ))
+        }
+        ApprovalRule::ByRisk | ApprovalRule::Always(_)
+            if let Some(later) = repeating_payment(change, record) =>
+        {
+            ApprovalRequirement::Yes(format!(
+                "The same customer began payment {later} of the same amount soon afterwards, and may have \
+                 bought the same thing again. The approver has to check that both orders are wanted."
             ))
         }
         ApprovalRule::ByRisk if uses_charge_matched_by_order(change, record) => {
@@ -136,6 +144,22 @@ fn approval_need_by_amount_limit(
         }
         Some(Some(_)) | None => ApprovalRequirement::No,
     }
+}
+
+fn repeating_payment<'r>(
+    change: &GuardedChange,
+    record: &'r RecordWithHistory,
+) -> Option<&'r PaymentId> {
+    if !matches!(change, GuardedChange::Adopt { .. }) {
+        return None;
+    }
+    record
+        .detail
+        .terms
+        .plan_facts
+        .as_ref()?
+        .repeated_by
+        .as_ref()
 }
 
 fn uses_charge_matched_by_order(change: &GuardedChange, record: &RecordWithHistory) -> bool {

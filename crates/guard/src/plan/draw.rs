@@ -8,6 +8,7 @@ use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_an
 use super::{
     ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,
     plan_lines_for_uncharged_payment, plan_lines_to_record_charge, planned_external_command,
+    planned_writes,
 };
 use crate::plan::expect::PlanAssumptions;
 use payments::application::FinishViaAppInstruction;
@@ -754,7 +755,21 @@ fn describe_assumptions(
         will_not,
         cannot_undo,
         if_it_fails,
+        writes: planned_writes(change, promises, record, &record_facts.detail.terms),
+        warning: webhook_warning(change, record_facts),
     }
+}
+
+fn webhook_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    let id = change.charge_id()?;
+    let mut charges = record.newest_provider_look_up()?.charges().iter();
+    let charge = charges.find(|charge| charge.is_known_by_id(id))?;
+    record
+        .detail
+        .terms
+        .plan_facts
+        .as_ref()?
+        .webhook_warning(charge)
 }
 
 /// Returns what will not happen, what cannot be undone, and what holds if a step fails.

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::PlannedWrite;
 use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
 use payments::recovery::Correction;
 
@@ -15,6 +16,19 @@ pub struct PlanAssumptions {
     pub cannot_undo: String,
     /// The text that tells the operator which state remains if a step of the plan fails.
     pub if_it_fails: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub writes: Vec<PlannedWrite>,
+    /// What the service may still do to the payment after the step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+}
+
+impl PlanAssumptions {
+    /// Lists the plan's writes in one line, if it has any.
+    pub fn writes_text(&self) -> Option<String> {
+        let writes: Vec<String> = self.writes.iter().map(ToString::to_string).collect();
+        (!writes.is_empty()).then(|| writes.join("; "))
+    }
 }
 
 /// The values that the payment and the charge must have when the change is made.

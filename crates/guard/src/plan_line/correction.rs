@@ -36,7 +36,7 @@ impl CorrectionNotice {
     pub fn description(&self) -> String {
         let failure = match (self.correction, &self.failure_reason) {
             (Correction::FailedRow, Some(reason)) => format!(". It failed with \"{reason}\""),
-            (Correction::FailedRow, None) => ". No reason for the failure is stored".to_owned(),
+            (Correction::FailedRow, None) => ". No failure reason is mapped or stored, so fraud and decisions of staff were not checked".to_owned(),
             _ => String::new(),
         };
         let caution = if self.correction.marks_paid() {

@@ -49,7 +49,7 @@ pub struct ProposedRecoveryStep {
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
     pub(super) progress: ApprovalProgress,
-    pub(super) assumptions: Option<PlanAssumptions>,
+    pub assumptions: Option<PlanAssumptions>,
 }
 
 impl ProposedRecoveryStep {
@@ -130,12 +130,8 @@ impl ProposedRecoveryStep {
                 let again = time::format_timestamp(look_again.max(record.at));
                 let mut why = format!("{why} Plan again after {again}.");
                 if record
-                    .evidence
-                    .iter()
-                    .any(|lookup| lookup.id == Some(UNSTORED_LOOK_UP_ID))
-                    && record.newest_provider_look_up().is_some_and(|lookup| {
-                        matches!(lookup.outcome, LookupOutcome::NotFound { .. })
-                    })
+                    .newest_provider_look_up()
+                    .is_some_and(is_unstored_absence)
                 {
                     why.push_str(" This lookup is not stored, so it does not count as proof.");
                 }
@@ -275,9 +271,17 @@ impl ProposedRecoveryStep {
     }
 }
 
-/// Returns the proposals of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
+/// The proposals of a plan for many payments.
+#[derive(Debug, Clone)]
+pub struct BulkSelection {
+    pub steps: Vec<ProposedRecoveryStep>,
+    /// The corrections that are left to the next plan.
+    pub deferred: Vec<ProposedRecoveryStep>,
+}
+
+/// Selects the steps of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
 /// they are left out while one of those can be planned. A reversal always waits for an approver too, and is not held up.
-pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> Vec<ProposedRecoveryStep> {
+pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> BulkSelection {
     let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
         .into_iter()
         .partition(|proposal| proposal.step.correction().is_some());
@@ -286,11 +290,17 @@ pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> Vec<ProposedRe
         .iter()
         .any(ProposedRecoveryStep::goes_before_corrections)
     {
-        return others;
+        return BulkSelection {
+            steps: others,
+            deferred: corrections,
+        };
     }
     corrections.append(&mut others);
     exclude_unbatchable_steps(&mut corrections);
-    corrections
+    BulkSelection {
+        steps: corrections,
+        deferred: Vec::new(),
+    }
 }
 
 /// Removes the recovery steps that must not run in bulk from the plan. These are all steps except marking as paid,
@@ -331,4 +341,9 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
         proposal.why =
             format!("A plan has at most {MAX_PLAN_STEPS} steps. Plan again when it is done.");
     }
+}
+
+fn is_unstored_absence(lookup: &Evidence) -> bool {
+    lookup.id == Some(UNSTORED_LOOK_UP_ID)
+        && matches!(lookup.outcome, LookupOutcome::NotFound { .. })
 }

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::summary::{
-    PlanSummary, Subtotal, describe_corrections, distinct_approval_reasons, sum_subtotals,
+    PlanEffects, PlanSummary, Subtotal, describe_corrections, distinct_approval_reasons,
+    sum_subtotals,
 };
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
 use crate::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
@@ -101,6 +102,14 @@ impl ApprovalReview {
             .waiting_requests()
             .filter_map(|request| request.plan.as_ref());
         describe_corrections(plans.map(|plan| plan.promises.as_slice()))
+    }
+
+    /// Sums up what the waiting requests write. Approving a request verifies its writes.
+    pub fn effects(&self) -> PlanEffects {
+        let plans = self
+            .waiting_requests()
+            .filter_map(|request| request.plan.as_ref());
+        PlanEffects::of(plans.map(|plan| &plan.wording))
     }
 
     /// Returns the first external command that a waiting approval request would run.

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use payments::next_step::NextStep;
 use serde::{Deserialize, Serialize};
 
-use super::ProposedRecoveryStep;
+use super::{ChargedLeftOut, ProposedRecoveryStep};
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
+use crate::plan::{PlanAssumptions, PlannedWrite};
 use crate::plan_line::{PlanLine, planned_correction};
 use payments::money::{Money, Totals};
 use payments::terms::ClientRetry;
@@ -55,6 +56,45 @@ pub struct PlanSummary {
     /// What the clients' retries get after the planned steps, as phrases that follow "the client's retry".
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<String>,
+    #[serde(flatten)]
+    pub effects: PlanEffects,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub charged_left_out: Vec<ChargedLeftOut>,
+}
+
+/// The writes and the warnings of several steps.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlanEffects {
+    /// Each kind of write, after the number of steps that make it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub writes: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+}
+
+impl PlanEffects {
+    pub(super) fn of<'p>(steps: impl Iterator<Item = &'p PlanAssumptions>) -> Self {
+        let mut counts: BTreeMap<&PlannedWrite, usize> = BTreeMap::new();
+        let mut warnings = Vec::new();
+        for step in steps {
+            for write in &step.writes {
+                *counts.entry(write).or_default() += 1;
+            }
+            warnings.extend(&step.warning);
+        }
+        Self {
+            writes: counts
+                .iter()
+                .map(|(write, count)| format!("{count} × {write}"))
+                .collect(),
+            warning: warnings.first().map(|first| {
+                format!(
+                    "This applies to {} of the payments. {first}",
+                    warnings.len()
+                )
+            }),
+        }
+    }
 }
 
 impl Subtotal {
@@ -131,6 +171,11 @@ impl PlanSummary {
                     step.sentences.join(" ")
                 ))
             }),
+            effects: PlanEffects::of(
+                planned
+                    .clone()
+                    .filter_map(|proposal| proposal.assumptions.as_ref()),
+            ),
             retries: describe_retries(planned.clone().filter_map(|one| one.retry)),
             reasons_for_approval: distinct_approval_reasons(planned.map(|one| &one.approval)),
             ..Self::default()

@@ -179,15 +179,11 @@ fn failure_events(schema: &Schema) -> Vec<String> {
     let is_event = |write: &&WriteStatement| {
         matches!(write.target, WriteTarget::Insert(_)) && !is_history(schema, &write.table)
     };
-    let describe = |write: &WriteStatement| {
-        let kinds: Vec<&str> = write.kind_columns().map(|(_, kind)| kind).collect();
-        if kinds.is_empty() {
-            write.table.clone()
-        } else {
-            format!("{} ({})", write.table, kinds.join(", "))
-        }
-    };
-    let mut events: Vec<String> = writes.iter().filter(is_event).map(describe).collect();
+    let mut events: Vec<String> = writes
+        .iter()
+        .filter(is_event)
+        .map(WriteStatement::row_name)
+        .collect();
     events.dedup();
     events
 }

@@ -3,10 +3,12 @@
 use super::statement::{
     WriteStatement, WriteTarget, direct_write_statements, find_table_with_attempt_counter,
 };
-use super::{ConfiguredValue, DirectWriteAction, Placeholder};
+use super::{ConfiguredValue, DirectWriteAction, DuplicateRowCheck, Placeholder};
 use crate::profile::ResumeFunctionWrites;
 use crate::{Relation, Schema};
-use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWriteOnResume};
+use payments::terms::{
+    ColumnWriteOnResume, FinishValues, IdempotencyRecordWriteOnResume, InsertedRow, StepValues,
+};
 
 /// Returns what the installed database function writes for one recovery step of the `[finish]` section, or `None` if
 /// that step is left to the payment service.
@@ -83,4 +85,49 @@ pub(crate) fn describe_direct_write_effects(
                 .then_some(Relation::IdempotencyKeys),
         ],
     })
+}
+
+impl Schema {
+    pub(crate) fn finish_values(&self) -> FinishValues {
+        FinishValues {
+            adopt: self.step_values(DirectWriteAction::Adopt),
+            fail: self.step_values(DirectWriteAction::Fail),
+        }
+    }
+
+    fn step_values(&self, step: DirectWriteAction) -> StepValues {
+        let mut values = StepValues {
+            order_status: self.order_status_set_by_action(step),
+            ..StepValues::default()
+        };
+        for statement in direct_write_statements(self, step) {
+            match &statement.target {
+                WriteTarget::InsertPayment | WriteTarget::Update(Relation::Payments) => {
+                    values.payment_status = self.written_status(&statement, Relation::Payments);
+                }
+                WriteTarget::Update(Relation::IdempotencyKeys) => {
+                    values.record_status =
+                        self.written_status(&statement, Relation::IdempotencyKeys);
+                }
+                WriteTarget::Update(_) => {}
+                WriteTarget::Insert(only_from) => values.inserts.push(InsertedRow {
+                    name: statement.row_name(),
+                    only_from: only_from.clone(),
+                    needs_payment: self.table(Relation::Payments).is_some()
+                        && statement
+                            .uses_placeholder(|used| *used == Placeholder::Named("payment")),
+                    may_exist: !matches!(
+                        statement.how_to_detect_existing_row(self, step),
+                        DuplicateRowCheck::NeverWritten
+                    ),
+                }),
+            }
+        }
+        values
+    }
+
+    fn written_status(&self, statement: &WriteStatement, relation: Relation) -> Option<String> {
+        let column = self.table(relation)?.column_name_for_role("status")?;
+        Some(statement.row.values.get(column)?.as_constant()?.to_owned())
+    }
 }

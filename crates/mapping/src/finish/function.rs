@@ -421,7 +421,7 @@ fn insert_if_missing_sql(
     let mut lines = Vec::new();
     let is_final = format!("NOT {PAYMENT_NOT_FINAL_CONDITION}");
     match (statement.how_to_detect_existing_row(schema, step), statement.catalog_table(schema)) {
-        (DuplicateRowCheck::Where { condition, .. }, Some(table)) => {
+        (DuplicateRowCheck::Where { condition, columns }, Some(table)) => {
             let exists = format!("EXISTS (SELECT 1 FROM {} AS t WHERE {condition})", table.qualified_name());
             lines.push(format!("unstuck_rows := 0; IF {is_final} THEN unstuck_rows := ({exists})::int; END IF;"));
             if corrects_failures(schema, step) {
@@ -431,6 +431,9 @@ fn insert_if_missing_sql(
                      {REFUSAL_ERRCODE_CLAUSE}; END IF;",
                     quote_literal(&table.name)
                 ));
+            }
+            if step == DirectWriteAction::Adopt {
+                lines.extend(pruning_check_sql(schema, statement, &columns, &exists));
             }
             lines.push(format!("IF unstuck_rows = 0 THEN {insert}; END IF;"));
             return lines;
@@ -443,5 +446,41 @@ fn insert_if_missing_sql(
         (DuplicateRowCheck::NeverWritten, _) | (_, None) => {}
     }
     lines.push(format!("{insert};"));
+    lines
+}
+
+/// Returns the SQL lines that count the missing row of a paid payment as written if the table is pruned. It is pruned
+/// unless most of the payments before this one still have their rows, which the condition `exists` finds by `columns`.
+fn pruning_check_sql(
+    schema: &Schema,
+    statement: &WriteStatement,
+    columns: &[String],
+    exists: &str,
+) -> Vec<String> {
+    let variable = PLACEHOLDER_VALUES_VARIABLE;
+    let mut lines = vec![
+        "IF unstuck_rows = 0 AND p_target.payment_status = 'succeeded' THEN".to_owned(),
+        format!("  DECLARE unstuck_own jsonb := {variable}; unstuck_own_row record := unstuck_new; unstuck_earlier jsonb; unstuck_kept integer;"),
+        "  BEGIN".to_owned(),
+        "    FOR unstuck_earlier IN SELECT jsonb_array_elements(unstuck.service_earlier_paid(p_target)) LOOP".to_owned(),
+        format!("      {variable} := unstuck_own || unstuck_earlier;"),
+    ];
+    for value in statement.column_values(schema) {
+        if columns.contains(&value.column) {
+            lines.push(format!(
+                "      {} := ({});",
+                new_row_field_sql(&value.column),
+                value.sql
+            ));
+        }
+    }
+    lines.extend([
+        format!("      unstuck_kept := coalesce(unstuck_kept, 0) + CASE WHEN {exists} THEN 1 ELSE -1 END;"),
+        "    END LOOP;".to_owned(),
+        format!("    {variable} := unstuck_own; unstuck_new := unstuck_own_row;"),
+        "    IF unstuck_kept <= 0 THEN unstuck_rows := 1; END IF;".to_owned(),
+        "  END;".to_owned(),
+        "END IF;".to_owned(),
+    ]);
     lines
 }

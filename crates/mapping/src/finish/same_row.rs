@@ -57,6 +57,15 @@ impl WriteStatement {
         }
     }
 
+    /// Returns the table and the kind of the inserted row, such as `outbox (payment.succeeded)`.
+    pub(super) fn row_name(&self) -> String {
+        let kinds: Vec<&str> = self.kind_columns().map(|(_, kind)| kind).collect();
+        if kinds.is_empty() {
+            return self.table.clone();
+        }
+        format!("{} ({})", self.table, kinds.join(", "))
+    }
+
     /// Returns the columns that say which kind of event or entry the row is, each with its constant value.
     pub(super) fn kind_columns(&self) -> impl Iterator<Item = (&str, &str)> {
         self.row.values.iter().filter_map(|(column, value)| {

@@ -82,7 +82,8 @@ impl<'a> LookupWithCharges<'a> {
                     .or_else(|| open_sibling(detail)),
                 Correction::WaitingOrder => order_obstacle(detail).or_else(|| row_obstacle(detail)),
                 Correction::RefundedRow | Correction::RefundedDouble => None,
-            });
+            })
+            .or_else(|| held_order(detail, correction));
         if let Some(obstacle) = obstacle {
             let why = format!("{} {obstacle}", situation(correction, charge));
             return Decision::refuse(row, why, ESCALATION_ADVICE);
@@ -130,6 +131,18 @@ fn order_obstacle(detail: &RecordDetail) -> Option<String> {
     };
     let status = order.status_label();
     (!waits).then(|| format!("The order is {status}, so it does not simply wait for this payment."))
+}
+
+fn held_order(detail: &RecordDetail, correction: Correction) -> Option<String> {
+    let order = detail.terms.rows.order.as_ref()?;
+    if !order.may_be_held || !correction.marks_paid() {
+        return None;
+    }
+    Some(format!(
+        "The order is {}, so somebody may be holding it. If that status only waits for the payment, \
+         list it under `waiting` in the mapping of the orders.",
+        order.status_label()
+    ))
 }
 
 fn row_obstacle(detail: &RecordDetail) -> Option<String> {

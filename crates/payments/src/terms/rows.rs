@@ -67,6 +67,9 @@ pub struct OrderRowState {
     pub must_be_paid: bool,
     /// Whether another payment has paid the order, or may still pay it.
     pub has_other_payment: bool,
+    /// Whether the order is unpaid in a status that is not known to mean waiting, such as `fraud_review`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_held: bool,
 }
 
 /// The category of an order's status, such as paid or cancelled, which is checked before a payment of that order is

@@ -5,6 +5,7 @@ use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::dialog::plan_text::{
     approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
     exclusion_reason_lines, no_charge_line, step_lines, subtotal_lines, truncated_list_lines,
+    write_lines,
 };
 use crate::dialog::setup_notes;
 use crate::dialog::steps::step_name::{APPROVAL, PHRASE, PLAN, REASON, RESULT};
@@ -374,6 +375,7 @@ fn many_step_lines(draft: &DraftPlan) -> Vec<Line> {
     let summary = draft.plan.summary();
     let mut lines = vec![Line::empty()];
     lines.extend(correction_lines(&summary.corrections));
+    lines.extend(write_lines(&summary.effects));
     lines.extend(summary.command.iter().map(|command| {
         labelled_row(
             "YOUR COMMAND",

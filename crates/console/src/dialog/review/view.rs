@@ -4,7 +4,7 @@ use super::ReviewDialog;
 use crate::data::ConsoleData;
 use crate::dialog::plan_text::{
     approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
-    exclusion_reason_lines, step_lines, subtotal_lines,
+    exclusion_reason_lines, step_lines, subtotal_lines, write_lines,
 };
 use crate::dialog::setup_notes;
 use crate::dialog::steps::step_name::{PHRASE, REASON, REQUEST, RESULT};
@@ -196,6 +196,7 @@ fn many_request_lines(review: &ApprovalReview) -> Vec<Line> {
     ];
     lines.extend(subtotal_lines(&review.subtotals()));
     lines.extend(correction_lines(&review.corrections()));
+    lines.extend(write_lines(&review.effects()));
     lines.extend(review.first_planned_command().map(|command| {
         labelled_row(
             "A COMMAND",

@@ -1,0 +1,206 @@
+//! Counts the charged payments that a plan for many leaves as they are.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{BulkSelection, ProposedRecoveryStep};
+use crate::payment_state::PaymentState;
+use payments::balance::FindingKind;
+use payments::ids::{OrderId, RecordId};
+use payments::live::ReconciliationFinding;
+use payments::money::{Money, Totals};
+use payments::next_step::NextStep;
+use payments::payment::PaymentStatus;
+use payments::record::{RecordDetail, RecordStatus};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LeftOutReason {
+    Deferred,
+    CorrectionsOff,
+    Refused,
+    Waiting,
+    NotLookedUp,
+    Acknowledged,
+}
+
+/// The charged payments that a plan leaves out for one reason.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChargedLeftOut {
+    pub reason: LeftOutReason,
+    pub count: usize,
+    pub money: Totals,
+}
+
+/// A finding of live reconciliation, which may be about a payment that the plan has not looked up.
+#[derive(Debug, Clone)]
+pub struct KnownFinding {
+    pub finding: ReconciliationFinding,
+    pub is_acknowledged: bool,
+}
+
+impl ChargedLeftOut {
+    pub fn sentence(&self) -> String {
+        let payments = if self.count == 1 {
+            "payment"
+        } else {
+            "payments"
+        };
+        let money = if self.money.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", self.money)
+        };
+        let why = match self.reason {
+            LeftOutReason::Deferred => {
+                "corrections come after the other steps. Plan again when those are done"
+            }
+            LeftOutReason::CorrectionsOff => {
+                "corrections are off. See unstuck findings, or set corrections = true in [finish]"
+            }
+            LeftOutReason::Refused => "a person has to decide. See unstuck findings",
+            LeftOutReason::Waiting => "no step is possible yet. Plan again later",
+            LeftOutReason::NotLookedUp => "not looked up for this plan. See unstuck findings",
+            LeftOutReason::Acknowledged => "the finding is acknowledged",
+        };
+        format!("{} charged {payments}{money}: {why}.", self.count)
+    }
+}
+
+impl KnownFinding {
+    /// Whether the finding says that a customer has paid and got nothing for it.
+    pub fn is_about_kept_money(&self) -> bool {
+        matches!(
+            self.finding.kind,
+            FindingKind::NotRecorded | FindingKind::NoOrder | FindingKind::ChargedTwice
+        )
+    }
+
+    /// Returns why the plan has no step for the finding, or `None` if the rows show that it has ended since.
+    fn reason(&self, rows: Option<&RecordDetail>) -> Option<LeftOutReason> {
+        let kind = self.finding.kind;
+        if let Some(rows) = rows {
+            let is_paid = rows.record.payment_status == Some(PaymentStatus::Succeeded);
+            let is_served = rows
+                .terms
+                .rows
+                .order
+                .as_ref()
+                .is_some_and(|order| order.standing.is_paid());
+            if (kind == FindingKind::NotRecorded && is_paid)
+                || (kind == FindingKind::NoOrder && is_served)
+            {
+                return None;
+            }
+        }
+        Some(match rows {
+            _ if self.is_acknowledged => LeftOutReason::Acknowledged,
+            _ if !kind.may_be_corrected() || self.finding.record.is_none() => {
+                LeftOutReason::Refused
+            }
+            Some(rows) if rows.record.status != RecordStatus::Done => LeftOutReason::NotLookedUp,
+            Some(rows) if rows.terms.corrections.is_off() => LeftOutReason::CorrectionsOff,
+            Some(_) => LeftOutReason::Deferred,
+            None => LeftOutReason::NotLookedUp,
+        })
+    }
+}
+
+impl BulkSelection {
+    /// Returns the findings about purchases of which no payment was looked up.
+    pub fn uncovered<'f>(&self, findings: &'f [KnownFinding]) -> Vec<&'f KnownFinding> {
+        let records = self
+            .steps
+            .iter()
+            .chain(&self.deferred)
+            .map(|proposal| &proposal.record);
+        let orders: BTreeSet<&OrderId> = records
+            .clone()
+            .filter_map(|record| record.order.as_ref())
+            .collect();
+        let mut seen: BTreeSet<RecordId> = records.map(|record| record.id.clone()).collect();
+        let mut uncovered = Vec::new();
+        for known in findings.iter().filter(|known| known.is_about_kept_money()) {
+            let has_order = known
+                .finding
+                .order
+                .as_ref()
+                .is_some_and(|order| orders.contains(order));
+            if !has_order && seen.insert(known.finding.record_id()) {
+                uncovered.push(known);
+            }
+        }
+        uncovered
+    }
+
+    /// Counts what the plan leaves out. `rows` has the present rows of the [uncovered](Self::uncovered) findings.
+    pub fn charged_left_out(
+        &self,
+        findings: &[KnownFinding],
+        rows: &BTreeMap<RecordId, RecordDetail>,
+    ) -> Vec<ChargedLeftOut> {
+        let by_record: BTreeMap<RecordId, &KnownFinding> = findings
+            .iter()
+            .filter(|known| known.is_about_kept_money())
+            .map(|known| (known.finding.record_id(), known))
+            .collect();
+        let mut tally = Tally::default();
+        for proposal in &self.deferred {
+            tally.add(LeftOutReason::Deferred, proposal.record.money.as_ref());
+        }
+        for proposal in &self.steps {
+            if let Some(reason) =
+                reason_of_proposal(proposal, by_record.get(&proposal.record.id).copied())
+            {
+                tally.add(reason, proposal.record.money.as_ref());
+            }
+        }
+        for known in self.uncovered(findings) {
+            if let Some(reason) = known.reason(rows.get(&known.finding.record_id())) {
+                tally.add(reason, known.finding.money.as_ref());
+            }
+        }
+        tally.0.into_values().collect()
+    }
+}
+
+fn reason_of_proposal(
+    proposal: &ProposedRecoveryStep,
+    finding: Option<&KnownFinding>,
+) -> Option<LeftOutReason> {
+    let is_charged = proposal.state.is_some_and(PaymentState::is_charged)
+        || proposal.withheld.is_some()
+        || finding.is_some();
+    if !is_charged || proposal.planned.is_some() {
+        return None;
+    }
+    match proposal.step {
+        _ if finding.is_some_and(|known| known.is_acknowledged) => {
+            Some(LeftOutReason::Acknowledged)
+        }
+        _ if proposal.withheld.is_some() => Some(LeftOutReason::CorrectionsOff),
+        NextStep::Nothing => None,
+        NextStep::Escalate | NextStep::Refund => Some(LeftOutReason::Refused),
+        NextStep::Wait | NextStep::LookUp | NextStep::Resume(_) | NextStep::Correct(_) => {
+            Some(LeftOutReason::Waiting)
+        }
+    }
+}
+
+#[derive(Default)]
+struct Tally(BTreeMap<LeftOutReason, ChargedLeftOut>);
+
+impl Tally {
+    fn add(&mut self, reason: LeftOutReason, money: Option<&Money>) {
+        let sum = self.0.entry(reason).or_insert_with(|| ChargedLeftOut {
+            reason,
+            count: 0,
+            money: Totals::default(),
+        });
+        sum.count += 1;
+        if let Some(money) = money {
+            sum.money.add(money);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! A step does not assume that an order waits, that a missing event was never sent, or that the customer still wants it.
+
+use super::{Shop, assert_refused, of_steps};
+
+/// Lets the customer of the payment `name` pay the same amount for another order, `after` it.
+async fn buy_again(shop: &mut Shop, name: &str, after: &str) {
+    let again = format!(
+        "INSERT INTO shop.orders VALUES ('{name} {after}', '{name}@EXAMPLE.com', 'paid');
+        INSERT INTO shop.payments (id, order_id, request, status, made)
+        SELECT '{name} {after}', '{name} {after}', '{name} {after}', 'paid', made + interval '{after}' FROM shop.payments WHERE id = 'pay_{name}'"
+    );
+    shop.ground.run(&again).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_with_a_listed_status_waits() {
+    let mut shop = Shop::open().await;
+    for (name, payment) in [("a", "failed"), ("b", "paid")] {
+        shop.charged(name, payment, "reserved").await;
+        shop.correct(&shop.plan_one(name));
+        assert_eq!(
+            shop.rows(name).await,
+            format!("paid pi_{name} | paid | done 201 | payment.succeeded")
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paid_payment_is_not_announced_again_where_events_are_pruned() {
+    let mut shop = Shop::open().await;
+    shop.charged("a", "paid", "unpaid").await;
+    // The relay has left one event behind.
+    shop.ground
+        .run("DELETE FROM shop.events WHERE payment <> 'pay_sale1'")
+        .await;
+    shop.correct(&shop.plan_one("a"));
+    assert_eq!(shop.rows("a").await, "paid pi_a | paid | done 201 |");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repeated_order_refuses_a_correction_and_sends_an_ordinary_step_to_an_approver() {
+    let mut shop = Shop::open().await;
+    for (name, payment) in [("a", "paid"), ("b", "pending")] {
+        shop.charged(name, payment, "unpaid").await;
+        buy_again(&mut shop, name, "10 minutes").await;
+    }
+    assert_refused(&shop.plan_one("a"), "bought the same thing again");
+    shop.correct(&shop.plan_one("b"));
+    assert_eq!(
+        shop.ground
+            .number("SELECT count(*) FROM unstuck.approval_use")
+            .await,
+        1
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_daily_renewal_is_no_repeated_order() {
+    let mut shop = Shop::open().await;
+    for (name, payment) in [("a", "paid"), ("b", "pending")] {
+        shop.charged(name, payment, "unpaid").await;
+        buy_again(&mut shop, name, "-24 hours").await;
+        buy_again(&mut shop, name, "23 hours").await;
+        assert_eq!(of_steps(&shop.plan_one(name), "step"), ["adopt"]);
+    }
+    assert_eq!(shop.plan_one("b")["steps"][0]["needs_approval"], false);
+}
