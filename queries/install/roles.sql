@@ -100,7 +100,8 @@ BEGIN
   -- Only a member of a role can make it the owner of a function. The end of the script revokes this
   -- membership. A superuser does not need it.
   IF NOT (SELECT r.rolsuper FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) THEN
-    GRANT unstuck_definer, unstuck_books TO CURRENT_USER;
+    -- The user is named, because older Supabase servers crash on the keyword in this place.
+    EXECUTE pg_catalog.format('GRANT unstuck_definer, unstuck_books TO %I', current_user);
   END IF;
 EXCEPTION WHEN insufficient_privilege THEN
   IF NOT (SELECT r.rolcreaterole FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) THEN

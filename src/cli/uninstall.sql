@@ -19,7 +19,7 @@ BEGIN
     SELECT r.rolname FROM unnest(ARRAY['operator', 'approver', 'reader', 'recoverer', 'books', 'definer']) AS w (word)
     JOIN pg_roles r ON r.rolname = 'unstuck_' || w.word || suffix
   LOOP
-    EXECUTE format('GRANT %1$I TO CURRENT_USER; DROP OWNED BY %1$I; REVOKE %1$I FROM CURRENT_USER', ours);
+    EXECUTE format('GRANT %1$I TO %2$I; DROP OWNED BY %1$I; REVOKE %1$I FROM %2$I', ours, current_user);
     BEGIN
       EXECUTE format('DROP ROLE %I', ours);
     EXCEPTION WHEN dependent_objects_still_exist THEN
