@@ -9,6 +9,7 @@ mod open_items;
 mod recheck;
 mod resuming;
 mod saved_state;
+mod stored_items;
 mod stripe_chain;
 
 use std::sync::Arc;

@@ -115,6 +115,9 @@ impl ReconciledDatabase {
 
     /// Returns why there may be more reconciliation findings than are listed.
     fn why_findings_may_be_incomplete(&self) -> Option<String> {
+        if let Some(warning) = self.snapshot.storage.unreadable.first() {
+            return Some(format!("{}. {}", warning.what, warning.next));
+        }
         if self.are_mismatches_truncated() {
             return Some("only the oldest settlement breaks were read".to_owned());
         }

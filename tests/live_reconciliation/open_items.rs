@@ -34,7 +34,7 @@ fn progress_file(directory: &Path) -> PathBuf {
         .unwrap()
 }
 
-fn charges(answer: &Value) -> Vec<&str> {
+pub(super) fn charges(answer: &Value) -> Vec<&str> {
     let findings = answer["live_reconciliation"][0]["findings"]
         .as_array()
         .unwrap();
@@ -47,7 +47,7 @@ fn charges(answer: &Value) -> Vec<&str> {
 }
 
 /// Shortens the window to an hour, so that the older charges are known only as open items.
-fn with_short_window(place: Place) -> Place {
+pub(super) fn with_short_window(place: Place) -> Place {
     let configuration = std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap();
     place.file(
         "unstuck.toml",

@@ -3,6 +3,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use monitor::snapshot::StorageFaults;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderName, ProviderRef};
@@ -290,6 +291,13 @@ impl ProviderAccountContext {
         if let Some(storage) = &self.storage {
             storage.save_items(databases, items).await;
         }
+    }
+
+    pub(crate) fn storage_faults(&self) -> StorageFaults {
+        self.storage
+            .as_ref()
+            .map(ReconciliationStorage::faults)
+            .unwrap_or_default()
     }
 
     /// Returns a warning if the last attempt to save the reconciliation state failed. The text has no final full stop.

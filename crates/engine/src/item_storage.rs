@@ -1,20 +1,29 @@
 //! Stores open items in schema `unstuck`, where all who watch the database share them. A user who may not write there
 //! reads the shared items, and keeps her own in the state directory.
 
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, Write as _};
-use std::os::unix::fs::DirBuilderExt as _;
+mod files;
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 
 use crate::clock;
+use files::{ItemFile, create_parent, write_json};
+pub(crate) use files::{json_files, read_json};
 use guard::plan::hash_plan_parts;
+use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
 use payments::live::{OpenItems, ReconciliationState};
 use store::postgres::PgStore;
+use store::stored_items::StoredItems;
+
+/// The most ids that a warning about unreadable items names.
+const MAX_NAMED_ITEMS: usize = 5;
 
 /// Where a user keeps what cannot be stored in the database.
 #[derive(Debug, Clone, Default)]
@@ -32,18 +41,14 @@ pub(crate) enum StorageError {
     Io(PathBuf, io::Error),
 }
 
-#[derive(Serialize, Deserialize)]
-struct ItemFile<T> {
-    subject: String,
-    environments: Vec<String>,
-    items: OpenItems<T>,
-}
-
 /// What the database and the file are known to hold, so that only changes are written.
 struct Stored<T> {
     /// `None` while the shared items have not been read.
     shared: Option<OpenItems<T>>,
+    /// The ids of the shared items that cannot be read, and are therefore never written.
+    unreadable_shared: BTreeSet<String>,
     local: OpenItems<T>,
+    warnings: Vec<DataWarning>,
 }
 
 pub(crate) struct ItemStorage<T> {
@@ -52,6 +57,8 @@ pub(crate) struct ItemStorage<T> {
     /// The directory for the progress. The items are in a folder below it.
     directory: Option<PathBuf>,
     name: String,
+    /// The name that release 0.4.0 gave the file. All databases of a host shared it, so it is read and never written.
+    earlier_name: String,
     stored: Mutex<Stored<T>>,
 }
 
@@ -59,19 +66,24 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
     pub fn new(subject: String, local: &LocalState, databases: &[(String, Arc<PgStore>)]) -> Self {
         let configuration = local.configuration.as_deref().unwrap_or(Path::new(""));
         let mut parts = vec![subject.clone(), configuration.display().to_string()];
-        parts.extend(
-            databases
-                .iter()
-                .flat_map(|(name, store)| [name.clone(), store.database_name()]),
-        );
+        let mut earlier_parts = parts.clone();
+        for (environment, store) in databases {
+            let address = store.database_address();
+            let first_word = address.split(' ').next().unwrap_or_default();
+            let host = first_word.rsplit('/').next().unwrap_or_default();
+            earlier_parts.extend([environment.clone(), host.to_owned()]);
+            parts.extend([environment.clone(), address]);
+        }
         Self {
             subject,
             environments: databases.iter().map(|(name, _)| name.clone()).collect(),
             directory: local.directory.clone(),
-            name: hash_plan_parts(&parts.iter().map(String::as_str).collect::<Vec<_>>())
-                .to_string(),
+            name: file_name(&parts),
+            earlier_name: file_name(&earlier_parts),
             stored: Mutex::new(Stored {
                 shared: None,
+                unreadable_shared: BTreeSet::new(),
+                warnings: Vec::new(),
                 local: OpenItems::default(),
             }),
         }
@@ -94,7 +106,7 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
     }
 
     fn file(&self) -> Option<PathBuf> {
-        Some(self.folder()?.join(format!("{}.json", self.name)))
+        Some(self.folder()?.join(&self.name))
     }
 
     fn lock(&self) -> MutexGuard<'_, Stored<T>> {
@@ -102,33 +114,76 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
     }
 
     /// Returns the user's own items merged with the shared ones of each database, the first of which is written to.
-    pub fn merge_with_own(&self, shared: Vec<Option<OpenItems<T>>>) -> OpenItems<T> {
-        let local = self.file().and_then(|file| read_json::<ItemFile<T>>(&file));
-        let local = local.map(|file| file.items).unwrap_or_default();
-        let mut all = local.clone();
-        for items in shared.iter().flatten() {
-            all.merge(items);
-        }
-        *self.lock() = Stored {
-            shared: shared.into_iter().next().flatten(),
-            local,
+    pub fn merge_with_own(&self, shared: Vec<Option<StoredItems>>) -> OpenItems<T> {
+        let mut warnings = Vec::new();
+        let local = self.read_own(&self.name, &mut warnings);
+        let earlier = self.read_own(&self.earlier_name, &mut warnings);
+        let mut all = local.clone().or(earlier).unwrap_or_default();
+        let mut stored = Stored {
+            shared: None,
+            unreadable_shared: BTreeSet::new(),
+            local: local.unwrap_or_default(),
+            warnings,
         };
+        for (index, (items, environment)) in shared.into_iter().zip(&self.environments).enumerate()
+        {
+            let Some(read) = items.map(StoredItems::read::<T>) else {
+                continue;
+            };
+            let unreadable = read.unreadable_ids();
+            let place = format!("table unstuck.live_item of {environment}");
+            stored
+                .warnings
+                .extend(unreadable_items_warning(&unreadable, &place));
+            all.merge(&read.items);
+            if index == 0 {
+                stored.shared = Some(read.items);
+                stored.unreadable_shared = unreadable;
+            }
+        }
+        *self.lock() = stored;
         all
     }
 
-    /// Returns the items that other configurations on this machine keep for an environment of the same name.
+    fn read_own(&self, name: &str, warnings: &mut Vec<DataWarning>) -> Option<OpenItems<T>> {
+        let path = self.folder()?.join(name);
+        match ItemFile::read(&path) {
+            Ok(file) => {
+                let read = file?.items.read::<T>();
+                warnings.extend(unreadable_items_warning(
+                    &read.unreadable_ids(),
+                    &path.display().to_string(),
+                ));
+                Some(read.items)
+            }
+            Err(error) => {
+                warnings.push(unreadable_file_warning(&path, &error));
+                None
+            }
+        }
+    }
+
+    /// Says what could not be read when the items were last loaded.
+    pub fn unreadable(&self) -> Vec<DataWarning> {
+        self.lock().warnings.clone()
+    }
+
+    /// Returns what is open under other configurations and addresses on this machine, for an environment of the same
+    /// name. What has ended there is left out, because that database may be a copy of ours.
     pub fn of_other_configurations(&self) -> OpenItems<T> {
         let mut all = OpenItems::default();
-        let files =
-            json_files(self.folder().as_deref()).filter(|file| Some(file) != self.file().as_ref());
-        for file in files.filter_map(|file| read_json::<ItemFile<T>>(&file)) {
+        let paths =
+            json_files(self.folder().as_deref()).filter(|path| Some(path) != self.file().as_ref());
+        for file in paths.filter_map(|path| ItemFile::read(&path).ok().flatten()) {
             if file.subject == self.subject
                 && file
                     .environments
                     .iter()
-                    .any(|one| self.has_environment(one))
+                    .any(|name| self.has_environment(name))
             {
-                all.merge(&file.items);
+                let mut items = file.items.read::<T>().items;
+                items.entries.retain(|_, item| item.content.is_some());
+                all.merge(&items);
             }
         }
         all
@@ -166,9 +221,12 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
             .shared
             .as_ref()
             .map(|shared| items.newer_than(shared));
-        let newer = newer.ok_or_else(|| StoreError::CannotAnswer {
+        let mut newer = newer.ok_or_else(|| StoreError::CannotAnswer {
             why: "the database has no shared items".to_owned(),
         })?;
+        newer
+            .entries
+            .retain(|id, _| !self.lock().unreadable_shared.contains(id));
         if !newer.is_empty() || progress.is_some() {
             Box::pin(store.save_open_items(&self.subject, &newer, progress)).await?;
         }
@@ -189,50 +247,59 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
         // Another process may be merging its own items.
         let lock = File::create(file.with_extension("lock"))?;
         lock.lock()?;
-        let stored = read_json::<ItemFile<T>>(&file);
-        if stored.is_none() && file.exists() {
-            fs::rename(&file, file.with_extension("damaged"))?;
-        }
-        let mut merged = ItemFile {
+        let stored = ItemFile::read(&file)?.map(|file| file.items);
+        let mut read = stored.unwrap_or_default().read::<T>();
+        read.items.merge(items);
+        read.items.forget_long_closed(clock::now().0);
+        let merged = ItemFile {
+            version: Some(ItemFile::FORMAT_VERSION),
             subject: self.subject.clone(),
             environments: self.environments.clone(),
-            items: stored.map(|file| file.items).unwrap_or_default(),
+            items: read.into_stored(),
         };
-        merged.items.merge(items);
-        merged.items.forget_long_closed(clock::now().0);
         write_json(&file, &merged)?;
         self.lock().local.merge(items);
         Ok(())
     }
 }
 
-pub(crate) fn json_files(folder: Option<&Path>) -> impl Iterator<Item = PathBuf> + use<> {
-    let entries = folder.and_then(|folder| fs::read_dir(folder).ok());
-    let paths = entries
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path());
-    paths.filter(|path| path.extension().is_some_and(|ending| ending == "json"))
+fn file_name(parts: &[String]) -> String {
+    let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
+    format!("{}.json", hash_plan_parts(&parts))
 }
 
-pub(crate) fn read_json<T: DeserializeOwned>(file: &Path) -> Option<T> {
-    serde_json::from_slice(&fs::read(file).ok()?).ok()
+fn unreadable_file_warning(path: &Path, error: &io::Error) -> DataWarning {
+    let next = if error.kind() == io::ErrorKind::PermissionDenied {
+        "Run unstuck as the user who owns the file, or give the file and its folders to this user."
+    } else {
+        "Restore the file, or use the release that wrote it. Otherwise move it away, and run unstuck check --audit \
+         with a `compare_back` in [policy] that reaches your oldest open problem."
+    };
+    DataWarning {
+        what: format!(
+            "The open items in {} cannot be read ({error})",
+            path.display()
+        ),
+        next: next.to_owned(),
+    }
 }
 
-fn create_parent(file: &Path) -> io::Result<&Path> {
-    let directory = file.parent().ok_or(io::ErrorKind::NotFound)?;
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(directory)?;
-    Ok(directory)
-}
-
-/// Replaces a file atomically, so that another run never reads a part of it. Only its owner can read it.
-fn write_json(file: &Path, value: &impl Serialize) -> io::Result<()> {
-    let mut new = tempfile::NamedTempFile::new_in(create_parent(file)?)?;
-    new.write_all(&serde_json::to_vec(value)?)?;
-    new.persist(file)?;
-    Ok(())
+fn unreadable_items_warning(ids: &BTreeSet<String>, place: &str) -> Option<DataWarning> {
+    let named: Vec<&str> = ids
+        .iter()
+        .take(MAX_NAMED_ITEMS)
+        .map(String::as_str)
+        .collect();
+    let named = named.join(", ");
+    let what = match ids.len() {
+        0 => return None,
+        1 => format!("The open item {named} in {place} cannot be read"),
+        count => format!("{count} open items in {place} cannot be read, among them {named}"),
+    };
+    let next = "Upgrade unstuck if a later release has written there. Otherwise settle each purchase with unstuck \
+                triage, and then have its entry removed.";
+    Some(DataWarning {
+        what,
+        next: next.to_owned(),
+    })
 }

@@ -565,6 +565,7 @@ impl Reconciler {
                 .map(|index| self.state.candidate_progress(index))
                 .collect(),
             answered: self.taken_candidates.clone(),
+            storage: self.account.storage_faults(),
         });
         summaries
     }

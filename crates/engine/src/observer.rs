@@ -226,6 +226,7 @@ impl Observer {
             let remarks = snapshot.remarks.len();
             Box::pin(memory.remember(recalled, &mut snapshot)).await;
             if let Some((_, Ok(partial))) = &mut *self.lock_progress() {
+                partial.storage.is_unsaved = snapshot.storage.is_unsaved;
                 partial
                     .remarks
                     .extend(snapshot.remarks.iter().skip(remarks).cloned());

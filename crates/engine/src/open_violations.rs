@@ -67,6 +67,10 @@ impl ViolationMemory {
                 Some(format!("earlier violations could not be checked: {error}")),
             ),
         };
+        snapshot
+            .storage
+            .unreadable
+            .extend(self.storage.unreadable());
         for report in reports {
             let own = found.iter().filter(|(rule, _)| *rule == report.rule.id);
             report.add_violations(own.map(|(_, one)| one.clone()).collect(), now);
@@ -83,8 +87,16 @@ impl ViolationMemory {
     ) -> Result<(Vec<(String, RuleViolation)>, Recalled), StoreError> {
         let shared = self.store.load_open_items(self.storage.subject()).await?;
         let mut items = self.storage.merge_with_own(vec![shared]);
-        // Only their times are used, so those of another configuration can do no harm.
-        items.merge(&self.storage.of_other_configurations());
+        // Only their times are used, so those of another database can do no harm. Its position could skip our rows.
+        let mut others = self.storage.of_other_configurations();
+        others.compared_to = items.compared_to.or(others.compared_to);
+        others.entries.retain(|id, _| {
+            items
+                .entries
+                .get(id)
+                .is_none_or(|own| own.content.is_none())
+        });
+        items.merge(&others);
         let end = Seconds(self.store.policy().rules.grace_s.unwrap_or(0)).before(now);
         let mut periods = items.periods_to_check();
         for period in &mut periods {
@@ -118,9 +130,11 @@ impl ViolationMemory {
             checked_to,
         } = recalled;
         items.record_run(&snapshot.rules, checked_to, snapshot.db_now);
-        if let Err(error) = self.storage.save(Some(&self.store), &items, None).await
-            && snapshot.live.is_empty()
-        {
+        let Err(error) = self.storage.save(Some(&self.store), &items, None).await else {
+            return;
+        };
+        snapshot.storage.is_unsaved = true;
+        if snapshot.live.is_empty() && snapshot.storage.unreadable.is_empty() {
             snapshot.remarks.push(format!(
                 "Violations of rules I1 and I17 are forgotten, because they cannot be stored ({error}). \
                  Set XDG_STATE_HOME to a directory that you can write to"

@@ -170,6 +170,14 @@ pub struct DataWarning {
     pub next: String,
 }
 
+/// What is wrong with the open items and the progress that are kept between runs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StorageFaults {
+    /// The open items that cannot be read. Each may be a problem that no other alarm shows.
+    pub unreadable: Vec<DataWarning>,
+    pub is_unsaved: bool,
+}
+
 /// How closely an operator is watching a database in the console. It determines how often that database is polled.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OperatorAttentionLevel {
@@ -221,6 +229,8 @@ pub struct Snapshot {
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
     pub remarks: Vec<String>,
+    #[serde(default)]
+    pub storage: StorageFaults,
     /// The count of each monitored signal, such as stuck payments. If a signal is missing from both this list and
     /// `signals_off`, its count is not known.
     pub signals: DatabaseQueryOutcome<Vec<SignalCount>>,

@@ -45,6 +45,7 @@ mod search;
 mod service_history;
 mod set_aside;
 pub mod settlement;
+pub mod stored_items;
 pub mod version;
 
 pub use act::write_session::WriteSessionKeeper;

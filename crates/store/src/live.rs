@@ -68,7 +68,13 @@ impl PgStore {
     /// Returns a text that identifies this database and its table mapping. The stored progress of live
     /// reconciliation is valid only for the same text.
     pub fn database_and_mapping_identity(&self) -> String {
-        let place = match &self.options.server {
+        let mapping = Mapping::fingerprint_text(self.options.mapping.as_deref());
+        format!("{} {mapping}", self.database_address())
+    }
+
+    /// Returns the servers and the name of the database, without a user.
+    pub fn database_address(&self) -> String {
+        match &self.options.server {
             ConnectionTarget::Address(address) => address.servers_and_database_label(),
             ConnectionTarget::Options(options) => format!(
                 "{}:{}/{}",
@@ -76,16 +82,7 @@ impl PgStore {
                 options.get_port(),
                 options.get_database().unwrap_or_default()
             ),
-        };
-        let mapping = Mapping::fingerprint_text(self.options.mapping.as_deref());
-        format!("{place} {mapping}")
-    }
-
-    /// Returns the database's name as its address has it.
-    pub fn database_name(&self) -> String {
-        let identity = self.database_and_mapping_identity();
-        let place = identity.split(' ').next().unwrap_or_default();
-        place.rsplit('/').next().unwrap_or_default().to_owned()
+        }
     }
 
     /// Returns the payment rows that match the ids on the given charges, and the database's current time.

@@ -10,30 +10,18 @@ use super::postgres::PgStore;
 use super::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
 };
+use super::stored_items::StoredItems;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::live::{OpenItems, ReconciliationState};
 
 impl PgStore {
-    async fn read_documents<T: DeserializeOwned>(
-        &self,
-        query: NamedQuery,
-        given: &[SqlParameter],
-    ) -> Result<Vec<T>, StoreError> {
-        let (found, _) = self.run_interactive_query::<Value>(query, given).await?;
-        // A document that this version cannot read counts as absent.
-        Ok(found
-            .into_iter()
-            .filter_map(|one| serde_json::from_value(one).ok())
-            .collect())
-    }
-
     /// Returns the progress under a key, and then the items of a subject as [`Self::load_open_items`] does.
-    pub async fn load_progress_and_items<T: DeserializeOwned>(
+    pub async fn load_progress_and_items(
         &self,
         key: &str,
         subject: &str,
-    ) -> Result<(Option<ReconciliationState>, Option<OpenItems<T>>), StoreError> {
+    ) -> Result<(Option<ReconciliationState>, Option<StoredItems>), StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let request = |query, name: &str| {
             bound.named_query_request(query, &[SqlParameter::Text(name.to_owned())])
@@ -50,7 +38,7 @@ impl PgStore {
         let work = async |reading: &mut ReadOnlyConnection| {
             let progress = last_document(reading.fetch(&progress).await.unwrap_or_default());
             match reading.fetch(&items).await {
-                Ok(items) => Ok((progress, last_document(items))),
+                Ok(items) => Ok((progress, Some(items_in(items)?))),
                 Err(StoreError::CannotAnswer { .. }) => Ok((progress, None)),
                 Err(error) => Err(error),
             }
@@ -65,17 +53,23 @@ impl PgStore {
     }
 
     pub async fn load_earlier_states(&self) -> Result<Vec<ReconciliationState>, StoreError> {
-        self.read_documents(NamedQuery::EarlierStates, &[]).await
+        let (found, _) = self
+            .run_interactive_query::<Value>(NamedQuery::EarlierStates, &[])
+            .await?;
+        Ok(found
+            .into_iter()
+            .filter_map(|state| serde_json::from_value(state).ok())
+            .collect())
     }
 
     /// Returns the shared items of a subject, or `None` if this user cannot read any in this database.
-    pub async fn load_open_items<T: DeserializeOwned>(
-        &self,
-        subject: &str,
-    ) -> Result<Option<OpenItems<T>>, StoreError> {
+    pub async fn load_open_items(&self, subject: &str) -> Result<Option<StoredItems>, StoreError> {
         let given = [SqlParameter::Text(subject.to_owned())];
-        match self.read_documents(NamedQuery::OpenItems, &given).await {
-            Ok(mut found) => Ok(found.pop()),
+        match self
+            .run_interactive_query(NamedQuery::OpenItems, &given)
+            .await
+        {
+            Ok((found, _)) => items_in(found).map(Some),
             Err(StoreError::CannotAnswer { .. }) => Ok(None),
             Err(error) => Err(error),
         }
@@ -91,6 +85,7 @@ impl PgStore {
         let mut line = open_write_session(self).await?;
         let mut saved = Ok(());
         if !items.is_empty() {
+            let items = StoredItems::of(items);
             let order = json!({ "subject": subject, "compared_to": items.compared_to, "entries": items.entries });
             saved = expect_done(
                 call_guarded_function(self, &mut line, "do_save_open_items", order).await,
@@ -109,6 +104,13 @@ impl PgStore {
 
 fn last_document<T: DeserializeOwned>(mut found: Vec<Value>) -> Option<T> {
     serde_json::from_value(found.pop()?).ok()
+}
+
+fn items_in(found: Vec<Value>) -> Result<StoredItems, StoreError> {
+    last_document(found).ok_or_else(|| StoreError::CannotAnswer {
+        why: "the time in unstuck.live_position cannot be read. Have the schema's owner correct it"
+            .to_owned(),
+    })
 }
 
 fn expect_done(

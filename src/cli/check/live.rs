@@ -19,7 +19,11 @@ pub(super) const NO_PROVIDER_MESSAGE: &str =
 
 /// The names, without the `unstuck_` prefix, and help texts of the metrics about live reconciliation and open payments.
 /// They are printed after the other metrics.
-pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 5] = [
+pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 6] = [
+    (
+        "state_not_saved",
+        "1 if the open items or the progress could not be stored, so that the next run will lack them.",
+    ),
     (
         "open_not_at_risk",
         "The number of overdue open payments that raise no alarm, because they are abandoned \
@@ -133,6 +137,11 @@ pub(super) fn emit_reconciliation_metrics(
     snapshot: &Snapshot,
     put: &mut impl FnMut(&str, &[(&str, &str)], Option<i128>),
 ) {
+    put(
+        "state_not_saved",
+        &[],
+        Some(snapshot.storage.is_unsaved.into()),
+    );
     if let Some(open) = &snapshot.set_aside {
         for (kind, count) in [
             ("abandoned", open.abandoned),

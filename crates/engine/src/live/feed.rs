@@ -6,7 +6,7 @@ use std::future::pending;
 use futures_util::future::select_all;
 use tokio::sync::watch;
 
-use monitor::snapshot::Snapshot;
+use monitor::snapshot::{Snapshot, StorageFaults};
 use payments::ids::{ProviderName, RecordId};
 use payments::live::{
     CandidateProgress, LiveReconciliationStatus, LiveReconciliationSummary,
@@ -23,6 +23,7 @@ pub(super) struct PublishedSummaries {
     /// The indexes of the databases that are still being reconciled.
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
+    pub storage: StorageFaults,
     /// For each database, how far the candidates of the rules about money have been judged.
     pub progress: Vec<CandidateProgress>,
     /// The candidates that had been offered when these results were made.
@@ -181,7 +182,13 @@ impl ReconciliationFeed {
         let decide =
             |report| report_decided_by_balance(report, &progress, &snapshot.live, snapshot.db_now);
         snapshot.rules = snapshot.rules.drain(..).map(decide).collect();
-        drop(published);
+        for (_, results) in published {
+            snapshot
+                .storage
+                .unreadable
+                .extend_from_slice(&results.storage.unreadable);
+            snapshot.storage.is_unsaved |= results.storage.is_unsaved;
+        }
         let rules = reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
         snapshot.rules.extend(rules);
         let warning = |one: &ReconciliationSubscription| one.published.borrow().warning.clone();

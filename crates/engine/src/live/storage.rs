@@ -7,6 +7,7 @@ use serde::Deserialize;
 use super::databases::SharedDatabases;
 use crate::item_storage::{ItemStorage, LocalState, StorageError, json_files, read_json};
 use guard::plan::hash_plan_parts;
+use monitor::snapshot::StorageFaults;
 use payments::ids::ProviderName;
 use payments::live::{ChargeItems, ReconciliationState, TrackedCharge};
 use provider::HttpProvider;
@@ -138,9 +139,20 @@ impl ReconciliationStorage {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub fn faults(&self) -> StorageFaults {
+        StorageFaults {
+            unreadable: self.items.unreadable(),
+            is_unsaved: self.lock_last_error().is_some(),
+        }
+    }
+
     /// Returns a warning, without a full stop, if the state could not be saved last time.
     pub fn save_failure_warning(&self) -> Option<String> {
         let error = self.lock_last_error().as_ref()?.to_string();
+        if !self.items.unreadable().is_empty() {
+            // Another directory would only hide the items that cannot be read.
+            return Some(format!("New findings cannot be stored ({error})"));
+        }
         Some(format!(
             "Findings are forgotten and every run lists all charges again, because the progress of \
              live reconciliation cannot be stored ({error}). Set XDG_STATE_HOME to a \

@@ -24,6 +24,18 @@ pub(super) fn incomplete_data_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             )
         })
         .collect();
+    for warning in &snapshot.storage.unreadable {
+        alarms.push(Alarm {
+            // The status line of `check` has no other place for the next step.
+            consequence: format!("A problem may be hidden. {}", warning.next),
+            ..Alarm::new(
+                "items_unreadable",
+                Level::NotKnown,
+                warning.what.clone(),
+                &warning.next,
+            )
+        });
+    }
     let open = snapshot.set_aside.as_ref();
     if let Some(count) = open
         .map(|open| open.not_compared)

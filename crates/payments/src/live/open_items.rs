@@ -13,6 +13,8 @@ use crate::time::{Instant, Seconds};
 /// How long the end of an item is remembered. An older copy that returns later is judged again.
 const CLOSED_ITEM_RETENTION: Seconds = Seconds(30 * 86_400);
 
+const ROUND_OVERLAP: Seconds = Seconds(900);
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenItem<T> {
     /// When the evidence was read, such as a charge from its provider.
@@ -53,6 +55,15 @@ impl<T: Clone + PartialEq> OpenItems<T> {
     pub fn open(&self) -> impl Iterator<Item = (&String, &T)> {
         let all = self.entries.iter();
         all.filter_map(|(id, item)| Some((id, item.content.as_ref()?)))
+    }
+
+    /// Counts the items that may have been open when a round began. Another process's round may have overlapped it.
+    pub(super) fn count_open_since(&self, round: Option<Instant>) -> usize {
+        let since = round.map(|at| ROUND_OVERLAP.before(at));
+        self.entries
+            .values()
+            .filter(|item| item.content.is_some() || Some(item.judged_at) >= since)
+            .count()
     }
 
     /// Opens, changes or closes an item.

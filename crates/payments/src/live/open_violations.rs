@@ -3,7 +3,7 @@
 //! Only the time of each violation is relied on. The next run has the rule check the rows of that time again, and the
 //! rows that have changed since the last run.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 use super::coverage::merge_touching_windows;
 use super::open_items::OpenItems;
@@ -25,12 +25,22 @@ const MAX_PERIODS: usize = 50;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RememberedViolation {
+    #[serde(deserialize_with = "known_rule")]
     pub rule: String,
     /// When its row last changed.
     pub at: Instant,
 }
 
 pub type OpenViolations = OpenItems<RememberedViolation>;
+
+/// The item of another rule counts as unreadable, because no run would check it.
+fn known_rule<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let id = String::deserialize(deserializer)?;
+    if MoneyRule::with_id(&id).is_none() {
+        return Err(de::Error::custom(format!("unknown rule {id}")));
+    }
+    Ok(id)
+}
 
 fn item_id(report: &RuleReport, violation: &RuleViolation) -> Option<String> {
     Some(format!(

@@ -425,6 +425,7 @@ fn build_incident() -> Snapshot {
         .cloned()
         .collect();
     Snapshot {
+        storage: monitor::snapshot::StorageFaults::default(),
         survey: None,
         details: std::sync::Arc::default(),
         db_now: at,

@@ -58,7 +58,7 @@ impl ReconciliationState {
     ) {
         for stored in copies {
             // Progress that has lost its items would pass over the periods in which they were found.
-            if stored.open_items == 0 || !items.entries.is_empty() {
+            if stored.open_items <= items.count_open_since(stored.round_at) {
                 self.restore_progress(stored, scope, now);
             }
         }
