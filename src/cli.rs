@@ -248,16 +248,17 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     {
         return triage::print_verdict_for_bundle(args, file, &config?.team.languages, out);
     }
-    let all = config
+    let (all, config) = config
         .and_then(|mut config| {
             if let Some(folder) = &common.queries {
                 config.rules.replacements = query_files::read_query_files(folder)?;
             }
-            Ok(Settings::resolve_selected_environments(
+            let all = Settings::resolve_selected_environments(
                 &common.config_overrides(),
                 &config,
                 variable,
-            )?)
+            )?;
+            Ok((all, config))
         })
         .inspect_err(|_| {
             // Monitoring reads one line from stdout whatever went wrong. The full list of errors
@@ -292,7 +293,7 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         (Some(Command::List(args)), [one]) => Box::pin(list::run(args, one, out)).await,
         (Some(Command::Resume(args)), [one]) => resume::run(args, one, variable, out).await,
         (Some(Command::Report(args)), [one]) => {
-            Box::pin(report::run(args, one, variable, out)).await
+            Box::pin(report::run(args, one, &config, variable, out)).await
         }
         (Some(Command::Rehearse(args)), [one]) => {
             Box::pin(rehearse::run(args, one, variable, out)).await

@@ -2,6 +2,7 @@
 
 mod catching_up;
 mod check;
+mod closing;
 mod databases;
 mod findings;
 mod gateways;

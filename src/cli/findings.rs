@@ -18,7 +18,7 @@ use console::data::WriteMode;
 use engine::live::ReconciliationRunMode;
 use engine::observer::SnapshotDetailLevel;
 use engine::refunds;
-use guard::acknowledgement::{self, FindingToAcknowledge};
+use guard::acknowledgement::{self, FindingToAcknowledge, violation_name};
 use guard::log::Outcome;
 use guard::plan::OperatorInput;
 use monitor::snapshot::Snapshot;
@@ -46,7 +46,7 @@ pub struct FindingsArgs {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct AcknowledgeArgs {
-    /// The id of the charge, or of a settlement mismatch (rb_12), as `unstuck findings` prints it, or of a payment that violates rule I1, I17 or I20
+    /// The id of the charge, or of a settlement mismatch (rb_12), as `unstuck findings` prints it, or of a payment or row that violates a rule
     pub id: String,
     /// Why the finding needs no further action; this is stored in the audit log
     #[arg(long, value_name = "TEXT")]
@@ -86,26 +86,43 @@ impl ReconciledDatabase {
         }))
     }
 
-    /// Returns everything that can be acknowledged, with its id. A violation of a rule is named by its charge or its
-    /// payment.
-    fn acknowledgeable(&self) -> impl Iterator<Item = (String, FindingToAcknowledge)> {
-        let mut all: Vec<_> = self.open_findings_with_ids().collect();
+    /// Returns what an id names: the finding of a charge, else the findings of a payment, else a row's violations.
+    fn named_by(&self, id: &str) -> Vec<FindingToAcknowledge> {
+        if let Some((_, subject)) = self.open_findings_with_ids().find(|(name, _)| name == id) {
+            return vec![subject];
+        }
+        let findings = self
+            .snapshot
+            .live
+            .iter()
+            .flat_map(|summary| &summary.findings);
+        let mut named: Vec<FindingToAcknowledge> = findings
+            .filter(|finding| {
+                finding
+                    .payment
+                    .as_ref()
+                    .is_some_and(|payment| payment.as_str() == id)
+            })
+            .map(FindingToAcknowledge::from)
+            .collect();
+        if !named.is_empty() {
+            return named;
+        }
         for report in &self.snapshot.rules {
-            for one in report.violations() {
-                let Some(subject) = FindingToAcknowledge::for_violation(&report.rule.id, one)
-                else {
-                    continue;
-                };
-                let is_free = |name: &String| all.iter().all(|(known, _)| known != name);
-                // The charge of a finding is acknowledged through that finding.
-                if one.reference.as_ref().is_none_or(is_free) {
-                    let names = (one.reference.clone().into_iter())
-                        .chain(one.payment.iter().map(ToString::to_string));
-                    all.extend(names.map(|name| (name, subject.clone())));
+            for violation in report.violations() {
+                if violation_name(violation) == Some(id)
+                    || violation.reference.as_deref() == Some(id)
+                {
+                    named.extend(FindingToAcknowledge::for_violation(
+                        &report.rule.id,
+                        violation,
+                    ));
                 }
             }
         }
-        all.into_iter()
+        // Each rule is a decision of its own, so the next call takes the next one.
+        named.truncate(1);
+        named
     }
 
     async fn double_charges(&self) -> Vec<RecordId> {
@@ -309,8 +326,22 @@ pub async fn acknowledge_finding(
              in the configuration.",
         ));
     }
-    let compared = reconcile_all_databases(all, variable).await?;
-    let (database, subject) = find_open_finding(&compared, args.id.trim())?;
+    let mut compared = reconcile_all_databases(all, variable).await?;
+    let id = args.id.trim();
+    if compared
+        .iter()
+        .all(|database| database.named_by(id).is_empty())
+    {
+        // The console and `check --audit` also show the violations of older rows.
+        for database in &mut compared {
+            let audited = database
+                .console
+                .observer
+                .take_snapshot(SnapshotDetailLevel::Audited);
+            database.snapshot = audited.await.map_err(Failure::for_undetermined_result)?;
+        }
+    }
+    let (database, subject) = find_open_finding(&compared, id)?;
     let ConsoleSetupAndConnections {
         observer, setup, ..
     } = &database.console;
@@ -330,7 +361,7 @@ pub async fn acknowledge_finding(
     };
     let checked = acknowledgement::acknowledge_finding(&subject, &input, &facts, &context)
         .map_err(|refused| Failure::problem_or_refusal(refused.to_string()))?;
-    match store.acknowledge_finding(checked).await {
+    match store.acknowledge(vec![checked]).await {
         Outcome::Done { .. } => {
             out.print_line(&safe_text(&format!(
                 "Acknowledged: {}",
@@ -351,8 +382,13 @@ fn find_open_finding<'c>(
 ) -> Result<(&'c ReconciledDatabase, FindingToAcknowledge), Failure> {
     let mut found: Vec<(&ReconciledDatabase, FindingToAcknowledge)> = Vec::new();
     for database in compared {
-        let named = database.acknowledgeable().filter(|(name, _)| name == id);
-        found.extend(named.map(|(_, subject)| (database, subject)));
+        let named = database.named_by(id);
+        if named.len() > 1 {
+            return Err(Failure::problem_or_refusal(format!(
+                "Payment {id} has several findings. Name one by its charge, as unstuck findings prints it."
+            )));
+        }
+        found.extend(named.into_iter().map(|subject| (database, subject)));
     }
     // A charge without a row is shown under every database.
     found.dedup_by(|one, other| one.1 == other.1);

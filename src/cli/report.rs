@@ -1,5 +1,6 @@
 //! `unstuck report`: prints the report of an incident, and says by its exit code whether it is closed.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -9,27 +10,29 @@ use super::args::values::{TimeRangeStart, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
 use crate::shell::{export, report};
+use config::Config;
+use config::settings::CommandLineOverrides;
 use config::settings::Settings;
 use engine::live::ReconciliationRunMode;
 use engine::observer::SnapshotDetailLevel;
-use engine::report::{DEFAULT_REPORT_PERIOD, IncidentReportScope, gather_incident_report};
+use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::session::OperatorSession;
-use payments::query::TimeWindow;
+use monitor::report::GivenPeriod;
 use payments::time;
 use pgconnect::EnvVarReader;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
-    after_help = "Every affected payment is read again and looked up at the provider. Nothing is changed or stored.\n\nExit codes:\n  0  the incident is closed\n  1  something is still open\n  3  the report could not be made"
+    after_help = "Every affected payment is read again and looked up at the provider. No payment is changed.\n\nExit codes:\n  0  the incident is closed\n  1  something is still open\n  3  the report could not be made"
 )]
 pub struct ReportArgs {
-    /// The start of the incident, as a time or as a duration before now [default: found in the last 24 hours]
+    /// The start of the incident, as a time or as a duration before now [default: all that is open, and the work of the last 24 hours]
     #[arg(long, value_name = "TIME", value_parser = since)]
     pub since: Option<TimeRangeStart>,
     /// The end of the incident, as a time or as a duration before now [default: now]
     #[arg(long, value_name = "TIME", value_parser = since)]
     pub until: Option<TimeRangeStart>,
-    /// Report on the payments that were acted on under this ticket, and on those of the same time that are still open
+    /// Report on the payments that were acted on under this ticket, and on all that is still open
     #[arg(long, value_name = "TICKET", conflicts_with_all = ["since", "until"])]
     pub ticket: Option<String>,
     /// Also write the affected customers, with their e-mail addresses, to this new CSV file
@@ -43,14 +46,16 @@ pub struct ReportArgs {
 pub async fn run(
     args: &ReportArgs,
     settings: &Settings,
+    config: &Config,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let all = std::slice::from_ref(settings);
+    let mut all = others_at_same_providers(settings, config, variable);
+    all.push(settings.clone());
     let (mut consoles, unusable) = connect::build_consoles(
-        all,
+        &all,
         connect::build_store_for_command,
-        ReconciliationRunMode::Once,
+        ReconciliationRunMode::UpToNow,
         variable,
     );
     let console = consoles
@@ -71,12 +76,15 @@ pub async fn run(
     let snapshot = snapshot.map_err(Failure::for_undetermined_result)?;
     let subject = match &args.ticket {
         Some(ticket) => IncidentReportScope::Ticket(ticket.trim().to_owned()),
-        None if args.since.is_none() => {
-            IncidentReportScope::IncidentIn(incident_time_window(args, snapshot.db_now)?)
-        }
-        None => IncidentReportScope::Period(incident_time_window(args, snapshot.db_now)?),
+        None => IncidentReportScope::Period(given_period(args, snapshot.db_now)?),
     };
-    let report = Box::pin(gather_incident_report(&session, subject, &snapshot)).await;
+    let report = Box::pin(gather_incident_report(
+        &session,
+        subject,
+        &snapshot,
+        &settings.normals,
+    ))
+    .await;
     let report = report.map_err(Failure::for_undetermined_result)?;
     if args.json {
         out.print_json(&report::incident_report_json(&report));
@@ -102,21 +110,45 @@ pub async fn run(
     })
 }
 
-fn incident_time_window(args: &ReportArgs, now: time::Instant) -> Result<TimeWindow, Failure> {
-    let to = args
-        .until
-        .map_or(now, |until| until.resolve_start_time(now));
-    let from = args
-        .since
-        .map_or(DEFAULT_REPORT_PERIOD.before(to), |since| {
-            since.resolve_start_time(now)
-        });
-    if from >= to {
+/// Returns the environments that share a provider with this one, because its comparison is complete only with them.
+/// One that cannot be used is left out, and the report then names the gap.
+fn others_at_same_providers(
+    settings: &Settings,
+    config: &Config,
+    variable: EnvVarReader<'_>,
+) -> Vec<Settings> {
+    let mut names = BTreeSet::new();
+    for provider in &settings.providers {
+        names.extend(settings.environments_sharing_provider(&provider.name));
+    }
+    names.remove(settings.environment_name());
+    let mut others = Vec::new();
+    for name in names {
+        let overrides = CommandLineOverrides {
+            environment: Some(name),
+            ..CommandLineOverrides::default()
+        };
+        if let Ok(other) = Settings::resolve(&overrides, config.clone(), variable)
+            && other.database_variable != settings.database_variable
+        {
+            others.push(other);
+        }
+    }
+    others
+}
+
+fn given_period(args: &ReportArgs, now: time::Instant) -> Result<GivenPeriod, Failure> {
+    let since = args.since.map(|since| since.resolve_start_time(now));
+    let until = args.until.map(|until| until.resolve_start_time(now));
+    let to = until.unwrap_or(now);
+    if let Some(from) = since
+        && from >= to
+    {
         return Err(Failure::with_not_known_exit_code(format!(
             "The start ({}) is not before the end ({}). Correct --since or --until.",
             time::format_timestamp(from),
             time::format_timestamp(to)
         )));
     }
-    Ok(TimeWindow { from, to })
+    Ok(GivenPeriod { since, until })
 }

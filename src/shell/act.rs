@@ -24,10 +24,11 @@ use engine::poller::ConnectedStoreReceiver;
 use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
+use monitor::alarm::AlarmThresholds;
+use monitor::report::GivenPeriod;
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
-use payments::query::TimeWindow;
 use triage::search_term::SearchTerm;
 
 pub(super) const TASK_CRASHED_MESSAGE: &str =
@@ -106,8 +107,8 @@ impl EffectRunner {
             }
             Effect::Group(_, BulkPaymentTask::Stop) => self.stop.request_stop(),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
-            Effect::Report(range, snapshot) => self.spawn_read(async move {
-                Box::pin(write_incident_report(&worker, range, &snapshot)).await
+            Effect::Report(thresholds, snapshot) => self.spawn_read(async move {
+                Box::pin(write_incident_report(&worker, &thresholds, &snapshot)).await
             }),
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
                 let entry = worker.read_outcome_from_audit_log(intent).await;
@@ -124,8 +125,8 @@ impl EffectRunner {
                     }
                 })
             }),
-            Effect::Acknowledge(acknowledgement) => self.spawn_write(async move {
-                Msg::Notice(match worker.acknowledge_mismatch(*acknowledgement).await {
+            Effect::Acknowledge(acknowledgements) => self.spawn_write(async move {
+                Msg::Notice(match worker.acknowledge(acknowledgements).await {
                     Outcome::Done { .. } => {
                         "Your acknowledgement was written to the audit log.".to_owned()
                     }
@@ -228,17 +229,23 @@ fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> M
     Msg::Guard(run, PlanDialogResponse::Acted(Box::new(acted)))
 }
 
-async fn write_incident_report(worker: &Worker, range: TimeWindow, snapshot: &Snapshot) -> Msg {
+async fn write_incident_report(
+    worker: &Worker,
+    thresholds: &AlarmThresholds,
+    snapshot: &Snapshot,
+) -> Msg {
     let gathered = async {
         gather_incident_report(
             &worker.session().await?,
-            IncidentReportScope::IncidentIn(range),
+            IncidentReportScope::Period(GivenPeriod::default()),
             snapshot,
+            thresholds,
         )
         .await
     };
     match Box::pin(gathered).await {
-        Ok(made) => {
+        Ok(mut made) => {
+            made.add_unfinished_rule_checks(snapshot);
             let status = if made.is_closed() {
                 ReportStatus::Closed
             } else {

@@ -229,8 +229,8 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
         &mask_customer_details(&acknowledged.collect::<Vec<_>>(), &mut masks),
     );
     page.add_list(
-        "Findings from before the incident",
-        &mask_customer_details(&report.earlier, &mut masks),
+        "Open outside the given period",
+        &mask_customer_details(&report.outside, &mut masks),
     );
     page.add_list(
         "Not covered",
@@ -322,7 +322,7 @@ pub fn incident_report_json(report: &IncidentReport) -> Value {
         "open": open,
         "payments": payments,
         "customers": report.customer_count(),
-        "earlier_findings": mask_customer_details(&report.earlier, &mut masks),
+        "earlier_findings": mask_customer_details(&report.outside, &mut masks),
         "problems": mask_customer_details(&report.problems, &mut masks),
         "not_covered": mask_customer_details(&report.limits, &mut masks),
     })

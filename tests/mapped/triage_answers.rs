@@ -297,7 +297,7 @@ async fn the_report_starts_at_the_incident_and_has_its_declines_deploys_and_cust
         .filter_map(|one| one["order_code"].as_str())
         .collect();
     orders.sort_unstable();
-    assert_eq!(orders, ["KQ7B", "KQ7E"], "{report:#}");
+    assert_eq!(orders, ["KQ7B", "KQ7E", "KQ7F"], "{report:#}");
     assert!(!ran.output.contains("example.org"));
     let mailing = std::fs::read_to_string(place.path().join("mail.csv")).unwrap();
     assert!(

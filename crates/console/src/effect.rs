@@ -12,9 +12,9 @@ use guard::approval::{ApprovalAction, ApprovalRequest};
 use guard::log::RefusedActionEvent;
 use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
+use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Snapshot;
 use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
-use payments::query::TimeWindow;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
 use triage::verdict::DoubleChargeCause;
@@ -141,10 +141,10 @@ pub enum Effect {
     /// `PlanDialogResponse::Acted`, without a provider look-up.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
-    /// Write the incident report for this time window to files. The response is `Msg::Reported`.
-    Report(TimeWindow, Box<Snapshot>),
-    /// Log that a finding is acknowledged. The response is `Msg::Notice`.
-    Acknowledge(Box<Acknowledgement>),
+    /// Write the incident report for this snapshot to files. The response is `Msg::Reported`.
+    Report(AlarmThresholds, Box<Snapshot>),
+    /// Log that these findings are acknowledged. The response is `Msg::Notice`.
+    Acknowledge(Vec<Acknowledgement>),
     /// Read the outcome of a started action from the audit log. The response is `PlanDialogResponse::ReadBack`.
     ReadBack(DialogRunNumber, LogId),
     /// Copy text to the clipboard. The response is `Msg::Notice`.

@@ -4,6 +4,7 @@
 //! through its own result and event types.
 
 pub mod account;
+mod acknowledged_violations;
 pub mod ask_provider;
 pub mod background_lookups;
 pub mod calibration;

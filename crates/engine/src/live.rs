@@ -83,6 +83,8 @@ pub enum ReconciliationRunMode {
     /// Reconciliation runs once, for a command such as `check`. The provider's charges are fetched at most once per
     /// `compare_every` interval.
     Once,
+    /// Like `Once`, but the charges are fetched however recent the last round is.
+    UpToNow,
     /// Like `Once`, but one reconciliation round follows another until the whole time window is compared.
     UntilComplete,
     /// Reconciliation keeps running until the console is closed.
@@ -247,7 +249,9 @@ impl Reconciler {
     ) -> Vec<LiveReconciliationSummary> {
         self.load_earlier_runs(now).await;
         let has_candidates = self.queue_rule_candidates(now).await;
-        let is_due = has_candidates || self.next_round_time(now).is_none();
+        let is_due = has_candidates
+            || self.cadence == ReconciliationRunMode::UpToNow
+            || self.next_round_time(now).is_none();
         self.reconcile_or_recheck(now, is_due).await;
         if self.databases.any_slow() {
             // Publish the findings of the fast databases first, and then wait for the slow one.
@@ -472,12 +476,16 @@ impl Reconciler {
     async fn publish_partial_results(&mut self, state: &ReconciliationState, now: Instant) {
         let progress = match self.cadence {
             ReconciliationRunMode::Continuous => Progress::Finished,
-            ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete
+            ReconciliationRunMode::Once
+            | ReconciliationRunMode::UpToNow
+            | ReconciliationRunMode::UntilComplete
                 if *state.phase() == LiveReconciliationPhase::CatchingUp =>
             {
                 Progress::CatchingUp
             }
-            ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete => return,
+            ReconciliationRunMode::Once
+            | ReconciliationRunMode::UpToNow
+            | ReconciliationRunMode::UntilComplete => return,
         };
         if self.databases.first_failure().is_none() {
             self.state = state.clone();
@@ -532,9 +540,9 @@ impl Reconciler {
             // A console lists the payments that are not compared yet, because somebody may have to act on them.
             let unfinished = match self.cadence {
                 ReconciliationRunMode::Continuous => PartialReconciliationPolicy::HoldsSoFar,
-                ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete => {
-                    PartialReconciliationPolicy::IsNotKnown
-                }
+                ReconciliationRunMode::Once
+                | ReconciliationRunMode::UpToNow
+                | ReconciliationRunMode::UntilComplete => PartialReconciliationPolicy::IsNotKnown,
             };
             let open = (self.state).criteria_for_payments_not_at_risk(
                 scope,

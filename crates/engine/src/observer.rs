@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 
+use super::acknowledged_violations::AcknowledgedViolations;
 use super::background_lookups::LookupTask;
 use super::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use super::open_violations::Recalled;
@@ -83,6 +84,7 @@ pub struct Observer {
     survey: Option<LookupTask>,
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
+    acknowledged: AcknowledgedViolations,
     progress: Mutex<Option<(SnapshotStage, PollResult)>>,
 }
 
@@ -94,6 +96,7 @@ impl Observer {
             survey: None,
             details: None,
             open_with_findings: OpenPaymentsWithFindings::default(),
+            acknowledged: AcknowledgedViolations::default(),
             progress: Mutex::default(),
         }
     }
@@ -145,7 +148,7 @@ impl Observer {
     pub async fn take_snapshot(&self, depth: SnapshotDetailLevel) -> PollResult {
         match depth {
             SnapshotDetailLevel::Latest => {
-                let mut snapshot = self.store.poll().await?;
+                let mut snapshot = self.poll().await?;
                 self.open_with_findings
                     .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
                     .await;
@@ -162,7 +165,7 @@ impl Observer {
                 Ok(snapshot)
             }
             SnapshotDetailLevel::Reconciled => {
-                let mut snapshot = self.store.poll().await?;
+                let mut snapshot = self.poll().await?;
                 self.sources.live.wait_for_first_results().await;
                 self.recall_violations(&mut snapshot).await;
                 self.sources.live.wait_for_rule_candidates(&snapshot).await;
@@ -173,7 +176,7 @@ impl Observer {
                 Ok(snapshot)
             }
             SnapshotDetailLevel::Complete => {
-                let first = self.store.poll().await;
+                let first = self.poll().await;
                 Box::pin(self.wait_for_background_sources(first)).await
             }
             SnapshotDetailLevel::Audited => {
@@ -199,8 +202,14 @@ impl Observer {
         Some(polled.map(|snapshot| self.add_background_results(snapshot)))
     }
 
+    async fn poll(&self) -> PollResult {
+        let mut snapshot = self.store.poll().await?;
+        Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
+        Ok(snapshot)
+    }
+
     async fn poll_after_full_rule_check(&self) -> PollResult {
-        self.store.poll().await?;
+        self.poll().await?;
         for _ in 0..MAX_FULL_RULE_CHECK_BACKGROUND_TASKS {
             // A step that fails is NOT KNOWN in the snapshot. The other steps are still useful.
             if matches!(
@@ -210,7 +219,7 @@ impl Observer {
                 break;
             }
         }
-        self.store.poll().await
+        self.poll().await
     }
 
     async fn wait_for_background_sources(&self, first: PollResult) -> PollResult {
@@ -250,7 +259,7 @@ impl Observer {
         let mut polled = if self.sources.live.subscriptions.is_empty() {
             Ok(first)
         } else {
-            self.store.poll().await
+            self.poll().await
         };
         let recalled = match &mut polled {
             Ok(snapshot) => self.recall_violations(snapshot).await,

@@ -1,16 +1,15 @@
 //! Gathers an incident report: finds the affected payments, reads them again and looks them up.
 //! Nothing is changed or stored.
 
-mod findings;
-
 use crate::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
+use monitor::alarm::AlarmThresholds;
 use monitor::report::{
-    AffectedPayment, AffectedPaymentOutcome, IncidentReport, RefundOwed, group_operator_actions,
-    is_resume_attempt, widen_period_by_margin,
+    AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, RefundOwed,
+    group_operator_actions, is_resume_attempt, widen_period_by_margin,
 };
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -18,7 +17,7 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::balance::{Balance, State};
 use payments::ids::RecordId;
 use payments::query::TimeWindow;
-use payments::record::Record;
+use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
 
 use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
@@ -34,18 +33,15 @@ const CHANGE_LOOKBACK_PERIOD: Seconds = Seconds(3_600);
 /// The first words of the remark that an incident report contains when the service's deploys could not be read.
 pub const DEPLOYS_NOT_LISTED_PREFIX: &str = "Deploys and other changes are not listed";
 
-/// The period that an incident report covers unless another is given.
-pub const DEFAULT_REPORT_PERIOD: Seconds = Seconds(86_400);
+/// How far back a report looks for finished work, unless a start is given. What is open has no such limit.
+const DEFAULT_REPORT_PERIOD: Seconds = Seconds(86_400);
 
 /// The incident to report on.
 #[derive(Debug, Clone)]
 pub enum IncidentReportScope {
-    /// The report covers the payments that were created or resumed in this period.
-    Period(TimeWindow),
-    /// Like `Period`, except that the report begins at the start of the incident within this time window.
-    IncidentIn(TimeWindow),
-    /// The report covers the payments that operators acted on under this ticket. It also covers those that are still
-    /// open and date from between the first of these payments and the last action.
+    /// The report covers what is open, and what was resumed, within the user's limits.
+    Period(GivenPeriod),
+    /// The report covers the payments that operators acted on under this ticket, and all that is open.
     Ticket(String),
 }
 
@@ -59,27 +55,24 @@ pub enum ReportError {
     Store(#[from] StoreError),
 }
 
-/// Gathers the incident report. `snapshot` supplies the results of live reconciliation and the recent deploys and other
-/// changes.
+/// Gathers the incident report. The alarms that `snapshot` raises under `thresholds` decide whether it is closed.
 pub async fn gather_incident_report(
     session: &OperatorSession,
     subject: IncidentReportScope,
     snapshot: &Snapshot,
+    thresholds: &AlarmThresholds,
 ) -> Result<IncidentReport, ReportError> {
-    let starts_with_incident = matches!(subject, IncidentReportScope::IncidentIn(_));
-    let (range, ticket) = match subject {
-        IncidentReportScope::Period(range) | IncidentReportScope::IncidentIn(range) => {
-            (range, None)
-        }
-        IncidentReportScope::Ticket(ticket) => (
-            TimeWindow {
-                from: Instant::UNIX_EPOCH,
-                to: Seconds(86_400).after(snapshot.db_now),
-            },
-            Some(ticket),
-        ),
+    let (given, ticket) = match subject {
+        IncidentReportScope::Period(given) => (given, None),
+        IncidentReportScope::Ticket(ticket) => (GivenPeriod::default(), Some(ticket)),
+    };
+    let to = given.until.unwrap_or(snapshot.db_now);
+    let range = TimeWindow {
+        from: given.since.unwrap_or(DEFAULT_REPORT_PERIOD.before(to)),
+        to,
     };
     let mut report = IncidentReport {
+        given,
         environment: session.context.environment.name.clone(),
         ticket,
         range,
@@ -90,9 +83,59 @@ pub async fn gather_incident_report(
         work: Vec::new(),
         refunds: Vec::new(),
         problems: Vec::new(),
-        earlier: Vec::new(),
+        outside: Vec::new(),
         acknowledged: Vec::new(),
         limits: Vec::new(),
+    };
+    Box::pin(add_work_of_operators(session, &mut report)).await?;
+    let unresolved = read_unresolved_payments(session, &mut report).await?;
+    let listed = unresolved
+        .iter()
+        .map(|record| (&record.id, record.created_at));
+    let findings = snapshot.live.iter().flat_map(|summary| &summary.findings);
+    let found = findings.filter_map(|finding| Some((finding.record.as_ref()?, finding.at)));
+    let alarming: Vec<(&RecordId, Instant)> = listed.chain(found).collect();
+    let wanted = alarming.iter().filter(|(_, at)| given.contains(*at));
+    let wanted = wanted.map(|(id, _)| (*id).clone()).collect();
+    Box::pin(add_looked_up_payments(session, wanted, &mut report)).await?;
+    let alarming = alarming.into_iter().map(|(id, _)| id).collect();
+    Box::pin(add_declined_and_abandoned_payments(
+        session,
+        &alarming,
+        &mut report,
+    ))
+    .await?;
+    report
+        .payments
+        .sort_by_key(|payment| payment.record.created_at);
+    report.add_open_items(snapshot, thresholds, &unresolved);
+    if let (None, Some(first)) = (given.since, report.payments.first()) {
+        report.range.from = first.record.created_at;
+    }
+    report.find_causes(snapshot);
+    add_deploys_and_changes(session, snapshot, &mut report).await;
+    if let Err(warning) = session.store.ensure_all_rows_visible().await {
+        report.problems.push(warning.to_string());
+    }
+    Ok(report)
+}
+
+/// Adds the actions of the report's period or ticket, and the payments that they concern.
+async fn add_work_of_operators(
+    session: &OperatorSession,
+    report: &mut IncidentReport,
+) -> Result<(), ReportError> {
+    let range = TimeWindow {
+        from: if report.ticket.is_some() {
+            Instant::UNIX_EPOCH
+        } else {
+            report.range.from
+        },
+        // A console's snapshot may be older than its last action.
+        to: report
+            .given
+            .until
+            .unwrap_or(DEFAULT_REPORT_PERIOD.after(report.made_at)),
     };
     let actions = match session
         .store
@@ -110,16 +153,14 @@ pub async fn gather_incident_report(
     let concerned = actions.iter().filter(|entry| {
         is_resume_attempt(entry) || (report.ticket.is_some() && entry.action != "acknowledge")
     });
-    let mut ids: BTreeSet<RecordId> = concerned.filter_map(|entry| entry.target.clone()).collect();
-    Box::pin(add_looked_up_payments(session, &ids, &mut report)).await?;
+    let ids = concerned.filter_map(|entry| entry.target.clone()).collect();
+    Box::pin(add_looked_up_payments(session, ids, report)).await?;
     if let Some(ticket) = &report.ticket {
-        let (first, last) = actions
+        let first = actions
             .first()
-            .zip(actions.last())
             .ok_or_else(|| ReportError::NoSuchTicket(ticket.clone()))?;
         let created = report.payments.iter().map(|one| one.record.created_at);
-        let from = created.min().unwrap_or(first.at);
-        report.range = TimeWindow { from, to: last.at };
+        report.range.from = created.min().unwrap_or(first.at);
     }
     let resumes: BTreeMap<&RecordId, &String> = (actions.iter())
         .filter(|entry| is_resume_attempt(entry) && entry.result.as_deref() == Some("done"))
@@ -131,51 +172,20 @@ pub async fn gather_incident_report(
             .and_then(|action| action.parse().ok());
     }
     report.work = group_operator_actions(actions);
-    let mut open = still_open_payment_ids(session, &mut report).await?;
-    open.retain(|id| ids.insert(id.clone()));
-    Box::pin(add_looked_up_payments(session, &open, &mut report)).await?;
-    let incident = report.incident_period().filter(|_| starts_with_incident);
-    let findings = findings::of_period(
-        snapshot,
-        incident.map(|one| widen_period_by_margin(one).from),
-        &mut report,
-    );
-    let named = findings.iter().filter_map(|finding| finding.record.clone());
-    let found: BTreeSet<RecordId> = named.filter(|id| ids.insert(id.clone())).collect();
-    Box::pin(add_looked_up_payments(session, &found, &mut report)).await?;
-    Box::pin(add_declined_and_abandoned_payments(
-        session,
-        &ids,
-        &mut report,
-    ))
-    .await?;
-    findings::list_acknowledged_apart(snapshot, &mut report);
-    findings::add_unexplained(&findings, &mut report);
-    if let Some(incident) = report.incident_period().filter(|_| starts_with_incident) {
-        report.range.from = incident.from;
-    }
-    report.payments.sort_by_key(|one| one.record.created_at);
-    report.find_causes(snapshot);
-    add_deploys_and_changes(session, snapshot, &mut report).await;
-    if let Err(warning) = session.store.ensure_all_rows_visible().await {
-        report.problems.push(warning.to_string());
-    }
-    Ok(report)
+    Ok(())
 }
 
 fn time_window_contains(range: TimeWindow, at: Instant) -> bool {
     (range.from..=range.to).contains(&at)
 }
 
-/// Returns the ids of the payments that were created in the report's time range and are still stuck or have an unknown
-/// outcome.
-async fn still_open_payment_ids(
+/// Returns every payment that is stuck or has an unknown outcome. A snapshot lists only the oldest.
+async fn read_unresolved_payments(
     session: &OperatorSession,
     report: &mut IncidentReport,
-) -> Result<BTreeSet<RecordId>, StoreError> {
+) -> Result<Vec<Record>, StoreError> {
     let backlog = session.read_unresolved_payments().await?;
-    let mut ids = BTreeSet::new();
-    let mut outside = BTreeSet::new();
+    let mut records = BTreeMap::new();
     for answer in [backlog.stuck, backlog.unknown] {
         match answer {
             DatabaseQueryOutcome::Known { value: list, .. } => {
@@ -186,11 +196,7 @@ async fn still_open_payment_ids(
                 }
                 let open = list.records.into_iter();
                 for record in open.filter(|record| !session.is_offline_payment(record)) {
-                    if time_window_contains(report.range, record.created_at) {
-                        ids.insert(record.id);
-                    } else {
-                        outside.insert(record.id);
-                    }
+                    records.insert(record.id.clone(), record);
                 }
             }
             DatabaseQueryOutcome::NotKnown { why } => report
@@ -199,20 +205,14 @@ async fn still_open_payment_ids(
             DatabaseQueryOutcome::Off { .. } => {}
         }
     }
-    for affected in &report.payments {
-        outside.remove(&affected.record.id);
-    }
-    if !outside.is_empty() {
-        report.limits.push(format!("Open payments from outside this time are not included ({} now). See unstuck list stuck and unstuck list unknown.", outside.len()));
-    }
-    Ok(ids)
+    Ok(records.into_values().collect())
 }
 
 /// Adds the declined and abandoned payments of the incident's period to the report, because the lists of open payments
 /// leave them out.
 async fn add_declined_and_abandoned_payments(
     session: &OperatorSession,
-    known: &BTreeSet<RecordId>,
+    alarming: &BTreeSet<&RecordId>,
     report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
     let Some(incident) = report.incident_period().map(widen_period_by_margin) else {
@@ -222,7 +222,7 @@ async fn add_declined_and_abandoned_payments(
     let is_affected = |record: &Record| {
         time_window_contains(incident, record.created_at)
             && record.created_at < late
-            && !known.contains(&record.id)
+            && !alarming.contains(&record.id)
             && !record.lease.is_live(report.made_at)
             && !session.is_offline_payment(record)
     };
@@ -231,9 +231,13 @@ async fn add_declined_and_abandoned_payments(
         .filter(is_affected)
         .map(|record| record.id)
         .collect();
-    add_looked_up_payments(session, &ids, report).await?;
-    for one in &mut report.payments {
-        one.is_set_aside = ids.contains(&one.record.id);
+    add_looked_up_payments(session, ids, report).await?;
+    for payment in &mut report.payments {
+        let record = &payment.record;
+        payment.is_set_aside = record.status != RecordStatus::Done
+            && !alarming.contains(&record.id)
+            && record.created_at < late
+            && !record.lease.is_live(report.made_at);
     }
     // A charge that is still processing, such as a bank debit or a hold on a placed order, is no part of the incident.
     let is_not_final = |one: &AffectedPayment| {
@@ -254,13 +258,16 @@ async fn add_declined_and_abandoned_payments(
     Ok(())
 }
 
-/// Reads and looks up these payments, and adds them and their refunds to the report.
+/// Reads and looks up those of these payments that the report lacks, and adds them and their refunds.
 async fn add_looked_up_payments(
     session: &OperatorSession,
-    ids: &BTreeSet<RecordId>,
+    mut ids: BTreeSet<RecordId>,
     report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
-    let ids: Vec<RecordId> = ids.iter().cloned().collect();
+    for known in &report.payments {
+        ids.remove(&known.record.id);
+    }
+    let ids = Vec::from_iter(ids);
     for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
         let mut records = Vec::new();
         for (id, history) in ids
@@ -269,7 +276,7 @@ async fn add_looked_up_payments(
         {
             match history {
                 Some(history) => records.push(history),
-                None => report.problems.push(format!(
+                None => report.limits.push(format!(
                     "Record {id} no longer exists, so it could not be read back."
                 )),
             }

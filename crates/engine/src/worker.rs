@@ -233,10 +233,10 @@ impl Worker {
         self.connected_store()?.log_refused_command(event).await
     }
 
-    /// Writes to the audit log that an operator has acknowledged a reconciliation mismatch.
-    pub async fn acknowledge_mismatch(&self, acknowledgement: Acknowledgement) -> Outcome {
+    /// Writes to the audit log that an operator has acknowledged findings.
+    pub async fn acknowledge(&self, acknowledgements: Vec<Acknowledgement>) -> Outcome {
         match self.connected_store() {
-            Ok(store) => store.acknowledge_finding(acknowledgement).await,
+            Ok(store) => store.acknowledge(acknowledgements).await,
             Err(error) => not_sent_outcome(&format!("{error}.")),
         }
     }

@@ -5,7 +5,8 @@ use super::plan::{
     GuardedCallArguments, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts,
 };
 use super::server::DatabaseServerInfo;
-use payments::ids::RecordId;
+use crate::log::LogEntry;
+use payments::ids::{Key, OrderId, PaymentId, RecordId, Scope};
 use payments::live::{FindingAcknowledgementKey, MoneyRule, ReconciliationFinding};
 use payments::money::Money;
 use payments::policy::OperatorContext;
@@ -19,7 +20,7 @@ const ACKNOWLEDGEMENT_SCOPE: &str = "finding";
 /// The maximum length of a reconciliation finding's description in the audit log.
 const MAX_DESCRIPTION_LENGTH: usize = 1_000;
 
-/// A mismatch that an operator can acknowledge. It was found by live reconciliation or in a settlement report.
+/// A mismatch that an operator can acknowledge. It was found by live reconciliation, by a rule or in a settlement report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FindingToAcknowledge {
     pub key: FindingAcknowledgementKey,
@@ -41,19 +42,68 @@ impl From<&ReconciliationFinding> for FindingToAcknowledge {
 }
 
 impl FindingToAcknowledge {
-    /// Returns a violation of a rule whose query leaves out the payments with such a key. Those of other rules cannot be
-    /// acknowledged.
+    /// Returns `None` for a violation that names no row, because its acknowledgement would cover the whole rule.
     pub fn for_violation(rule: &str, violation: &RuleViolation) -> Option<Self> {
-        let payment = violation.payment.as_ref()?;
-        let kind = match rule {
-            LOOK_ALIKE_RULE_ID => "look_alike",
-            _ => MoneyRule::with_id(rule).map(|_| rule)?,
+        let name = violation_name(violation)?;
+        let key = if rule == LOOK_ALIKE_RULE_ID {
+            format!("look_alike:{}", violation.payment.as_ref()?)
+        } else if is_acknowledged_in_query(rule) {
+            format!("{rule}:{}", violation.payment.as_ref()?)
+        } else {
+            format!("{rule}:{}", violation_hash(violation))
+        };
+        let noun = if violation.payment.is_some() {
+            "payment"
+        } else {
+            "row"
         };
         Some(Self {
-            key: FindingAcknowledgementKey::new(format!("{kind}:{payment}")),
-            description: format!("payment {payment}: {}", violation.detail),
+            key: FindingAcknowledgementKey::new(key),
+            description: format!("{noun} {name}: {} (rule {rule})", violation.detail),
         })
     }
+}
+
+/// Whether a rule's own query leaves out the payments that were acknowledged.
+pub fn is_acknowledged_in_query(rule: &str) -> bool {
+    rule == LOOK_ALIKE_RULE_ID || MoneyRule::with_id(rule).is_some()
+}
+
+/// Returns the id by which a person names a violation.
+pub fn violation_name(violation: &RuleViolation) -> Option<&str> {
+    violation_ids(violation).into_iter().flatten().next()
+}
+
+fn violation_ids(violation: &RuleViolation) -> [Option<&str>; 4] {
+    [
+        violation.payment.as_ref().map(PaymentId::as_str),
+        violation.reference.as_deref(),
+        violation.key.as_ref().map(Key::as_str),
+        violation.order.as_ref().map(OrderId::as_str),
+    ]
+}
+
+/// Identifies a violation by its ids and its amount. Its detail is left out, because that may hold an age.
+fn violation_hash(violation: &RuleViolation) -> String {
+    let minor = violation
+        .money
+        .as_ref()
+        .map_or(0, |money| money.minor)
+        .to_string();
+    let mut parts = violation_ids(violation)
+        .map(Option::unwrap_or_default)
+        .to_vec();
+    parts.extend([violation.scope.as_ref().map_or("", Scope::as_str), &minor]);
+    hash_plan_parts(&parts).to_string()
+}
+
+/// Returns what an entry of the audit log has acknowledged.
+pub fn acknowledged_by(entry: &LogEntry) -> Option<FindingAcknowledgementKey> {
+    let target = entry.target.as_ref()?;
+    let is_done = entry.action == "acknowledge"
+        && entry.entry == "outcome"
+        && entry.result.as_deref() == Some("done");
+    is_done.then(|| FindingAcknowledgementKey::new(target.key.as_str()))
 }
 
 impl From<&SettlementBreak> for FindingToAcknowledge {

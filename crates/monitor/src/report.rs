@@ -1,5 +1,6 @@
 //! The facts of an incident report: which payments were affected, how each ended, and who did what.
 
+mod closing;
 mod incident;
 mod summary;
 
@@ -21,6 +22,7 @@ use crate::lookup_summary::PaymentTally;
 use crate::snapshot::{ChangeEvent, Snapshot};
 use guard::payment_state::PaymentState;
 
+pub use closing::GivenPeriod;
 pub use incident::widen_period_by_margin;
 pub use summary::IncidentSummary;
 
@@ -149,12 +151,11 @@ pub struct AffectedPayment {
 
 impl AffectedPayment {
     /// Whether the incident cannot end because of this payment. An unfinished payment raises an alarm in `check`
-    /// until live reconciliation sets it aside, so it counts here for as long.
+    /// until live reconciliation sets it aside, so it counts here for as long. Otherwise only a lookup that shows
+    /// wrong money counts, which may be newer than the comparison.
     pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
-            !self.state.is_over()
-                && !self.is_acknowledged
-                && self.outcome != AffectedPaymentOutcome::Paid
+            self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged
         } else {
             !(self.is_set_aside && (self.is_acknowledged || self.outcome.is_open_and_uncharged()))
         }
@@ -185,6 +186,7 @@ pub struct IncidentReport {
     pub ticket: Option<String>,
     /// The time range of the payments that the report covers.
     pub range: TimeWindow,
+    pub given: GivenPeriod,
     pub made_at: Instant,
     /// The affected payments, oldest first.
     pub payments: Vec<AffectedPayment>,
@@ -197,9 +199,8 @@ pub struct IncidentReport {
     /// The problems that are not already listed in the fields `payments` and `refunds`. Any such problem keeps the
     /// incident open.
     pub problems: Vec<String>,
-    /// The mismatches that live reconciliation found and that date from before the incident. They do not keep the
-    /// incident open.
-    pub earlier: Vec<String>,
+    /// What is open outside the period that the user gave. It does not keep the report open.
+    pub outside: Vec<String>,
     /// The findings of the period that a person has acknowledged. They do not keep the incident open.
     pub acknowledged: Vec<ReconciliationFinding>,
     /// Descriptions of what the incident report could not cover.
@@ -207,8 +208,7 @@ pub struct IncidentReport {
 }
 
 impl IncidentReport {
-    /// Whether the incident is fully resolved: every affected payment was read again, and its purchase is clear, not
-    /// final or acknowledged.
+    /// Whether nothing is open, once [`Self::add_open_items`] has added the alarms of `check`.
     pub fn is_closed(&self) -> bool {
         self.open_payments().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
     }
@@ -218,7 +218,8 @@ impl IncidentReport {
     }
 
     /// Returns the times at which the first and the last payment of the incident were created. A stray payment from
-    /// hours before or after the incident is included in the report, but does not affect these times.
+    /// hours before or after the incident is included in the report, but does not affect these times. They are
+    /// a guess that describes the incident, and never decide whether it is closed.
     pub fn incident_period(&self) -> Option<TimeWindow> {
         let times = |is_wanted: fn(&AffectedPayment) -> bool| -> Vec<Instant> {
             let wanted = self.payments.iter().filter(|one| is_wanted(one));

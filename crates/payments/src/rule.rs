@@ -41,6 +41,9 @@ pub enum Severity {
 /// The ids of the built-in rules that compare a payment with its order.
 pub const PAYMENT_VS_ORDER_RULE_IDS: [&str; 2] = ["I17", "I18"];
 
+/// The ids of the critical built-in rules whose violation says that a purchase's money is wrong.
+pub const MONEY_RULE_IDS: [&str; 5] = ["I1", "I4", "I12", "I17", "I19"];
+
 /// The id of the built-in rule that compares Adyen's events with the payments.
 pub const ADYEN_EVENT_RULE_ID: &str = "I19";
 
@@ -135,6 +138,29 @@ impl RuleReport {
         match &self.state {
             RuleState::Violated { breaches, .. } => breaches,
             RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => &[],
+        }
+    }
+
+    /// Keeps only some violations. Without any, the rule holds for the rows since the oldest that it had.
+    pub fn retain_violations(&mut self, is_kept: impl FnMut(&RuleViolation) -> bool) {
+        let may_have_more = self.violations().len() >= MAX_VIOLATIONS_PER_RULE;
+        let RuleState::Violated {
+            checked_at,
+            breaches,
+            since,
+        } = &mut self.state
+        else {
+            return;
+        };
+        breaches.retain(is_kept);
+        if breaches.is_empty() && may_have_more {
+            let why = "its query stops at violations that were all acknowledged".to_owned();
+            self.state = RuleState::NotKnown { why };
+        } else if breaches.is_empty() {
+            self.state = RuleState::Holds {
+                checked_at: *checked_at,
+                reach: RuleCheckCoverage::Since(*since),
+            };
         }
     }
 

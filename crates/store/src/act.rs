@@ -40,13 +40,21 @@ impl PgStore {
         outcome_of_single_call_batch(self.submit_approval_actions(vec![consent]).await)
     }
 
-    /// Writes to the audit log that an operator has acknowledged a reconciliation finding.
-    pub async fn acknowledge_finding(&self, acknowledgement: Acknowledgement) -> Outcome {
-        let call = (
-            "do_acknowledge".to_owned(),
-            acknowledgement.database_command(),
-        );
-        outcome_of_single_call_batch(self.log_intents_and_run_guarded_calls(vec![call]).await)
+    /// Writes to the audit log that an operator has acknowledged findings. The outcome is done only if each is.
+    pub async fn acknowledge(&self, acknowledgements: Vec<Acknowledgement>) -> Outcome {
+        let calls = acknowledgements
+            .iter()
+            .map(|checked| ("do_acknowledge".to_owned(), checked.database_command()));
+        let mut outcomes = self
+            .log_intents_and_run_guarded_calls(calls.collect())
+            .await;
+        match outcomes
+            .iter()
+            .position(|outcome| !matches!(outcome, Outcome::Done { .. }))
+        {
+            Some(failed) => outcomes.swap_remove(failed),
+            None => outcome_of_single_call_batch(outcomes),
+        }
     }
 
     /// Tells the polls and live reconciliation that something may have changed.

@@ -12,6 +12,8 @@ use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
 use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::action::RequestedAction;
+use payments::live::LiveReconciliationStatus;
+use payments::rule::{MONEY_RULE_IDS, Severity};
 use payments::time::Now;
 
 const ACKNOWLEDGE_FORM_FIELDS: &[LabelledField] = &[
@@ -22,9 +24,13 @@ const ACKNOWLEDGE_FORM_FIELDS: &[LabelledField] = &[
     TICKET_FIELD,
 ];
 
+/// The most violations that one dialog acknowledges, and how many of them it quotes.
+const MAX_SUBJECTS: usize = 200;
+const QUOTED_SUBJECTS: usize = 3;
+
 #[derive(Debug)]
 pub struct AcknowledgeDialog {
-    subject: FindingToAcknowledge,
+    subjects: Vec<FindingToAcknowledge>,
     pub form: Form,
 }
 
@@ -34,11 +40,38 @@ pub fn why_cannot_acknowledge(data: &ConsoleData, now: Now) -> Option<String> {
     data.action_planning_blocked_reason(RequestedAction::Note, now)
 }
 
+/// Returns the violations of the first rule that keeps the report open although the providers agree with every
+/// payment. One fault leaves many such rows, so they share a reason. A rule about money is acknowledged row by row.
+pub fn leftover_violations(data: &ConsoleData) -> Vec<FindingToAcknowledge> {
+    let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
+        return Vec::new();
+    };
+    let is_agreed = snapshot.live.iter().all(|summary| {
+        summary.status == LiveReconciliationStatus::Compared && summary.findings.is_empty()
+    });
+    if snapshot.live.is_empty() || !is_agreed || assessment.waiting.is_some() {
+        return Vec::new();
+    }
+    let mut rules = snapshot.rules.iter().filter(|report| {
+        report.rule.severity == Severity::Critical
+            && !report.violations().is_empty()
+            && !MONEY_RULE_IDS.contains(&report.rule.id.as_str())
+    });
+    let Some(report) = rules.next() else {
+        return Vec::new();
+    };
+    let violations = report.violations().iter();
+    violations
+        .filter_map(|violation| FindingToAcknowledge::for_violation(&report.rule.id, violation))
+        .take(MAX_SUBJECTS)
+        .collect()
+}
+
 impl AcknowledgeDialog {
-    pub fn new(subject: FindingToAcknowledge) -> Self {
+    pub fn new(subjects: Vec<FindingToAcknowledge>) -> Self {
         let mut form = Form::default();
         form.show_fields(ACKNOWLEDGE_FORM_FIELDS);
-        Self { subject, form }
+        Self { subjects, form }
     }
 
     pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
@@ -74,14 +107,14 @@ impl AcknowledgeDialog {
             return UiRequests::none();
         };
         let context = &data.setup.context;
-        match acknowledgement::acknowledge_finding(
-            &self.subject,
-            &self.form.operator_input(),
-            server,
-            context,
-        ) {
+        let input = self.form.operator_input();
+        let checked = self
+            .subjects
+            .iter()
+            .map(|subject| acknowledgement::acknowledge_finding(subject, &input, server, context));
+        match checked.collect() {
             Ok(checked) => {
-                UiRequests::from(Effect::Acknowledge(Box::new(checked))).with_close_dialog_request()
+                UiRequests::from(Effect::Acknowledge(checked)).with_close_dialog_request()
             }
             Err(refused) => {
                 self.form.apply_validation_result(Err(refused), context);
@@ -91,16 +124,29 @@ impl AcknowledgeDialog {
     }
 
     pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
-        let title = Line::new(StyleRole::Heading, "Acknowledge a finding");
-        let mut lines = vec![
-            Line::plain(self.subject.description.clone()),
-            Line::new(
-                StyleRole::Dim,
-                "This finding will no longer raise an alarm. No payment changes and no money \
-                 moves.",
+        let (title, effect) = match self.subjects.len() {
+            1 => (
+                "Acknowledge a finding".to_owned(),
+                "This finding will no longer raise an alarm.",
             ),
-            Line::empty(),
-        ];
+            count => (
+                format!("Acknowledge {count} violations"),
+                "Each is logged and will no longer raise an alarm. A new one will.",
+            ),
+        };
+        let title = Line::new(StyleRole::Heading, title);
+        let quoted = self.subjects.iter().take(QUOTED_SUBJECTS);
+        let mut lines: Vec<Line> = quoted
+            .map(|subject| Line::plain(subject.description.clone()))
+            .collect();
+        if let more @ 1.. = self.subjects.len().saturating_sub(QUOTED_SUBJECTS) {
+            lines.push(Line::plain(format!("Tab 5 lists the other {more}.")));
+        }
+        lines.push(Line::new(
+            StyleRole::Dim,
+            format!("{effect} No payment changes and no money moves."),
+        ));
+        lines.push(Line::empty());
         lines.extend(self.form.lines(&data.setup.context));
         draw_dialog_box(canvas, area, &title, StyleRole::Dialog, &lines, 0);
     }

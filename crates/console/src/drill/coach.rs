@@ -3,6 +3,7 @@
 use super::{Drill, IncidentProgress};
 use crate::data::ConsoleData;
 use crate::data::checklist::Checklist;
+use crate::dialog::acknowledge::leftover_violations;
 use crate::model::Model;
 use crate::msg::ReportStatus;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -91,6 +92,9 @@ fn conclude(drill: &Drill, data: &ConsoleData) -> &'static str {
     match (drill.progress, data.report) {
         (IncidentProgress::Unfolding | IncidentProgress::Played(_), _) => {
             "Wait, and watch the Overview. The incident is still unfolding."
+        }
+        _ if !leftover_violations(data).is_empty() => {
+            "Type :acknowledge to log why the rows that still violate a rule need nothing more."
         }
         _ if drill.is_closed(data) => "Press q for the debrief. The report says Closed.",
         (_, Some((ReportStatus::Open | ReportStatus::Failed, _))) => {

@@ -32,8 +32,7 @@ use crate::ui::{Canvas, Line, StyleRole};
 use axis::TimeAxis;
 use monitor::alarm::Level;
 use payments::ids::{ApprovalId, RecordId};
-use payments::query::TimeWindow;
-use payments::time::{Now, Seconds};
+use payments::time::Now;
 
 mod axis;
 mod charts;
@@ -295,18 +294,12 @@ pub fn request_incident_report(data: &ConsoleData, now: Now) -> UiRequests {
     let Some(snapshot) = data.snapshot() else {
         return UiRequests::info_notice("There is no data to report on yet.", now);
     };
-    let to = data.database_time_for_ages(now);
-    let waiting = data
-        .unresolved_records()
-        .into_iter()
-        .map(|record| record.created_at);
-    let from = waiting.fold(Seconds(86_400).before(to), Ord::min);
     UiRequests::info_notice(
         "Writing the incident report. Each affected payment is looked up first.",
         now,
     )
     .with_effects([Effect::Report(
-        TimeWindow { from, to },
+        data.setup.normals.clone(),
         Box::new(snapshot.clone()),
     )])
 }

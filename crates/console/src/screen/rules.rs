@@ -86,7 +86,10 @@ impl Screen for RulesScreenState {
     fn finding(&self, data: &ConsoleData) -> Option<FindingToAcknowledge> {
         let report = selected_rule_report(data, self)?;
         let breach = report.violations().get(self.row?)?;
-        finding_for_violation(data, report, breach).map(FindingToAcknowledge::from)
+        match finding_for_violation(data, report, breach) {
+            Some(finding) => Some(finding.into()),
+            None => FindingToAcknowledge::for_violation(&report.rule.id, breach),
+        }
     }
 
     fn focus(&mut self, _: &ConsoleData, focus: ScreenFocusTarget) {

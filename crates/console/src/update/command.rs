@@ -7,7 +7,7 @@ use crate::dialog::{Dialog, no_delete, reader};
 use crate::drill;
 use crate::effect::Effect;
 use crate::model::Model;
-use crate::navigation::ConsolePage;
+use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, UiRequests};
 use guard::approval::ApprovalState;
 use guard::log::RefusedActionEvent;
@@ -129,15 +129,20 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
 fn open_acknowledge_dialog(model: &mut Model, now: Now) -> UiRequests {
     let screen = model.screens.get(model.place.underlying_screen_id());
     let screen = screen.filter(|_| model.place.id_of_open_record().is_none());
-    let Some(subject) = screen.and_then(|screen| screen.finding(&model.data)) else {
-        let how = "First select a finding: a row of rules P1 to P5 (press 5, then Enter) or a \
-             break on tab 6.";
-        return UiRequests::info_notice(how, now);
+    let subjects = if matches!(model.place, ConsolePage::Screen(ScreenId::OVERVIEW)) {
+        acknowledge::leftover_violations(&model.data)
+    } else {
+        Vec::from_iter(screen.and_then(|screen| screen.finding(&model.data)))
     };
+    if subjects.is_empty() {
+        let how =
+            "First select a finding: a row of a rule (press 5, then Enter) or a break on tab 6.";
+        return UiRequests::info_notice(how, now);
+    }
     if let Some(why) = acknowledge::why_cannot_acknowledge(&model.data, now) {
         return UiRequests::show_caution_notice(why, now);
     }
-    let dialog = AcknowledgeDialog::new(subject);
+    let dialog = AcknowledgeDialog::new(subjects);
     model.dialog = Some(Dialog::Acknowledge(Box::new(dialog)));
     UiRequests::none()
 }

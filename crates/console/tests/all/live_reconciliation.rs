@@ -4,13 +4,14 @@ use console::WriteMode;
 use monitor::snapshot::Snapshot;
 use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
-use payments::ids::{ProviderName, ProviderRef};
+use payments::ids::{PaymentId, ProviderName, ProviderRef};
 use payments::live::{
     LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
     PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
 use payments::money::Money;
 use payments::query::TimeWindow;
+use payments::rule::{RuleState, RuleViolation};
 
 use crate::support::console::Console;
 use crate::support::samples::{ago, healthy, noon};
@@ -122,4 +123,75 @@ fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
     assert_eq!(console.acts, 1);
     let sent = "Acknowledge(acme-psp:not_recorded:ch_7:500)".to_owned();
     assert!(console.effects.contains(&sent), "{:?}", console.effects);
+}
+
+/// Returns a console in which payments 7 and 8 violate a critical rule, and the provider agrees with every row.
+fn with_violations_of(rule: &str) -> Console {
+    let live = vec![compared()];
+    let mut rules =
+        reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon());
+    let breaches = ["7", "8"].map(|payment| RuleViolation {
+        scope: None,
+        key: None,
+        order: None,
+        payment: Some(PaymentId::new(payment)),
+        reference: None,
+        money: None,
+        at: Some(ago(600)),
+        detail: "it is wrong".to_owned(),
+    });
+    rule.clone_into(&mut rules[0].rule.id);
+    rules[0].state = RuleState::Violated {
+        checked_at: noon(),
+        breaches: breaches.to_vec(),
+        since: ago(600),
+    };
+    Console::with(
+        Snapshot {
+            live,
+            rules,
+            ..healthy()
+        },
+        "ascii",
+        WriteMode::On,
+    )
+}
+
+#[test]
+fn a_rule_about_money_is_acknowledged_only_row_by_row() {
+    let mut console = with_violations_of("I1");
+    console
+        .keys(":")
+        .write("acknowledge")
+        .keys("<Enter>")
+        .shows("First select a finding");
+    console
+        .keys("5<Enter>:")
+        .write("acknowledge")
+        .keys("<Enter>")
+        .write("paid back by transfer")
+        .keys("<Enter>")
+        .write("INC-7")
+        .keys("<Enter>");
+    assert!(
+        console.effects.contains(&"Acknowledge(I1:7)".to_owned()),
+        "{:?}",
+        console.effects
+    );
+}
+
+#[test]
+fn the_rows_that_a_fault_has_left_share_a_reason_and_are_logged_each() {
+    let mut console = with_violations_of("I7");
+    console
+        .keys(":")
+        .write("acknowledge")
+        .keys("<Enter>")
+        .shows("Acknowledge 2 violations");
+    console
+        .write("the lease is longer now")
+        .keys("<Enter>")
+        .write("INC-7")
+        .keys("<Enter>");
+    assert_eq!(console.effects.concat().matches("I7:").count(), 2);
 }

@@ -39,8 +39,18 @@ impl IncidentReport {
 
     /// Says whether the incident is closed, and if not, what keeps it open.
     pub fn status_sentence(&self) -> String {
-        if self.is_closed() {
+        let outside = match self.outside.len() {
+            0 => String::new(),
+            items => format!(
+                " The period that you gave leaves out {}.",
+                count(items, "open item")
+            ),
+        };
+        if self.is_closed() && self.outside.is_empty() {
             return "Closed.".to_owned();
+        }
+        if self.is_closed() {
+            return format!("Closed for this period only.{outside}");
         }
         let payments = self.open_payments().map(|one| one.record.money.as_ref());
         let refunds = self.refunds.iter().map(|owed| Some(&owed.money));
@@ -50,7 +60,7 @@ impl IncidentReport {
             tally(refunds, "refund", "owed"),
             tally(problems, "other problem", ""),
         ];
-        format!("NOT CLOSED: {}.", join_present(open))
+        format!("NOT CLOSED: {}.{outside}", join_present(open))
     }
 }
 
@@ -227,6 +237,9 @@ fn still_open(report: &IncidentReport) -> String {
     let uncharged = over().filter(|one| one.outcome.is_open_and_uncharged());
     let not_final =
         over().filter(|one| one.state == State::NotFinal && !one.outcome.is_open_and_uncharged());
+    let unconfirmed = over().filter(|payment| {
+        payment.state == State::NotKnown && payment.outcome == AffectedPaymentOutcome::Unconfirmed
+    });
     let acknowledged = report.acknowledged.iter().map(|one| one.money.as_ref());
     let apart = join_present([
         tally(acknowledged, "acknowledged finding", ""),
@@ -241,13 +254,16 @@ fn still_open(report: &IncidentReport) -> String {
             "without a charge",
         ),
         tally(
-            report.earlier.iter().map(|_| None),
-            "finding",
-            "from before the incident",
+            unconfirmed.map(|payment| payment.record.money.as_ref()),
+            "finished payment",
+            "that no lookup could confirm",
         ),
     ]);
     let status = report.status_sentence();
-    match (report.is_closed(), apart.is_empty()) {
+    match (
+        report.is_closed() && report.outside.is_empty(),
+        apart.is_empty(),
+    ) {
         (true, true) => format!("Nothing. {status}"),
         (false, true) => status,
         (_, false) => format!("{status} Not counted as open: {apart}."),
@@ -299,7 +315,7 @@ mod tests {
     use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
 
     use super::*;
-    use crate::report::{RefundOwed, group_operator_actions};
+    use crate::report::{GivenPeriod, RefundOwed, group_operator_actions};
     use crate::snapshot::{ChangeEvent, Snapshot};
 
     /// Returns a payment that is charged but not recorded.
@@ -342,7 +358,8 @@ mod tests {
             work: Vec::new(),
             refunds: Vec::new(),
             problems: Vec::new(),
-            earlier: Vec::new(),
+            outside: Vec::new(),
+            given: GivenPeriod::default(),
             acknowledged: Vec::new(),
             limits: Vec::new(),
         }

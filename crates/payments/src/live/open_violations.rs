@@ -15,7 +15,7 @@ use crate::time::{Instant, Seconds};
 
 /// A violation opens an item only if its row changed within this time, or since the last run. An audit of all rows
 /// therefore does not turn a shop's history into lasting alarms.
-const OPENING_PERIOD: Seconds = Seconds(3 * 86_400);
+pub const VIOLATION_OPENING_PERIOD: Seconds = Seconds(3 * 86_400);
 
 /// The position stays this far behind a run, because rules leave the newest rows some time.
 const POSITION_MARGIN: Seconds = Seconds(300);
@@ -70,7 +70,7 @@ impl OpenViolations {
     /// Records the violations that a run has ended with. It has checked the remembered ones, and all rows up to
     /// `checked_to`. The items of a rule that is off or not known stay.
     pub fn record_run(&mut self, rules: &[RuleReport], checked_to: Instant, now: Instant) {
-        let opens_from = OPENING_PERIOD
+        let opens_from = VIOLATION_OPENING_PERIOD
             .before(now)
             .min(self.compared_to.unwrap_or(now));
         for report in rules

@@ -7,6 +7,7 @@ use super::OverviewLinkTarget;
 use super::summary::{beyond_checklist, link_target_for_alarm};
 use crate::data::checklist::{Checklist, Queue};
 use crate::data::{ConsoleData, WriteMode};
+use crate::dialog::acknowledge::leftover_violations;
 use crate::msg::ReportStatus;
 use crate::ui::{Line, StyleRole};
 use guard::approval::ApprovalRequest;
@@ -298,8 +299,19 @@ fn write_report(
         work.operator == data.setup.context.operator.as_str()
             && written.is_none_or(|(_, at)| at < work.last_at)
     });
-    (has_news && list.unescalated() == 0)
-        .then(|| SuggestedAction::press("e", "write the incident report".to_owned(), ""))
+    if !has_news || list.unescalated() > 0 {
+        return None;
+    }
+    if !leftover_violations(data).is_empty() {
+        return Some(SuggestedAction::elsewhere(
+            "correct the rows that violate a rule (tab 5), or type :acknowledge".to_owned(),
+        ));
+    }
+    Some(SuggestedAction::press(
+        "e",
+        "write the incident report".to_owned(),
+        "",
+    ))
 }
 
 /// Returns the advice of an alarm that the checklist does not cover. Enter opens its rows, so it names no rule.

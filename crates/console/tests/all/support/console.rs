@@ -673,13 +673,19 @@ fn name(effect: &Effect) -> String {
         }
         Effect::Prepare(run, id) => format!("Prepare({}, {id})", run.0),
         Effect::Check(run, id) => format!("Check({}, {id})", run.0),
-        Effect::Acknowledge(sent) => format!("Acknowledge({})", sent.database_command().key),
+        Effect::Acknowledge(sent) => {
+            let keys: Vec<_> = sent
+                .iter()
+                .map(|checked| checked.database_command().key.to_string())
+                .collect();
+            format!("Acknowledge({})", keys.join(", "))
+        }
         Effect::Refused(event) => format!("Refused({})", event.what),
         Effect::Open(id) => format!("Open({id})"),
         Effect::Group(run, BulkPaymentTask::Apply(_)) => format!("Apply({})", run.0),
         Effect::Group(run, BulkPaymentTask::Decide(_)) => format!("Decide({})", run.0),
         Effect::Group(run, task) => format!("Group({}, {task:?})", run.0),
-        Effect::Report(range, _) => format!("Report({range:?})"),
+        Effect::Report(..) => "Report".to_owned(),
         Effect::Export(files) => format!("Export({})", files.len()),
         Effect::Quit
         | Effect::Redraw

@@ -1,0 +1,269 @@
+//! Takes what keeps an incident open from the snapshot that `check` judges.
+//!
+//! Every alarm about money, every critical rule and every gap in the comparison ends up in the report: as an open
+//! payment, as a refund, or else as a problem. Only a period that the user gave sets anything aside.
+
+use std::collections::BTreeSet;
+
+use payments::balance::FindingKind;
+use payments::ids::{OrderId, RecordId};
+use payments::live::{
+    LiveReconciliationStatus, LiveReconciliationSummary, MoneyRule, ReconciliationFinding,
+    VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
+};
+use payments::record::Record;
+use payments::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
+use payments::time::{Instant, format_timestamp};
+
+use super::IncidentReport;
+use crate::alarm::{Alarm, AlarmThresholds, Level, compute_alarms_for_snapshot};
+use crate::snapshot::{Signal, Snapshot};
+use guard::acknowledgement::{FindingToAcknowledge, violation_name};
+
+/// The limits that a user has set for a report. The default has none.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct GivenPeriod {
+    pub since: Option<Instant>,
+    pub until: Option<Instant>,
+}
+
+impl GivenPeriod {
+    pub fn contains(self, at: Instant) -> bool {
+        self.since.is_none_or(|since| since <= at) && self.until.is_none_or(|until| at <= until)
+    }
+}
+
+impl Alarm {
+    /// Whether the alarm is about money, about a critical rule, or about something that may hide either.
+    pub fn keeps_incident_open(&self) -> bool {
+        if let Some(rule) = &self.rule {
+            return self.level > Level::Caution
+                || is_live_reconciliation_rule(rule)
+                || rule == LOOK_ALIKE_RULE_ID;
+        }
+        !self.is_http_error_spike()
+            && !matches!(self.signal, Some(Signal::Outbox | Signal::Webhooks))
+    }
+}
+
+impl IncidentReport {
+    /// Adds whatever the snapshot has open and the report's payments do not show. `unresolved` has all payments that
+    /// are stuck or have an unknown outcome, whatever their time.
+    pub fn add_open_items(
+        &mut self,
+        snapshot: &Snapshot,
+        thresholds: &AlarmThresholds,
+        unresolved: &[Record],
+    ) {
+        self.list_acknowledged_apart(snapshot);
+        self.add_findings(snapshot, unresolved);
+        for alarm in compute_alarms_for_snapshot(snapshot, thresholds).alarms {
+            if !alarm.keeps_incident_open() {
+                continue;
+            }
+            let rule = snapshot
+                .rules
+                .iter()
+                .find(|report| Some(&report.rule.id) == alarm.rule.as_ref());
+            let counts_payments = matches!(
+                alarm.signal,
+                Some(Signal::Stuck | Signal::Unknown | Signal::Pending)
+            );
+            if let Some(rule) = rule {
+                self.add_violations(rule, snapshot);
+            } else if alarm.is_about_settlement_breaks() {
+                self.add_settlement_breaks(snapshot);
+            } else if !counts_payments || unresolved.is_empty() {
+                self.problems.push(format!(
+                    "{}. {}",
+                    alarm.what.trim_end_matches('.'),
+                    alarm.next
+                ));
+            }
+        }
+        for summary in &snapshot.live {
+            self.add_comparison_gaps(summary);
+        }
+        if snapshot.live.is_empty() {
+            self.limits
+                .push("No provider is configured, so no charges were compared.".to_owned());
+        }
+    }
+
+    /// Keeps a console's report open until the rules about money have read the rows whose violations `check` would
+    /// remember.
+    pub fn add_unfinished_rule_checks(&mut self, snapshot: &Snapshot) {
+        let needed = VIOLATION_OPENING_PERIOD.before(snapshot.db_now);
+        for report in &snapshot.rules {
+            if MoneyRule::of_report(report).is_some() && report.checked_back_to() > Some(needed) {
+                self.problems.push(format!("Rule {} has not read the older rows yet. Write the report again in a moment, or run unstuck report.", report.rule.id));
+            }
+        }
+    }
+
+    fn add_problem(&mut self, at: Option<Instant>, sentence: String) {
+        if at.is_none_or(|at| self.given.contains(at)) {
+            self.problems.push(sentence);
+        } else {
+            self.outside.push(sentence);
+        }
+    }
+
+    fn add_findings(&mut self, snapshot: &Snapshot, unresolved: &[Record]) {
+        let owing: BTreeSet<&RecordId> = self.refunds.iter().map(|owed| &owed.id).collect();
+        let mut open: BTreeSet<RecordId> = self
+            .open_payments()
+            .map(|payment| payment.record.id.clone())
+            .collect();
+        let owing_orders: BTreeSet<OrderId> = self
+            .payments
+            .iter()
+            .filter(|payment| owing.contains(&payment.record.id))
+            .filter_map(|payment| payment.record.order.clone())
+            .collect();
+        open.extend(owing.into_iter().cloned());
+        let mut listed = open.clone();
+        for finding in open_findings(snapshot) {
+            let is_refund_listed = finding.kind == FindingKind::ChargedTwice
+                && finding
+                    .order
+                    .as_ref()
+                    .is_some_and(|order| owing_orders.contains(order));
+            if !is_refund_listed && !open.contains(&finding.record_id()) {
+                self.add_problem(Some(finding.at), finding.sentence());
+                listed.insert(finding.record_id());
+            }
+        }
+        for record in unresolved
+            .iter()
+            .filter(|record| !listed.contains(&record.id))
+        {
+            let created = format_timestamp(record.created_at);
+            self.add_problem(
+                Some(record.created_at),
+                format!(
+                    "Payment {} of {created} was not finished when this report began.",
+                    record.id
+                ),
+            );
+        }
+    }
+
+    /// Adds the violations of a rule, except those that only repeat a finding.
+    fn add_violations(&mut self, report: &RuleReport, snapshot: &Snapshot) {
+        let rule = &report.rule.id;
+        if is_live_reconciliation_rule(rule) {
+            return;
+        }
+        let found: BTreeSet<_> = open_findings(snapshot)
+            .filter(|finding| self.given.contains(finding.at))
+            .filter_map(|finding| finding.payment.as_ref())
+            .collect();
+        for violation in report.violations() {
+            if violation
+                .payment
+                .as_ref()
+                .is_some_and(|payment| found.contains(payment))
+            {
+                continue;
+            }
+            let next = match violation_name(violation) {
+                Some(name) => format!("Correct it, or run unstuck acknowledge {name}."),
+                None => report.rule.next.clone(),
+            };
+            self.add_problem(
+                violation.at,
+                format!("Rule {rule} is violated: {}. {next}", violation.detail),
+            );
+        }
+    }
+
+    fn add_settlement_breaks(&mut self, snapshot: &Snapshot) {
+        let Some(settlement) = snapshot.reconciliation.value() else {
+            return;
+        };
+        for open in &settlement.breaks {
+            let description = FindingToAcknowledge::from(open).description;
+            self.add_problem(
+                open.at,
+                format!(
+                    "Settlement break {description}. Correct the payment, or acknowledge the break."
+                ),
+            );
+        }
+        if settlement.is_truncated {
+            self.problems
+                .push("There are too many settlement breaks to read them all.".to_owned());
+        }
+    }
+
+    fn add_comparison_gaps(&mut self, summary: &LiveReconciliationSummary) {
+        let provider = &summary.provider;
+        let why = match &summary.status {
+            LiveReconciliationStatus::Compared => None,
+            LiveReconciliationStatus::Partial { why }
+            | LiveReconciliationStatus::NotKnown { why } => Some(why.trim_end_matches('.')),
+            LiveReconciliationStatus::NotStarted | LiveReconciliationStatus::CatchingUp => {
+                Some("it has not ended yet. Write the report again")
+            }
+        };
+        if let Some(why) = why
+            && !self.problems.iter().any(|known| known.contains(why))
+        {
+            self.problems.push(format!(
+                "The comparison with {provider} is incomplete: {why}."
+            ));
+        }
+        if let Some(window) = summary.compared
+            && window.from > self.range.from
+        {
+            self.limits.push(format!(
+                "A charge at {provider} from before {} is included only if an earlier run has found it.",
+                format_timestamp(window.from)
+            ));
+        }
+        for gap in &summary.not_covered {
+            self.limits.push(format!(
+                "The comparison with {provider} does not cover {}.",
+                gap.describe()
+            ));
+        }
+    }
+
+    /// Lists the acknowledged findings apart. Their purchases no longer keep the incident open, and owe no refund.
+    fn list_acknowledged_apart(&mut self, snapshot: &Snapshot) {
+        for finding in snapshot
+            .live
+            .iter()
+            .flat_map(|summary| &summary.acknowledged_findings)
+        {
+            let mut is_listed = (self.range.from..=self.range.to).contains(&finding.at);
+            for payment in &mut self.payments {
+                if is_about_purchase(finding, &payment.record) {
+                    is_listed = true;
+                    payment.is_acknowledged = !open_findings(snapshot)
+                        .any(|open| is_about_purchase(open, &payment.record));
+                }
+            }
+            if is_listed {
+                self.acknowledged.push(finding.clone());
+            }
+        }
+        for payment in self
+            .payments
+            .iter()
+            .filter(|payment| payment.is_acknowledged)
+        {
+            self.refunds.retain(|owed| owed.id != payment.record.id);
+        }
+    }
+}
+
+fn open_findings(snapshot: &Snapshot) -> impl Iterator<Item = &ReconciliationFinding> {
+    snapshot.live.iter().flat_map(|summary| &summary.findings)
+}
+
+fn is_about_purchase(finding: &ReconciliationFinding, record: &Record) -> bool {
+    finding.record.as_ref() == Some(&record.id)
+        || (finding.record.is_some() && finding.order.is_some() && finding.order == record.order)
+}

@@ -1,0 +1,93 @@
+//! A report is closed only when `check` has no alarm about money, and each such alarm can be ended.
+
+use serde_json::Value;
+
+use super::check::{ACKNOWLEDGE, check, run};
+use super::{HOUR, Shop};
+use crate::support::command::Place;
+use crate::support::stripe::Fault;
+
+const NO_FAILURES: &str = "-- id: T1
+-- sentence: No payment fails.
+-- severity: critical
+-- cadence: 30s
+-- next: Ask the customer.
+SELECT id::text AS payment_id, cents AS amount, currency, made AS at, 'it has failed' AS detail FROM public.pays WHERE state = 'failed'";
+
+#[track_caller]
+fn report(place: &Place, code: i32) -> Value {
+    serde_json::from_str(&run(place, &["report", "--json"], code).output).unwrap()
+}
+
+#[track_caller]
+fn acknowledge(place: &Place, id: &str) {
+    run(
+        place,
+        &[&["acknowledge", id, "--act"], &ACKNOWLEDGE[..]].concat(),
+        0,
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_given_period_sets_old_money_aside_and_the_first_lines_say_so() {
+    let mut shop = Shop::open().await;
+    for (order, state, ago) in [(11, "open", 26 * HOUR), (12, "failed", 50 * HOUR)] {
+        shop.row(order, "", state, ago).await;
+        shop.pay(&order.to_string(), Some(order), ago);
+    }
+    let place = shop.operators_machine().await;
+    assert_eq!(report(&place, 1)["open"].as_array().unwrap().len(), 2);
+    run(&place, &["report", "--until", "1h"], 1);
+    let recent = run(&place, &["report", "--since", "2h"], 0).output;
+    assert!(recent.contains("Still open: Closed for this period only. The period that you gave leaves out 2 open items."), "{recent}");
+
+    acknowledge(&place, "pi_11");
+    run(&place, &["report", "--ticket", "INC-7"], 1);
+    acknowledge(&place, "pi_12");
+    check(&place, 0);
+    report(&place, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_comparison_that_fails_keeps_the_report_open() {
+    let shop = Shop::open().await;
+    let place = shop.machine("");
+    report(&place, 0);
+    shop.stripe.set_fault(Some(Fault::Outage));
+    assert!(
+        report(&place, 1)["problems"]
+            .to_string()
+            .contains("not compared")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paid_payment_without_its_order_is_acknowledged_by_its_own_id() {
+    let mut shop = Shop::open().await;
+    shop.sell(11, HOUR).await;
+    shop.ground.run("CREATE TABLE carts AS SELECT cart, CASE cart WHEN 'ord-11' THEN 'unpaid' ELSE 'paid' END AS state FROM pays; GRANT SELECT ON carts TO PUBLIC").await;
+    let orders = "[schemas.shop.tables.orders]\nfrom = 'public.carts'\nid = 'cart'\nstatus = 'state'\npaid = ['paid']";
+    let place = shop.operators_machine_with(orders).await;
+    assert!(check(&place, 2)["alarms"].to_string().contains("shop/I17"));
+    report(&place, 1);
+    acknowledge(&place, "6");
+    check(&place, 0);
+    report(&place, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_critical_rule_keeps_the_report_open_until_its_row_is_acknowledged() {
+    let mut shop = Shop::open().await;
+    shop.row(11, "", "failed", HOUR).await;
+    let place = shop
+        .operators_machine_with("[rules]\nfolder = '.'")
+        .await
+        .file("no_failures.sql", NO_FAILURES);
+    let problems = report(&place, 1)["problems"].to_string();
+    assert!(problems.contains("unstuck acknowledge 6"), "{problems}");
+    acknowledge(&place, "6");
+    check(&place, 0);
+    report(&place, 0);
+    shop.set(11, "cents = 900").await;
+    report(&place, 1);
+}
