@@ -56,10 +56,55 @@ pub fn affected_customers_csv(report: &IncidentReport) -> String {
             currency,
             format_timestamp(one.record.created_at),
             one.outcome.label(),
+            refunded_doubles_of(report, one).to_string(),
         ]
     };
-    let heads = "email,customer,order,amount,currency,created_at,state";
+    let heads = "email,customer,order,amount,currency,created_at,state,double_charge_refunded";
     ExportSheet::new("customers", heads, payments.into_iter().map(row)).unmasked_csv()
+}
+
+fn refunded_doubles_of(report: &IncidentReport, payment: &AffectedPayment) -> Totals {
+    let own = report
+        .refunded
+        .iter()
+        .filter(|refund| refund.id == payment.record.id);
+    own.filter_map(|refund| refund.money.clone()).collect()
+}
+
+fn add_refunded_section(
+    page: &mut ExportDocument,
+    report: &IncidentReport,
+    masks: &mut SensitiveDataMasker,
+) {
+    let rows = report.refunded.iter().map(|refund| {
+        vec![
+            masked_order_or_record_id(report, &refund.id, masks),
+            refund.charge.to_string(),
+            text_or_dash(refund.money.as_ref()),
+        ]
+    });
+    add_table_section(
+        page,
+        "Double charges that were refunded",
+        &["Payment", "Charge", "Amount"],
+        rows.collect(),
+    );
+}
+
+fn refunded_json(report: &IncidentReport, masks: &mut SensitiveDataMasker) -> Value {
+    report
+        .refunded
+        .iter()
+        .map(|refund| {
+            json!({
+                "scope": masks.mask_personal_data_in_id(refund.id.scope.as_str()),
+                "key": masks.mask_personal_data_in_id(refund.id.key.as_str()),
+                "charge": refund.charge,
+                "amount_minor": refund.money.as_ref().map(|money| money.minor),
+                "currency": refund.money.as_ref().map(|money| money.currency.code()),
+            })
+        })
+        .collect()
 }
 
 fn order_number(one: &AffectedPayment) -> Option<&OrderId> {
@@ -180,6 +225,7 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
         &["Payment", "Charge", "Amount", "Why"],
         refunds.collect(),
     );
+    add_refunded_section(&mut page, report, &mut masks);
     let open = report.open_payments().take(MAX_PAYMENTS_IN_MARKDOWN).map(
         |AffectedPayment {
              record,
@@ -318,6 +364,7 @@ pub fn incident_report_json(report: &IncidentReport) -> Value {
         "changes": changes,
         "actions": actions,
         "refunds_owed": refunds,
+        "refunded_doubles": refunded_json(report, &mut masks),
         "acknowledged": acknowledged,
         "open": open,
         "payments": payments,

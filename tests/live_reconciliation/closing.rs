@@ -91,3 +91,29 @@ async fn a_critical_rule_keeps_the_report_open_until_its_row_is_acknowledged() {
     shop.set(11, "cents = 900").await;
     report(&place, 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refunded_double_charges_are_in_the_report_although_no_check_saw_them() {
+    let mut shop = Shop::open().await;
+    for order in 11..=14 {
+        shop.sell(order, 3 * HOUR).await;
+    }
+    for (order, name) in [(11, "rowless"), (12, "failed"), (13, "refunded")] {
+        shop.pay(name, Some(order), 2 * HOUR);
+        shop.stripe.refund(name, 500);
+    }
+    shop.row(12, "pi_failed", "failed", 2 * HOUR).await;
+    shop.row(13, "pi_refunded", "refunded", 2 * HOUR).await;
+    // Order 14 was simply returned.
+    shop.stripe.refund("14", 500);
+    shop.ground.run("INSERT INTO returns (pay, cents) SELECT id, 500 FROM pays WHERE intent IN ('pi_refunded', 'pi_14')").await;
+    let place = shop.machine("");
+    let text = run(&place, &["report", "--customers", "mail.csv"], 0).output;
+    assert!(
+        text.contains("3 payments needed attention: 3 charged twice, and since refunded."),
+        "{text}"
+    );
+    let mailing = std::fs::read_to_string(place.path().join("mail.csv")).unwrap();
+    assert_eq!(mailing.matches("EUR 5.00").count(), 3, "{mailing}");
+    assert!(!mailing.contains("ord-14"), "{mailing}");
+}

@@ -12,6 +12,7 @@ use payments::live::{
     ReconciliationState,
 };
 use payments::policy::Policy;
+use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::HttpProvider;
 use store::postgres::PgStore;
@@ -159,6 +160,16 @@ impl ProviderAccountContext {
             .filter_map(|id| saved.unrecorded_charge(id))
             .cloned()
             .collect()
+    }
+
+    pub(crate) fn refunded_charges_without_paid_row(
+        &self,
+        period: TimeWindow,
+    ) -> Vec<ObservedCharge> {
+        self.lock()
+            .state
+            .cached_provider_charges()
+            .refunded_charges(period)
     }
 
     /// Whether an earlier comparison may know that many of these open payments have no money.

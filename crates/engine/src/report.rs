@@ -1,6 +1,8 @@
 //! Gathers an incident report: finds the affected payments, reads them again and looks them up.
 //! Nothing is changed or stored.
 
+mod refunded_doubles;
+
 use crate::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +11,7 @@ use guard::record_history::RecordWithHistory;
 use monitor::alarm::AlarmThresholds;
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, RefundOwed,
-    group_operator_actions, is_resume_attempt, widen_period_by_margin,
+    RefundedCharge, group_operator_actions, is_resume_attempt, widen_period_by_margin,
 };
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -82,6 +84,7 @@ pub async fn gather_incident_report(
         changes: Vec::new(),
         work: Vec::new(),
         refunds: Vec::new(),
+        refunded: Vec::new(),
         problems: Vec::new(),
         outside: Vec::new(),
         acknowledged: Vec::new(),
@@ -98,6 +101,7 @@ pub async fn gather_incident_report(
     let wanted = alarming.iter().filter(|(_, at)| given.contains(*at));
     let wanted = wanted.map(|(id, _)| (*id).clone()).collect();
     Box::pin(add_looked_up_payments(session, wanted, &mut report)).await?;
+    Box::pin(add_refunded_doubles(session, &mut report)).await?;
     let alarming = alarming.into_iter().map(|(id, _)| id).collect();
     Box::pin(add_declined_and_abandoned_payments(
         session,
@@ -208,6 +212,32 @@ async fn read_unresolved_payments(
     Ok(records.into_values().collect())
 }
 
+/// Adds one payment for each double charge of the report's period that has been refunded.
+async fn add_refunded_doubles(
+    session: &OperatorSession,
+    report: &mut IncidentReport,
+) -> Result<(), StoreError> {
+    if session.providers.is_empty() {
+        return Ok(());
+    }
+    let mut period = report.range;
+    if let (None, Some(incident)) = (report.given.since, report.incident_period()) {
+        period.from = period.from.min(widen_period_by_margin(incident).from);
+    }
+    let ids = refunded_doubles::candidates(session, period).await.unwrap_or_else(|error| {
+        report.limits.push(format!("Double charges that were refunded before any check saw them may be missing: {error}"));
+        BTreeSet::new()
+    });
+    let (payments, refunds) = (report.payments.len(), report.refunds.len());
+    add_looked_up_payments(session, ids, report).await?;
+    // What else the candidates show is left to the snapshot, which knows the given period.
+    report.refunds.truncate(refunds);
+    let mut added = report.payments.split_off(payments);
+    added.retain(|payment| report.has_refunded_double(payment));
+    report.payments.extend(added);
+    Ok(())
+}
+
 /// Adds the declined and abandoned payments of the incident's period to the report, because the lists of open payments
 /// leave them out.
 async fn add_declined_and_abandoned_payments(
@@ -304,6 +334,7 @@ async fn add_looked_up_payments(
             let record = history.detail.record;
             if let Some(balance) = &balance {
                 add_refunds_owed(&record.id, balance, report);
+                add_refunds_made(&record.id, balance, report);
             }
             report.payments.push(AffectedPayment {
                 outcome: AffectedPaymentOutcome::from_balance(&record, balance.as_ref()),
@@ -334,6 +365,24 @@ fn add_refunds_owed(id: &RecordId, balance: &Balance, report: &mut IncidentRepor
                 charge: charge.clone(),
                 money,
                 why: format!("{} already pays the order", keep.charge.id_for_refund()),
+            });
+        }
+    }
+}
+
+/// Adds the refunded double charges of a payment's purchase, unless another of its payments has added them.
+fn add_refunds_made(id: &RecordId, balance: &Balance, report: &mut IncidentReport) {
+    for charge in balance.refunded_charges() {
+        if balance.was_double(charge)
+            && !report
+                .refunded
+                .iter()
+                .any(|known| charge.is_known_by_id(&known.charge))
+        {
+            report.refunded.push(RefundedCharge {
+                id: id.clone(),
+                charge: charge.id_for_refund().clone(),
+                money: charge.captured(),
             });
         }
     }

@@ -171,6 +171,14 @@ pub struct RefundOwed {
     pub why: String,
 }
 
+/// A duplicate charge whose refund has been made.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RefundedCharge {
+    pub id: RecordId,
+    pub charge: ProviderRef,
+    pub money: Option<Money>,
+}
+
 /// The audit log actions of one kind that one operator took for one reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperatorActionGroup {
@@ -196,6 +204,7 @@ pub struct IncidentReport {
     pub changes: Vec<ChangeEvent>,
     pub work: Vec<OperatorActionGroup>,
     pub refunds: Vec<RefundOwed>,
+    pub refunded: Vec<RefundedCharge>,
     /// The problems that are not already listed in the fields `payments` and `refunds`. Any such problem keeps the
     /// incident open.
     pub problems: Vec<String>,
@@ -211,6 +220,12 @@ impl IncidentReport {
     /// Whether nothing is open, once [`Self::add_open_items`] has added the alarms of `check`.
     pub fn is_closed(&self) -> bool {
         self.open_payments().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
+    }
+
+    pub fn has_refunded_double(&self, payment: &AffectedPayment) -> bool {
+        self.refunded
+            .iter()
+            .any(|refund| refund.id == payment.record.id)
     }
 
     pub fn open_payments(&self) -> impl Iterator<Item = &AffectedPayment> {

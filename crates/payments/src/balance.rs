@@ -17,6 +17,7 @@ mod owner;
 mod pairing;
 mod purchase;
 mod refund_obstacle;
+mod refunded_doubles;
 mod refunds;
 mod rows;
 mod state;

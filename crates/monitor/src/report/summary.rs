@@ -67,7 +67,14 @@ impl IncidentReport {
 fn what_happened(report: &IncidentReport) -> String {
     let mut fates: BTreeMap<&str, usize> = BTreeMap::new();
     for one in &report.payments {
-        *fates.entry(fate(one)).or_default() += 1;
+        let is_only_refunded =
+            one.resumed_with.is_none() && one.state.is_over() && report.has_refunded_double(one);
+        let fate = if is_only_refunded {
+            "charged twice, and since refunded"
+        } else {
+            fate(one)
+        };
+        *fates.entry(fate).or_default() += 1;
     }
     let mut fates = Vec::from_iter(fates);
     fates.sort_by_key(|(_, count)| Reverse(*count));
@@ -357,6 +364,7 @@ mod tests {
             changes: Vec::new(),
             work: Vec::new(),
             refunds: Vec::new(),
+            refunded: Vec::new(),
             problems: Vec::new(),
             outside: Vec::new(),
             given: GivenPeriod::default(),

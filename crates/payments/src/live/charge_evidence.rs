@@ -276,6 +276,20 @@ impl ProviderChargeCache {
         Some(&self.open.get(id)?.charge)
     }
 
+    /// Returns the charges of a period that belong to a purchase, have no paid row, and were refunded.
+    pub fn refunded_charges(&self, period: TimeWindow) -> Vec<ObservedCharge> {
+        self.open
+            .values()
+            .filter(|kept| {
+                kept.purchase.is_some() && (period.from..=period.to).contains(&kept.made_at())
+            })
+            .filter(|kept| {
+                kept.charge.is_fully_refunded() || kept.charge.is_being_refunded_in_full()
+            })
+            .map(|kept| kept.charge.clone())
+            .collect()
+    }
+
     pub(super) fn charges_without_paid_row(&self) -> impl Iterator<Item = &TrackedCharge> {
         self.open.values()
     }
