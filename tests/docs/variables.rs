@@ -24,7 +24,8 @@ const OUTSIDE_SETTINGS: [&str; 6] = [
 ];
 
 /// The variables that only the tests read.
-const FOR_TESTS: [&str; 5] = [
+const FOR_TESTS: [&str; 6] = [
+    "UNSTUCK_SEED_COUNT",
     "UNSTUCK_BLESS",
     "UNSTUCK_EARLIER_BINARY",
     "UNSTUCK_FAULTS_DEEP",

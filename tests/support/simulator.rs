@@ -1,11 +1,14 @@
 //! Draws a shop from a seed, builds its database and its provider, and compares the answers of the
 //! binary with what really happened.
 
+pub mod aftermath;
 mod agreement;
 mod earlier;
 mod gateway;
+mod mixed_shop;
 pub mod obeying;
 pub mod shop;
+mod staff;
 mod tables;
 
 use serde_json::Value;
@@ -111,7 +114,8 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 
 /// Returns the items of `findings --json`.
 fn findings_in(answer: &Value) -> impl Iterator<Item = &Value> {
-    items(&answer["databases"][0]["live_reconciliation"][0]["findings"])
+    items(&answer["databases"][0]["live_reconciliation"])
+        .flat_map(|provider| items(&provider["findings"]))
 }
 
 /// Returns the name of the attempt that a provider's id or a row's id was made from.

@@ -1,33 +1,21 @@
 //! An operator who does what the product says, and nothing else, until it has nothing more to say.
 
 use serde_json::Value;
-use sqlx::ConnectOptions as _;
-use store::install;
-use store::options::StoreOptions;
 
 use super::gateway::Gateway;
 use super::shop::{ChargeState, Provider, Shop, Story};
-use super::{attempt_named, findings_in, items, machine, printed, tables};
+use super::staff::{ENVIRONMENT, Staff};
+use super::{attempt_named, findings_in, machine, printed, tables};
 use crate::support::acting::described;
-use crate::support::command::Place;
-use crate::support::store::{Ground, Tables, demo};
+use crate::support::store::{Ground, Tables};
 
 const MOST_ROUNDS: usize = 8;
-
-const REASON: [&str; 5] = [
-    "--act",
-    "--reason",
-    "The provider's answer is final",
-    "--ticket",
-    "INC-1",
-];
 
 struct Incident {
     shop: Shop,
     ground: Ground,
     gateway: Gateway,
-    operator: Place,
-    approver: Place,
+    staff: Staff,
     /// The names of the attempts for which a refund was sent, once for each time.
     refunds_sent: Vec<String>,
 }
@@ -35,10 +23,10 @@ struct Incident {
 /// Panics unless, in the end, every customer has paid what is due and `check` and the report say so.
 pub async fn obey_until_the_incident_ends(shop: Shop) {
     let mut incident = Box::pin(Incident::begin(shop)).await;
-    assert_eq!(incident.operator.run(&["check"]).code, 2);
+    assert_eq!(incident.staff.operator.run(&["check"]).code, 2);
     for round in 0..MOST_ROUNDS {
         let before = incident.progress().await;
-        incident.resume();
+        incident.staff.apply(&incident.staff.plan_all());
         let findings = incident.send_refunds(round);
         for finding in findings_in(&findings) {
             incident.settle_by_hand(finding).await;
@@ -57,34 +45,18 @@ impl Incident {
         ground.run(&tables::script(&shop)).await;
         let gateway = Gateway::start(&shop).await;
         let schema = format!("{}\n{}", tables::mapping(&shop), tables::finish(&shop));
-        let configuration = format!(
-            "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n[policy]\nplan_life = '1h'\ncompare_every = '1s'\n{}\n{schema}",
-            gateway.section()
-        );
+        let configuration = format!("{ENVIRONMENT}\n{}\n{schema}", gateway.section());
         let mut mapping = described(&schema);
         mapping.set_default_provider(&format!("{:?}", shop.provider).to_lowercase());
-        let owner = StoreOptions::new(ground.database.admin_options());
-        let script = Box::pin(install::generate_install_script(Some(&mapping), &owner)).await;
-        Box::pin(install::execute_install_script(
-            &owner,
-            &script.unwrap(),
-            &demo(),
-        ))
-        .await
-        .unwrap();
-        let mut person = async |name: &str, role: &str| {
-            let login = ground.database.create_login(name, &[role]).await.unwrap();
-            let url = ground.database.login_options(&login).to_url_lossy();
-            machine(&gateway, url.as_str(), &configuration).with("UNSTUCK_OPERATOR", name)
-        };
-        let operator = person("kim", "unstuck_operator").await;
-        let approver = person("lee", "unstuck_approver").await;
+        let staff = Staff::install(&mut ground, &mapping, |url| {
+            machine(&gateway, url, &configuration)
+        })
+        .await;
         Self {
             shop,
             ground,
             gateway,
-            operator,
-            approver,
+            staff,
             refunds_sent: Vec::new(),
         }
     }
@@ -95,25 +67,14 @@ impl Incident {
         format!("{} {:?}", self.ground.text(rows).await, self.shop.orders)
     }
 
-    fn resume(&self) {
-        let planned = printed(&self.operator, &["resume", "--all", "--json"]);
-        let Some(plan) = planned["plan"].as_str() else {
-            return;
-        };
-        let apply = [["resume", "--json", "--apply", plan].as_slice(), &REASON].concat();
-        let applied = printed(&self.operator, &apply);
-        if items(&applied["steps"]).any(|step| step["result"] == "awaiting_approval") {
-            let approved = self.approver.run(&["resume", "--approve", plan, "--act"]);
-            assert_eq!(approved.code, 0, "{approved:?}");
-            printed(&self.operator, &apply);
-        }
-    }
-
     /// Sends exactly the refunds of the sheet, and returns the findings. Afterwards the refunds that were pending end.
     fn send_refunds(&mut self, round: usize) -> Value {
         let file = format!("refunds-{round}.csv");
-        let findings = printed(&self.operator, &["findings", "--json", "--refunds", &file]);
-        let sheet = std::fs::read_to_string(self.operator.path().join(file)).unwrap();
+        let findings = printed(
+            &self.staff.operator,
+            &["findings", "--json", "--refunds", &file],
+        );
+        let sheet = std::fs::read_to_string(self.staff.operator.path().join(file)).unwrap();
         let pending = self.attempts_in(ChargeState::RefundPending);
         for line in sheet.lines().skip(1) {
             let charge = line.split(',').nth(1).unwrap().trim_matches('"');
@@ -168,15 +129,7 @@ impl Incident {
                 self.ground.run(&update("paid", "paid")).await;
             }
             ("hold_lapsed", _) => self.ground.run(&update("failed", "cancelled")).await,
-            ("disputed" | "charged_back", _) => {
-                let words = [
-                    ["acknowledge", finding["charge"].as_str().unwrap()].as_slice(),
-                    &REASON,
-                ]
-                .concat();
-                let acknowledged = self.operator.run(&words);
-                assert_eq!(acknowledged.code, 0, "{acknowledged:?}");
-            }
+            ("disputed" | "charged_back", _) => self.staff.acknowledge(finding),
             // A person refunds what no row asked for, and sends a failed refund again, once the ticket is escalated.
             (_, ChargeState::Paid | ChargeState::RefundFailed)
                 if state == ChargeState::RefundFailed
@@ -185,7 +138,10 @@ impl Incident {
                         Story::PaidButCancelled | Story::CardVerified | Story::PaidByLink
                     ) =>
             {
-                let ticket = printed(&self.operator, &["triage", &code, "--lookup", "--json"]);
+                let ticket = printed(
+                    &self.staff.operator,
+                    &["triage", &code, "--lookup", "--json"],
+                );
                 if ticket["next"] == "hand_over" {
                     self.refund(&name);
                 }
@@ -195,9 +151,9 @@ impl Incident {
     }
 
     async fn assert_ended(&mut self) {
-        let check = self.operator.run(&["check"]);
-        let findings = self.operator.run(&["findings"]);
-        let plan = self.operator.run(&["resume", "--all"]);
+        let check = self.staff.operator.run(&["check"]);
+        let findings = self.staff.operator.run(&["findings"]);
+        let plan = self.staff.operator.run(&["resume", "--all"]);
         assert_eq!(
             check.code,
             0,
@@ -207,7 +163,7 @@ impl Incident {
             findings.output,
             plan.output
         );
-        let report = self.operator.run(&["report", "--since", "70h"]);
+        let report = self.staff.operator.run(&["report", "--since", "70h"]);
         assert_eq!(report.code, 0, "{}", report.output);
         let paid = "SELECT string_agg(id::text, ' ') FROM shop.orders WHERE state = 'paid'";
         let paid = self.ground.text(paid).await;

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::gateway::stored_id;
 use super::shop::{Records, Shop, Trace};
 
-const TABLES: &str = "
+pub const TABLES: &str = "
     CREATE SCHEMA shop;
     CREATE TABLE shop.orders (id integer PRIMARY KEY, code text UNIQUE, state text, made timestamptz);
     CREATE TABLE shop.payments (
@@ -14,7 +14,7 @@ const TABLES: &str = "
     GRANT USAGE ON SCHEMA shop TO PUBLIC;
     GRANT SELECT ON ALL TABLES IN SCHEMA shop TO PUBLIC;";
 
-const ORDERS_AND_PAYMENTS: &str = r#"
+pub const ORDERS_AND_PAYMENTS: &str = r#"
     [schemas.shop.tables.orders]
     from = "shop.orders"
     id = "id"
