@@ -152,6 +152,7 @@ fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> ProviderAcc
     ProviderAccountSetup {
         provider: Arc::new(stripe.adapter("stripe")),
         other_providers: Vec::new(),
+        peers: Vec::new(),
         policy: Policy::default(),
         databases,
         persistence: ReconciliationPersistence::Memory,

@@ -266,3 +266,46 @@ async fn a_check_every_minute_stays_far_inside_the_read_allowance() {
     assert!((12..=40).contains(&hourly), "{hourly} requests an hour");
     assert!(first + 24 * hourly < 3_333 / 3);
 }
+
+#[tokio::test]
+async fn many_declined_attempts_on_one_order_do_not_stop_the_comparison() {
+    let mut shop = Shop::open().await;
+    shop.ground.run("INSERT INTO pays (cart, intent, state, made) SELECT 'ord-9', 'pi_try' || n, 'failed', now() - interval '2 h' FROM generate_series(1, 250) n").await;
+    for attempt in 1..=250 {
+        let name = format!("try{attempt}");
+        shop.pay(&name, Some(9), 2 * HOUR);
+        shop.stripe.decline(&name);
+    }
+    shop.row(10, "pi_10", "open", HOUR).await;
+    shop.pay("10", Some(10), HOUR);
+    assert_eq!(
+        found(&mut shop.reconciler(), 0).await,
+        ["pi_10 not_recorded"]
+    );
+}
+
+#[tokio::test]
+async fn a_double_charge_returns_when_its_refund_fails_after_the_window() {
+    let mut shop = Shop::open().await;
+    shop.sell(9, HOUR).await;
+    shop.pay("again", Some(9), HOUR - 60);
+    let mut reconciler = shop.reconciler();
+    assert_eq!(found(&mut reconciler, 0).await, ["pi_again charged_twice"]);
+
+    shop.stripe.refund("again", 500);
+    let refunded = super::update(&mut reconciler, 600).await.remove(0);
+    assert_eq!(
+        (refunded.findings.len(), refunded.refunded_doubles.len()),
+        (0, 1)
+    );
+    assert!(found(&mut reconciler, 5 * 86_400).await.is_empty());
+
+    shop.stripe.change(
+        "ch_again",
+        &serde_json::json!({"amount_refunded": 0, "refunded": false, "refunds": null}),
+    );
+    assert_eq!(
+        found(&mut reconciler, 6 * 86_400).await,
+        ["pi_again charged_twice"]
+    );
+}

@@ -101,7 +101,7 @@ pub async fn gather_incident_report(
     let wanted = alarming.iter().filter(|(_, at)| given.contains(*at));
     let wanted = wanted.map(|(id, _)| (*id).clone()).collect();
     Box::pin(add_looked_up_payments(session, wanted, &mut report)).await?;
-    Box::pin(add_refunded_doubles(session, &mut report)).await?;
+    Box::pin(add_refunded_doubles(session, snapshot, &mut report)).await?;
     let alarming = alarming.into_iter().map(|(id, _)| id).collect();
     Box::pin(add_declined_and_abandoned_payments(
         session,
@@ -215,6 +215,7 @@ async fn read_unresolved_payments(
 /// Adds one payment for each double charge of the report's period that has been refunded.
 async fn add_refunded_doubles(
     session: &OperatorSession,
+    snapshot: &Snapshot,
     report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
     if session.providers.is_empty() {
@@ -224,10 +225,30 @@ async fn add_refunded_doubles(
     if let (None, Some(incident)) = (report.given.since, report.incident_period()) {
         period.from = period.from.min(widen_period_by_margin(incident).from);
     }
-    let ids = refunded_doubles::candidates(session, period).await.unwrap_or_else(|error| {
+    let mut ids = refunded_doubles::candidates(session, period).await.unwrap_or_else(|error| {
         report.limits.push(format!("Double charges that were refunded before any check saw them may be missing: {error}"));
         BTreeSet::new()
     });
+    for finding in snapshot
+        .live
+        .iter()
+        .flat_map(|summary| &summary.refunded_doubles)
+    {
+        let Some(id) = &finding.record else {
+            continue;
+        };
+        let is_listed = report.payments.iter().any(|payment| {
+            payment.record.order == finding.order && report.has_refunded_double(payment)
+        });
+        if time_window_contains(period, finding.at) && !is_listed {
+            ids.insert(id.clone());
+            report.refunded.push(RefundedCharge {
+                id: id.clone(),
+                charge: finding.charge.clone(),
+                money: finding.money.clone(),
+            });
+        }
+    }
     let (payments, refunds) = (report.payments.len(), report.refunds.len());
     add_looked_up_payments(session, ids, report).await?;
     // What else the candidates show is left to the snapshot, which knows the given period.

@@ -58,6 +58,15 @@ impl RecordWithHistory {
         ))
     }
 
+    /// Whether a person has acknowledged money that the record's purchase still holds.
+    pub fn is_acknowledged(&self) -> bool {
+        let decisions = &self.detail.terms.rows.purchases.decisions;
+        !decisions.acknowledged.is_empty()
+            && self
+                .balance()
+                .is_some_and(|balance| balance.is_acknowledged)
+    }
+
     /// Returns the newest open retry request or resume decision of the idempotency record.
     pub fn open_resume_request(&self) -> Option<&ResumeRequest> {
         self.resumes

@@ -64,6 +64,9 @@ pub fn approval_needed(
                  bought the same thing again. The approver has to check that both orders are wanted."
             ))
         }
+        ApprovalRule::ByRisk if record.is_acknowledged() => {
+            always("The purchase was acknowledged and may have been settled by hand")
+        }
         ApprovalRule::ByRisk if uses_charge_matched_by_order(change, record) => {
             always("This uses a charge that names the order but not this payment")
         }

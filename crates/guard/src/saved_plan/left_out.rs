@@ -176,7 +176,7 @@ fn reason_of_proposal(
         return None;
     }
     match proposal.step {
-        _ if finding.is_some_and(|known| known.is_acknowledged) => {
+        _ if proposal.is_acknowledged || finding.is_some_and(|known| known.is_acknowledged) => {
             Some(LeftOutReason::Acknowledged)
         }
         _ if proposal.withheld.is_some() => Some(LeftOutReason::CorrectionsOff),

@@ -49,6 +49,7 @@ pub struct ProposedRecoveryStep {
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
     pub(super) progress: ApprovalProgress,
+    pub(super) is_acknowledged: bool,
     pub assumptions: Option<PlanAssumptions>,
 }
 
@@ -69,6 +70,7 @@ impl ProposedRecoveryStep {
         Self {
             order_code: record.detail.terms.step_facts.order_code.clone(),
             state: PaymentState::from_newest_look_up(&record).filter(|_| is_open),
+            is_acknowledged: record.is_acknowledged(),
             ..Self::from_record_with_history(record, context, now)
         }
     }
@@ -191,6 +193,7 @@ impl ProposedRecoveryStep {
             retry: None,
             planned: None,
             progress: ApprovalProgress::NotNeeded,
+            is_acknowledged: false,
             assumptions: None,
         }
     }
@@ -227,6 +230,7 @@ impl ProposedRecoveryStep {
                 mapping: plan.installed_functions_hash().map(str::to_owned),
             }),
             progress: ApprovalProgress::NotNeeded,
+            is_acknowledged: false,
             assumptions: Some(plan.assumptions_and_guarantees().clone()),
         }
     }
@@ -263,7 +267,12 @@ impl ProposedRecoveryStep {
 
     fn exclude_as_conflict(&mut self, why: &str) {
         let why = format!("{why} Someone has to decide which record is right. Run unstuck triage.");
+        self.exclude(why);
+    }
+
+    fn exclude(&mut self, why: String) {
         *self = Self {
+            is_acknowledged: self.is_acknowledged,
             order_code: self.order_code.take(),
             state: self.state,
             ..Self::excluded_from_plan(self.record.clone(), NextStep::Escalate, why)
@@ -304,7 +313,7 @@ pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> BulkSelection 
 }
 
 /// Removes the recovery steps that must not run in bulk from the plan. These are all steps except marking as paid,
-/// failed or reversed, steps that mark the same order as paid, and steps that share a charge.
+/// failed or reversed, steps that mark the same order as paid, steps that share a charge, and acknowledged purchases.
 pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
     let mut orders: BTreeMap<OrderId, usize> = BTreeMap::new();
     let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();
@@ -324,7 +333,10 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
             .charge
             .as_ref()
             .filter(|charge| charges.get(*charge) > Some(&1));
-        if let Some(order) = shared_order {
+        if proposal.is_acknowledged && proposal.step.resume_kind().is_some() {
+            let id = &proposal.record.id;
+            proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with unstuck resume {} {}", id.scope, id.key));
+        } else if let Some(order) = shared_order {
             proposal
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
         } else if let Some(charge) = shared_charge {

@@ -10,8 +10,15 @@ impl Balance {
         charges.filter(|charge| charge.is_fully_refunded() || charge.is_being_refunded_in_full())
     }
 
-    /// Whether another charge of the same amount pays the purchase in place of a refunded one.
+    /// Whether another charge of the same amount pays the purchase in place of a refunded one. Two halves of the order's
+    /// total do not count.
     pub fn was_double(&self, refunded: &ObservedCharge) -> bool {
+        if let (Some(total), Some(amount)) = (&self.total, refunded.captured())
+            && total.minor == amount.minor.saturating_mul(2)
+            && self.with_role(Role::Pays).count() == 1
+        {
+            return false;
+        }
         self.with_role(Role::Pays).any(|entry| {
             entry.charge.provider_ref != refunded.provider_ref
                 && entry.charge.captured() == refunded.captured()

@@ -46,6 +46,12 @@ impl<'a> LookupWithCharges<'a> {
             {
                 self.correct_refunded_row(refunded)
             }
+            // Marking the row as failed would end the alarm, and leave the order placed without its money.
+            Some(FindingKind::HoldLapsed) => Decision::refuse(
+                7,
+                "The order was placed on a hold that has ended without a capture.",
+                "Escalate the record: someone has to collect the money or cancel the order.",
+            ),
             Some(_) | None => self.decide_by_status(),
         }
     }

@@ -359,3 +359,122 @@ fn holds_that_name_only_an_order_whose_rows_have_all_failed_were_left_behind() {
     let holds = [1, 2].map(|number| extra(number, Authorised, 5_000));
     assert_eq!(judge(&rows, &holds).state, State::HoldLeftBehind);
 }
+
+fn with_total(cents: i64, rows: &[Row], charges: &[ObservedCharge]) -> Balance {
+    Purchase {
+        total: Some(Money::new(cents, "EUR")),
+        ..purchase(rows, charges)
+    }
+    .judge(Some(sample_now()))
+}
+
+fn gift_card(number: u64, cents: i64) -> Row {
+    Row {
+        provider_ref: None,
+        reading: RowReading::Elsewhere,
+        ..row(number, Paid, cents)
+    }
+}
+
+fn paid_twice_after(decisions: Decisions) -> Balance {
+    let charges = [charge(1, Succeeded, 5_000), charge(2, Succeeded, 5_000)];
+    Purchase {
+        decisions,
+        ..purchase(&[row(1, Paid, 5_000), row(2, Paid, 5_000)], &charges)
+    }
+    .judge(Some(sample_now()))
+}
+
+#[test]
+fn parts_that_add_up_to_the_total_are_clear() {
+    let halves = [charge(1, Succeeded, 2_500), charge(2, Succeeded, 2_500)];
+    assert_eq!(
+        with_total(5_000, &[row(1, Paid, 2_500), row(2, Paid, 2_500)], &halves).state,
+        CLEAR
+    );
+    assert_eq!(
+        with_total(
+            5_000,
+            &[row(1, Paid, 2_500), gift_card(2, 2_500)],
+            &halves[..1]
+        )
+        .state,
+        CLEAR
+    );
+}
+
+#[test]
+fn only_the_charge_that_the_total_can_spare_is_refunded() {
+    let rows = [1, 2, 3].map(|number| row(number, Paid, 2_500));
+    let charges = [1, 2, 3].map(|number| charge(number, Succeeded, 2_500));
+    assert_eq!(
+        refunds(&with_total(5_000, &rows, &charges)),
+        [(id(3), 2_500)]
+    );
+    assert_eq!(
+        with_total(6_000, &rows, &charges).refund_obstacle,
+        Some(RefundObstacle::OtherAmount)
+    );
+}
+
+#[test]
+fn an_excess_by_another_method_goes_to_a_person() {
+    let balance = with_total(
+        5_000,
+        &[row(1, Paid, 5_000), gift_card(2, 1_000)],
+        &[charge(1, Succeeded, 5_000)],
+    );
+    assert!(balance.has(FindingKind::SeveralCharges));
+    assert!(refunds(&balance).is_empty());
+}
+
+#[test]
+fn the_charge_that_was_named_first_is_kept() {
+    let keeping = |keep| {
+        paid_twice_after(Decisions {
+            keep,
+            ..Decisions::default()
+        })
+    };
+    assert_eq!(refunds(&keeping(vec![])), [(id(2), 5_000)]);
+    assert_eq!(refunds(&keeping(vec![id(2)])), [(id(1), 5_000)]);
+    assert_eq!(
+        keeping(vec![id(1), id(2)]).refund_obstacle,
+        Some(RefundObstacle::ChoicesDiffer)
+    );
+}
+
+#[test]
+fn an_acknowledged_purchase_keeps_its_finding_and_owes_no_refund() {
+    let key = payments::live::FindingAcknowledgementKey::new("stripe:charged_twice:ch_1:5000");
+    let balance = paid_twice_after(Decisions {
+        acknowledged: vec![key],
+        ..Decisions::default()
+    });
+    assert_eq!(balance.refund_obstacle, Some(RefundObstacle::Acknowledged));
+    assert_eq!(balance.discrepancies[0].entry, Some(0));
+}
+
+#[test]
+fn a_refund_under_a_failed_row_or_a_shared_id_rules_out_a_refund() {
+    let charges = [charge(1, Succeeded, 5_000), charge(2, Succeeded, 5_000)];
+    let failed = row(1, PaymentRowState::Failed, 5_000);
+    let mut shared = failed.clone();
+    shared.books.is_id_shared = true;
+    for first in [booking(RefundBooking::Any, 5_000, failed), shared] {
+        let balance = judge(&[first, row(2, Paid, 5_000)], &charges);
+        assert!(refunds(&balance).is_empty() && !balance.state.is_over());
+    }
+}
+
+#[test]
+fn a_second_charge_of_unknown_status_is_not_known() {
+    let charges = [
+        charge(1, Succeeded, 5_000),
+        extra(2, ChargeStatusClass::Unrecognised, 5_000),
+    ];
+    assert_eq!(
+        judge(&[row(1, Paid, 5_000)], &charges).state,
+        State::NotKnown
+    );
+}
