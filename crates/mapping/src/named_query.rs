@@ -141,7 +141,7 @@ impl NamedQuery {
                 | Self::OpenItems
                 | Self::Contradictions
         ) {
-            SchemaInstallLevel::Current
+            SchemaInstallLevel::Decisions
         } else if matches!(self, Self::Reports | Self::Breaks) {
             SchemaInstallLevel::Reports
         } else if matches!(self, Self::Evidence | Self::HandedOver | Self::Approvals) {

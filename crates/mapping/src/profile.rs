@@ -83,6 +83,8 @@ pub enum SchemaInstallLevel {
     Log,
     /// Version 2 of schema `unstuck` is installed, together with its settlement reports.
     Reports,
+    /// Version 3 or 4 is installed, which has all that queries read apart from the open items.
+    Decisions,
     Current,
 }
 
@@ -92,7 +94,9 @@ impl SchemaInstallLevel {
         match self {
             Self::No => NOT_INSTALLED_MESSAGE,
             Self::Hidden => NO_READ_ACCESS_MESSAGE,
-            Self::LogOnly | Self::Log | Self::Reports | Self::Current => UPGRADE_NEEDED_MESSAGE,
+            Self::LogOnly | Self::Log | Self::Reports | Self::Decisions | Self::Current => {
+                UPGRADE_NEEDED_MESSAGE
+            }
         }
     }
 }

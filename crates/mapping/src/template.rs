@@ -97,7 +97,8 @@ impl<'s> QueryTemplates<'s> {
         let level = match wanted {
             "installed" => SchemaInstallLevel::Log,
             "reports" => SchemaInstallLevel::Reports,
-            "current" => SchemaInstallLevel::Current,
+            "current" => SchemaInstallLevel::Decisions,
+            "items" => SchemaInstallLevel::Current,
             _ => return self.schema.require_mapped(wanted),
         };
         if self.installed >= level {

@@ -27,6 +27,8 @@ pub enum SchemaVersion {
     Newer(i32),
 }
 
+const FIRST_VERSION_WITH_ITEMS: i32 = 5;
+
 #[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
 struct UnstuckSchemaPresence {
     is_installed: bool,
@@ -71,7 +73,11 @@ pub(crate) async fn read_schema_version(
         } if number > CURRENT_SCHEMA_VERSION => {
             (SchemaVersion::Newer(number), SchemaInstallLevel::Current)
         }
-        // No query needs what versions 4 to 6 have added, so every query can read version 3.
+        UnstuckSchemaPresence {
+            has_number: true, ..
+        } if number < FIRST_VERSION_WITH_ITEMS => {
+            (SchemaVersion::Older(number), SchemaInstallLevel::Decisions)
+        }
         UnstuckSchemaPresence {
             has_number: true, ..
         } if number < CURRENT_SCHEMA_VERSION => {

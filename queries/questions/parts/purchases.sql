@@ -110,7 +110,7 @@ purchases AS MATERIALIZED (
         SELECT jsonb_agg(a.key) FROM unstuck.action_log a
         WHERE a.scope = 'finding' AND a.action = 'acknowledge' AND a.entry = 'outcome' AND a.result = 'done'
           AND a.at + interval '1 day' > least((SELECT min(b.created_at) FROM booked_rows b), (SELECT min(w.since) FROM wanted w)))
-  -- if current
+  -- if items
       -- crates/store/src/choices.rs writes these ids.
       , 'keep', (
         SELECT jsonb_agg(split_part(i.id, ' ', 1)) FROM unstuck.live_item i

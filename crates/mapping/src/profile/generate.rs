@@ -108,7 +108,7 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
     profile.application = finish::application_mark_paid_config(&schema.mapping).cloned();
     profile.corrections = schema.corrections();
     profile.finish_values = schema.finish_values();
-    profile.version = (installed == SchemaInstallLevel::Current).then(|| mapping_version(schema));
+    profile.version = (installed >= SchemaInstallLevel::Decisions).then(|| mapping_version(schema));
     profile
 }
 
