@@ -200,7 +200,7 @@ impl Count {
         for &(index, entry) in members {
             match (entry.charge.captured(), &largest) {
                 (Some(small), Some(price)) if is_card_verification(&small, price) => {
-                    self.roles.push((index, Role::Verification))
+                    self.roles.push((index, Role::Verification));
                 }
                 _ => kept.push((index, entry)),
             }

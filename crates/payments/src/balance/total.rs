@@ -89,6 +89,20 @@ pub(super) const EXCEEDS_TOTAL: Charged =
     Charged::Unclear("which payment is too much. Together they exceed the order's total");
 
 impl Balance {
+    /// Returns what has gone back of the paid rows after the first, by our books or by the provider.
+    fn refunds_of_other_parts(&self) -> i64 {
+        let mut sum = 0_i64;
+        for (index, row) in self.rows.iter().enumerate().skip(1) {
+            if row.state != PaymentRowState::Paid {
+                continue;
+            }
+            let entry = self.counted().find(|entry| entry.booked_by == Some(index));
+            let sent = entry.map_or(0, |entry| entry.charge.refunded_or_refunding_minor());
+            sum = sum.saturating_add(sent.max(row.books.refunded));
+        }
+        sum
+    }
+
     /// Says whether the order's total is reached once the first row is paid with `charge`.
     pub fn fit_with(&self, charge: &ObservedCharge) -> TotalFit {
         let Some(total) = &self.total else {
@@ -105,7 +119,7 @@ impl Balance {
             .iter()
             .skip(1)
             .filter(|row| row.state == PaymentRowState::Paid);
-        let Some(paid) = sum(
+        let Some(mut paid) = sum(
             total,
             paid_rows
                 .map(|row: &Row| row.money.clone())
@@ -113,6 +127,9 @@ impl Balance {
         ) else {
             return TotalFit::NotKnown;
         };
+        if paid == *total {
+            paid.minor = paid.minor.saturating_sub(self.refunds_of_other_parts());
+        }
         if paid == *total {
             return TotalFit::Exact;
         }

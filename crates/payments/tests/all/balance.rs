@@ -478,3 +478,16 @@ fn a_second_charge_of_unknown_status_is_not_known() {
         State::NotKnown
     );
 }
+
+#[test]
+fn a_refunded_part_no_longer_completes_the_total() {
+    use payments::balance::TotalFit;
+    let card = [charge(1, Succeeded, 3_000)];
+    let fit =
+        |gift| with_total(5_000, &[row(1, Unfinished, 3_000), gift], &card).fit_with(&card[0]);
+    assert_eq!(fit(gift_card(2, 2_000)), TotalFit::Exact);
+    assert!(matches!(
+        fit(booking(RefundBooking::Any, 2_000, gift_card(2, 2_000))),
+        TotalFit::Differs { .. }
+    ));
+}

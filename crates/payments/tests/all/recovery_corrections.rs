@@ -123,7 +123,7 @@ fn a_failed_row_is_left_alone_if_its_state_may_be_meant() {
             detail.terms.rows.purchases.decisions.acknowledged =
                 vec![FindingAcknowledgementKey::new(
                     "acme:not_recorded:ch_1:12840",
-                )]
+                )];
         },
         |detail| *detail = with_order(OrderStatusCategory::Cancelled, detail.clone()),
         |detail| *detail = with_order(OrderStatusCategory::Paid, detail.clone()),
