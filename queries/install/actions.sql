@@ -410,7 +410,8 @@ BEGIN
   SELECT v.kind INTO place FROM unstuck.environment v;
   SELECT v.amount INTO most FROM unstuck.approval_limit v WHERE v.currency = pg_catalog.upper(t.currency);
   -- A client may see further reasons for an approval, such as a repeated order. One that it names is checked and used.
-  IF o ->> 'approval' IS NULL AND p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
+  IF NOT EXISTS (SELECT 1 FROM unstuck.approval_request v WHERE v.id = unstuck.number(o ->> 'approval'))
+     AND p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
      AND unstuck.correction(o) IS NULL AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
      AND (p_action = 'fail' OR EXISTS (
        SELECT 1 FROM unstuck.evidence v, pg_catalog.jsonb_array_elements(v.observed) AS h(one)
