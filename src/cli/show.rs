@@ -23,10 +23,11 @@ use triage::verdict::SupportCaseVerdict;
 /// Reads one payment or idempotency record and prints it.
 pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> CommandResult {
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
-    let ask = async |settings: &Settings| match read_record_and_verdict(&id, settings).await {
-        Ok(read) => read.map_or(DatabaseSearchResult::Nothing, DatabaseSearchResult::Here),
-        Err(failure) => DatabaseSearchResult::NotKnown(failure.why),
-    };
+    let ask =
+        async |settings: &Settings| match Box::pin(read_record_and_verdict(&id, settings)).await {
+            Ok(read) => read.map_or(DatabaseSearchResult::Nothing, DatabaseSearchResult::Here),
+            Err(failure) => DatabaseSearchResult::NotKnown(failure.why),
+        };
     let MatchInOneDatabase {
         found:
             RecordWithVerdict {

@@ -9,6 +9,7 @@ const INBOX: &str = r#"
 from = "shop.inbox"
 id = "id"
 event_id = "id"
+type = { value = "payment_intent.succeeded" }
 provider_ref = "intent"
 verified = { where = "true" }
 received_at = "received"

@@ -69,7 +69,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(payments::rule::MAX_VIOLATIONS_PER_RULE),
                 ),
                 (
-                    "Other payments of an order that are read. An order with this many is never \
+                    "Other payments of an order that are shown. An order with this many is never \
                  released for retry, unless it may be paid several times.",
                     count(payments::record::MAX_SIBLING_PAYMENTS),
                 ),

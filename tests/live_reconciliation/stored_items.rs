@@ -94,7 +94,7 @@ async fn checking_a_repaired_copy_on_the_same_host_ends_nothing() {
     let (mut shop, mut copy) = (Shop::open().await, Shop::open().await);
     shop.row(1, "", "paid", 300).await;
     shop.ground
-        .run("UPDATE pays SET method = 'banktransfer' WHERE intent IS NULL")
+        .run("UPDATE pays SET method = 'banktransfer', cents = 200 WHERE intent IS NULL")
         .await;
     copy.row(71, "pi_a", "paid", 30 * HOUR).await;
     copy.row(72, "pi_b", "paid", 31 * HOUR).await;

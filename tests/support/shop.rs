@@ -202,7 +202,7 @@ impl Shop {
             .header("idempotency-key", stuck.id.key.as_str())
             .header("x-scope", stuck.id.scope.as_str())
             .json(
-                &json!({"order_id": stuck.order, "amount": stuck.amount, "currency": currency, "customer_id": "cus_1"}),
+                &json!({"order_id": stuck.order, "amount": stuck.amount, "currency": currency, "customer_id": format!("cus_{}", stuck.order)}),
             );
         let answer = request.send().await.ok()?;
         Some(ClientResponse {

@@ -186,7 +186,7 @@ pub const RECORD: &[&str] = &[
      VALUES ('shop-eu', $1, 'f', 'processing', 'provider_called', now() - interval '59 minutes', 'pod-a', 1, 'ord_' || $1, 'labpay', 'pay:shop-eu:' || $1, \
      now() - interval '1 hour', now() - interval '1 hour')",
     "INSERT INTO payments (id, order_id, scope, key, customer_id, provider, status, amount, currency, created_at, updated_at) \
-     VALUES ('pay_' || $1, 'ord_' || $1, 'shop-eu', $1, 'cus_1', 'labpay', 'unknown', 4250, 'EUR', now() - interval '1 hour', now() - interval '1 hour')",
+     VALUES ('pay_' || $1, 'ord_' || $1, 'shop-eu', $1, 'cus_' || $1, 'labpay', 'unknown', 4250, 'EUR', now() - interval '1 hour', now() - interval '1 hour')",
     "INSERT INTO payment_attempts (scope, key, attempt, worker, lease_until, started_at) \
      VALUES ('shop-eu', $1, 1, 'pod-a', now() - interval '59 minutes', now() - interval '1 hour')",
     "INSERT INTO provider_calls (at, scope, key, payment_id, provider, purpose, provider_key, timeout_ms, finished_at, outcome, pod) \

@@ -55,7 +55,7 @@ async fn ended(shop: &mut Shop, pod: usize, records: &[(Stuck, InjectedHangPoint
     let url = format!("{}/payments", shop.service.pod(pod).expect("a pod").url());
     for (record, point) in records {
         stalls.hang_next_request_for_order(&record.order, *point);
-        let body = json!({"order_id": record.order, "amount": record.amount, "currency": "EUR", "customer_id": "cus_1"});
+        let body = json!({"order_id": record.order, "amount": record.amount, "currency": "EUR", "customer_id": format!("cus_{}", record.order)});
         let request = client
             .post(&url)
             .header("idempotency-key", record.id.key.as_str())
