@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use payments::balance::FindingKind;
 use tokio::sync::Mutex;
 
 use guard::acknowledgement::{FindingToAcknowledge, acknowledged_by, is_acknowledged_in_query};
@@ -12,6 +13,9 @@ use monitor::snapshot::Snapshot;
 use payments::ids::LogId;
 use payments::live::FindingAcknowledgementKey;
 use store::postgres::PgStore;
+
+/// The rule that compares the imported settlement reports with the payments.
+const SETTLEMENT_RULE_ID: &str = "I12";
 
 #[derive(Debug, Default)]
 pub(crate) struct AcknowledgedViolations(Mutex<Known>);
@@ -56,6 +60,27 @@ impl AcknowledgedViolations {
                     .is_none_or(|subject| !known.acknowledged.contains(&subject.key))
             });
         }
+    }
+}
+
+/// A charge without a row shows in the settlement report too. One acknowledgement covers both, if the amount is the same.
+pub(crate) fn remove_acknowledged_orphans(snapshot: &mut Snapshot) {
+    let Some(report) = snapshot
+        .rules
+        .iter_mut()
+        .find(|report| report.rule.id == SETTLEMENT_RULE_ID)
+    else {
+        return;
+    };
+    let acknowledged = snapshot
+        .live
+        .iter()
+        .flat_map(|summary| &summary.acknowledged_findings);
+    for finding in acknowledged.filter(|finding| finding.kind == FindingKind::NotRecorded) {
+        report.retain_violations(|violation| {
+            violation.reference.as_deref() != Some(finding.charge.as_str())
+                || violation.money != finding.money
+        });
     }
 }
 

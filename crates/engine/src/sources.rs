@@ -51,5 +51,6 @@ impl ExternalDataSources {
             feed.latest_counts().add_counts_to_snapshot(snapshot);
         }
         self.live.add_results_to_snapshot(snapshot, unfinished);
+        crate::acknowledged_violations::remove_acknowledged_orphans(snapshot);
     }
 }

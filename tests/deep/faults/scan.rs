@@ -50,6 +50,21 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/engine/src/group/left_out.rs",
+        "ensure_state_loaded",
+        "reads the saved findings before there is a plan",
+    ),
+    (
+        "crates/engine/src/worker.rs",
+        "save_new_choices",
+        "stores a ticket's charge to keep, which changes no payment",
+    ),
+    (
+        "crates/store/src/record_history.rs",
+        "read",
+        "reads a plan's facts by a query that is a step",
+    ),
+    (
         "crates/engine/src/worker.rs",
         "read_for_idempotency_records",
         "a read for a ticket, which is no action",
