@@ -68,7 +68,7 @@ struct Aftermath {
 }
 
 pub async fn play_aftermaths(seeds: Range<u64>) {
-    let runs = stream::iter(seeds).map(async |seed| {
+    let runs = stream::iter(seeds).map(|seed| async move {
         let run = spawn_blocking(move || Handle::current().block_on(Box::pin(play(seed))));
         run.await.map_err(|panic| format!("seed {seed}: {panic}"))
     });
@@ -106,7 +106,7 @@ async fn play(seed: u64) -> Vec<Occasion> {
     for event in aftermath.draw_events() {
         aftermath.happen(event).await;
     }
-    aftermath.report();
+    aftermath.close();
     aftermath.occasions
 }
 
@@ -180,7 +180,12 @@ impl Aftermath {
                 self.write_sheet(&["findings"]);
             }
             Event::Ticket(order) => self.answer_ticket(order),
-            Event::Acknowledgement => self.settle_a_finding(),
+            Event::Acknowledgement => {
+                let findings = self.findings();
+                if let Some(finding) = self.rng.choice(&findings) {
+                    self.settle(finding);
+                }
+            }
             Event::Payout => self.pay_sheets(),
             Event::ReportAndResume => {
                 let planned = self.report();
@@ -273,16 +278,35 @@ impl Aftermath {
         }
     }
 
+    fn findings(&self) -> Vec<Value> {
+        findings_in(&printed(&self.staff.operator, &["findings", "--json"]))
+            .cloned()
+            .collect()
+    }
+
+    /// Acknowledges what only a person can end, after which nothing may keep the report open.
+    fn close(&mut self) {
+        for finding in self.findings() {
+            self.settle(&finding);
+        }
+        let report = printed(&self.staff.operator, &["report", "--json"]);
+        self.require(
+            report["closed"] == true,
+            &format!(
+                "the report stays open for {} and {}",
+                report["open"], report["problems"]
+            ),
+        );
+        self.occasions.push(Occasion::ClosedReport);
+        self.require_nothing_open();
+    }
+
     fn can_plan(&self, row: &str) -> bool {
         printed(&self.staff.operator, &["resume", "payment", row, "--json"])["plan"].is_string()
     }
 
     /// Acknowledges a finding. A double charge is first paid back by transfer, unless finance already has its order.
-    fn settle_a_finding(&mut self) {
-        let answer = printed(&self.staff.operator, &["findings", "--json"]);
-        let Some(finding) = self.rng.choice(findings_in(&answer).collect::<Vec<_>>()) else {
-            return;
-        };
+    fn settle(&mut self, finding: &Value) {
         let name = attempt_named(&finding["charge"]);
         let order = self.shop.payment(name).order;
         let is_paid_back = finding["kind"] == "charged_twice" && self.on_sheets(order) == 0;
