@@ -43,8 +43,8 @@ const MAPPING: &str = r#"
     status = "status"
     paid = ["paid"]
     waiting = ["reserved"]
-cancelled = ["cancelled"]
-total = "total"
+    cancelled = ["cancelled"]
+    total = "total"
     [schemas.shop.tables.payments]
     from = "shop.payments"
     id = "id"

@@ -22,8 +22,12 @@ pub(super) const OBSTACLES: &[(&str, &str)] = &[
     ),
     (
         "UPDATE shop.orders SET status = 'paid' WHERE id = 'ord_NAME'",
-        "does not simply wait"),
-("UPDATE shop.orders SET status = 'fraud_review' WHERE id = 'ord_NAME'", "may be holding it"),
+        "does not simply wait",
+    ),
+    (
+        "UPDATE shop.orders SET status = 'fraud_review' WHERE id = 'ord_NAME'",
+        "may be holding it",
+    ),
     (
         "INSERT INTO shop.payments (id, order_id, request, status, made) VALUES ('early_NAME', 'ord_NAME', 'NAME', 'failed', now() - interval '41 minutes')",
         "has the same key",

@@ -1,7 +1,7 @@
 //! The one next step of a payment, which the report, the lists, the checklist, tickets and plans all read.
 //!
-//! Only the recovery table can lead to a resume, so nothing advises one that a plan would refuse. The balance says what
-//! is left to do where the table has no step.
+//! [`NextStep::choose`] takes a resume only from the recovery table. The balance says what is left to do where the table
+//! has no step.
 
 mod names;
 

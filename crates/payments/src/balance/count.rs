@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::limits::{MAX_GAP_BETWEEN_ATTEMPTS, MIN_SUBSCRIPTION_PERIOD, is_card_verification};
-use super::total::{self, Cover, EXCEEDS_TOTAL};
+use super::total::{self, Cover, EXCEEDS_TOTAL, REPEATS_BELOW_TOTAL};
 use super::{
     Entry, FindingKind, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Role, Row,
     RowReading,
@@ -284,16 +284,32 @@ fn relate_to_order(purchase: &Purchase, entries: &[Entry], kept: &[Indexed<'_>])
         return by_rows.into();
     };
     match cover {
-Cover::Within { .. } if kept.len() == 1 => by_rows.into(),
-// A served order that lacks money was paid with something that no row shows, so its total decides nothing.
-Cover::Within { is_whole: false } if by_rows.is_twice() && (purchase.order_state == OrderState::Served || !has_own_row_each(kept)) =>
-Charged::Unclear("how the rest of the order was paid. The charges repeat, but do not reach its total").into(),
-Cover::Within { .. } => Charged::InParts(total.clone()).into(),
-Cover::By(_) if has_own_paid_operation_each(purchase, kept) && have_different_amounts(kept) => EXCEEDS_TOTAL.into(),
-Cover::By(paying) => Relation { paying, ..Charged::Twice.into() },
-Cover::Exceeded if by_rows.is_twice() || (kept.len() == 1 && elsewhere.is_empty()) => Relation { misses_total: true, ..by_rows.into() },
-Cover::Exceeded => EXCEEDS_TOTAL.into(),
-}
+        Cover::Within { .. } if kept.len() == 1 => by_rows.into(),
+        // A served order that lacks money was paid with something that no row shows, so its total decides nothing.
+        Cover::Within { is_whole: false }
+            if by_rows.is_twice()
+                && (purchase.order_state == OrderState::Served || !has_own_row_each(kept)) =>
+        {
+            REPEATS_BELOW_TOTAL.into()
+        }
+        Cover::Within { .. } => Charged::InParts(total.clone()).into(),
+        Cover::By(_)
+            if has_own_paid_operation_each(purchase, kept) && have_different_amounts(kept) =>
+        {
+            EXCEEDS_TOTAL.into()
+        }
+        Cover::By(paying) => Relation {
+            paying,
+            ..Charged::Twice.into()
+        },
+        Cover::Exceeded if by_rows.is_twice() || (kept.len() == 1 && elsewhere.is_empty()) => {
+            Relation {
+                misses_total: true,
+                ..by_rows.into()
+            }
+        }
+        Cover::Exceeded => EXCEEDS_TOTAL.into(),
+    }
 }
 
 fn has_own_row_each(kept: &[Indexed<'_>]) -> bool {

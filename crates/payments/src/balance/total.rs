@@ -88,6 +88,10 @@ pub(super) fn cover(
 pub(super) const EXCEEDS_TOTAL: Charged =
     Charged::Unclear("which payment is too much. Together they exceed the order's total");
 
+pub(super) const REPEATS_BELOW_TOTAL: Charged = Charged::Unclear(
+    "how the rest of the order was paid. The charges repeat, but do not reach its total",
+);
+
 impl Balance {
     /// Returns what has gone back of the paid rows after the first, by our books or by the provider.
     fn refunds_of_other_parts(&self) -> i64 {

@@ -13,6 +13,7 @@ use crate::time::{Instant, Seconds};
 /// How long the end of an item is remembered. An older copy that returns later is judged again.
 const CLOSED_ITEM_RETENTION: Seconds = Seconds(30 * 86_400);
 
+/// How long before our own round another process may have closed an item without our seeing it.
 const ROUND_OVERLAP: Seconds = Seconds(900);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
