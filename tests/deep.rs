@@ -32,6 +32,7 @@ mod deep {
     mod races;
     mod recording;
     mod refunds;
+    mod resend;
     mod resume;
     mod schemas;
     mod service_retry;

@@ -41,6 +41,8 @@ mod queries;
 #[cfg(test)]
 mod rehearse;
 #[cfg(test)]
+mod resend;
+#[cfg(test)]
 mod resume;
 #[cfg(test)]
 mod roles;

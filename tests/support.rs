@@ -29,6 +29,7 @@ pub mod tape;
 pub mod team;
 pub mod terminal;
 pub mod view;
+pub mod webhook_shop;
 pub mod wire;
 
 use std::time::{Duration, Instant};

@@ -388,7 +388,7 @@ $body$;
 -- Checks the approval. One is always required for an action that may lead to a charge or that fails
 -- a payment without a failure from the provider, and for a correction. It is also required if a
 -- look-up is disputed, if settlement reports replaced the look-up, or if the charge names only the
--- order, and in production for large amounts.
+-- order or has no row, and in production for large amounts.
 -- `approval` is the request to use up. `glass` means break-glass: nobody decided, and the incident
 -- could not wait.
 CREATE OR REPLACE FUNCTION unstuck.check_approval(
@@ -413,6 +413,7 @@ BEGIN
   IF NOT EXISTS (SELECT 1 FROM unstuck.approval_request v WHERE v.id = unstuck.number(o ->> 'approval'))
      AND p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
      AND unstuck.correction(o) IS NULL AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
+     AND (t.has_payment OR t.record_state IS NOT NULL)
      AND (p_action = 'fail' OR EXISTS (
        SELECT 1 FROM unstuck.evidence v, pg_catalog.jsonb_array_elements(v.observed) AS h(one)
        WHERE v.id = unstuck.number(o ->> 'evidence_id') AND h.one ->> 'class' = 'succeeded'

@@ -1,11 +1,11 @@
--- Logs the run of `[finish] command`, which the console starts after it has stored a decision to
+-- Logs the run of `command` or `resend` in [finish], which the console starts after it has stored a decision to
 -- mark a payment as paid.
 --
 -- A call with the result `started` asks for permission to run. It is granted once per decision, to
 -- the database user that stored the decision, and only for the command in the decision's intent.
 -- `done`, `failed` and `timed out` report how the command ended. A failed command ends the
 -- decision, unless the rows agree with the decision. A command that timed out may have done its
--- work, so the decision keeps waiting.
+-- work, so the decision keeps waiting. So does one whose resend is `unconfirmed`.
 CREATE OR REPLACE FUNCTION unstuck.do_command(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -33,8 +33,8 @@ BEGIN
   outcome := 'refused';
   IF d.id IS NULL THEN
     why := 'You have stored no decision with this plan and this command.';
-  ELSIF reported IS NULL OR reported NOT IN ('started', 'done', 'failed', 'timed out') THEN
-    why := 'The result must be started, done, failed or timed out.';
+  ELSIF reported IS NULL OR reported NOT IN ('started', 'done', 'failed', 'timed out', 'unconfirmed') THEN
+    why := 'The result must be started, done, failed, timed out or unconfirmed.';
   ELSIF reported = 'started' AND logged > 0 THEN
     why := pg_catalog.format('The command of decision %s has already been started. To run it again, make a new plan.', d.id);
   ELSIF reported <> 'started' AND logged <> 1 THEN

@@ -49,6 +49,8 @@ CREATE INDEX IF NOT EXISTS ix_note_hand_over ON unstuck.note (scope, key, id DES
 REVOKE ALL ON unstuck.evidence, unstuck.evidence_dispute, unstuck.note FROM PUBLIC;
 GRANT SELECT ON unstuck.evidence, unstuck.evidence_dispute, unstuck.note TO unstuck_reader;
 GRANT SELECT, INSERT ON unstuck.evidence, unstuck.evidence_dispute, unstuck.note TO unstuck_definer;
+-- A charge without a row is known only from its lookups.
+GRANT SELECT ON unstuck.evidence TO unstuck_books;
 CREATE OR REPLACE TRIGGER only_grows BEFORE UPDATE OR DELETE OR TRUNCATE ON unstuck.evidence
   FOR EACH STATEMENT EXECUTE FUNCTION unstuck.refuse_change();
 ALTER TABLE unstuck.evidence ENABLE ALWAYS TRIGGER only_grows;

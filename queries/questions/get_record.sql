@@ -1,6 +1,7 @@
 -- One operation in full: its record, its payment and the other payments of its order.
 -- $1 text: scope; $2 text: key; $3 text: the order as a person or the provider named it, for an operation whose rows name none;
--- $4 text: the payment that the provider's charge names, for a key with several payment rows.
+-- $4 text: the payment that the provider's charge names, for a key with several payment rows;
+-- $5 text: for a charge without a row, a JSON object with its `provider` and the `charge`.
 -- last_attempt_at is the last time a charge may have been sent: the latest charge call, or the
 -- latest lease taken by anybody but an operator.
 -- worker_lease is the lease in the service's own rows, regardless of any hold.
@@ -12,6 +13,12 @@ operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
 ,
 -- end
 {own_rows}
+-- if payments.resent, payments.provider_ref, not distributed
+seen AS (
+  SELECT $5::text::jsonb ->> 'provider' AS provider, $5::text::jsonb -> 'charge' AS charge
+),
+{rowless_charge}
+-- end
 shown_payment AS (
   SELECT p.* FROM (
     SELECT o.* FROM own_payments o
@@ -39,6 +46,13 @@ line AS MATERIALIZED (
   FULL JOIN shown_payment pay ON true
   {its_history}
   WHERE k.key IS NOT NULL OR NOT pay.needs_record
+-- if payments.resent, payments.provider_ref, not distributed
+  UNION ALL
+  SELECT c.created_at, NULL, NULL, c.payment_id, NULL, c.created_at, NULL, false, NULL, false, false, NULL,
+    $1::text, $2::text, c.order_id, c.payment_id, c.status, c.payment_status, NULL, NULL, NULL, NULL,
+    c.amount, c.currency, c.provider, c.provider_ref, c.created_at, c.created_at, NULL, c.version
+  FROM rowless c
+-- end
 ),
 -- The entries from here on name no row of the query around them, so each shard can answer them.
 its AS MATERIALIZED (
@@ -147,6 +161,17 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
       WHERE d.state IN ('open', 'expired') AND d.not_after < now() AND d.worker IS NULL AND (intent.data -> 'command' IS NULL OR EXISTS (
         SELECT 1 FROM unstuck.action_log c
         WHERE c.scope = d.scope AND c.key = d.key AND c.action = 'command' AND c.result = 'done' AND c.data -> 'resume_id' = to_jsonb(d.id)))),
+-- end
+-- if payments.resent, payments.provider_ref, not distributed
+    'is_rowless_charge', EXISTS (SELECT 1 FROM rowless),
+-- end
+-- if payments.resent, current
+    -- A charge may have been resent before it had a row.
+    'sent_by_decision', (
+      SELECT max(d.id) FROM unstuck.decision d
+      WHERE d.action = 'adopt' AND ((d.scope = $1::text AND d.key = $2::text) OR d.provider_ref = l.provider_ref) AND (
+        SELECT bool_or(c.result = 'started') AND NOT bool_or(c.result = 'failed') FROM unstuck.action_log c
+        WHERE c.scope = d.scope AND c.key = d.key AND c.action = 'command' AND c.data -> 'resume_id' = to_jsonb(d.id))),
 -- end
     'key_payments', (
       SELECT jsonb_agg(jsonb_build_object('payment', o.id, 'provider_ref', o.provider_ref, 'provider_key', nullif(o.provider_key, ''),

@@ -151,7 +151,8 @@ impl DatabaseCheckResult {
             Some(_) => situation
                 .records_by_cause(setup.context.policy.stuck_after)
                 .to_vec(),
-            None => Vec::new(),
+            // A charge without a row is in no list, and may still have a cause.
+            None => monitor::cause::group_records_by_cause(&snapshot, &[]),
         };
         let why = causes
             .first()

@@ -4,6 +4,7 @@
 mod database;
 mod features;
 mod providers;
+mod resend;
 mod responses;
 mod rules;
 

@@ -7,6 +7,7 @@ mod plan;
 mod plan_files;
 mod progress;
 mod report;
+mod rowless;
 mod watch;
 
 use std::sync::Arc;

@@ -120,7 +120,35 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Wait for the rows to agree after `command` of `[finish]`.",
-                    seconds(engine::group::SECONDS_TO_WAIT_AFTER_COMMAND),
+                    seconds(engine::group::WAIT_AFTER_COMMAND.as_secs()),
+                ),
+                (
+                    "Wait for the rows to agree after a resent webhook.",
+                    seconds(engine::group::WAIT_FOR_HANDLER.as_secs()),
+                ),
+                (
+                    "Timeout of Stripe's CLI for one event.",
+                    seconds(payments::application::RESEND_TIMEOUT.0),
+                ),
+                (
+                    "Payments whose webhooks are resent at the same time.",
+                    count(engine::group::CONCURRENT_RESENDS),
+                ),
+                (
+                    "Resends in a row without effect after which a run stops.",
+                    count(engine::group::MAX_RESENDS_WITHOUT_EFFECT),
+                ),
+                (
+                    "Pages of one list of events. With more, the events are NOT KNOWN.",
+                    count(provider::MAX_EVENT_PAGES),
+                ),
+                (
+                    "Unrecorded charges, the oldest first, whose events are counted for the cause.",
+                    count(payments::live::MAX_CHARGES_EXPLAINED),
+                ),
+                (
+                    "Charges without a row whose payer is read from the provider.",
+                    count(engine::rowless::MAX_PAYERS_READ),
                 ),
                 (
                     "Time for which plan files are kept.",

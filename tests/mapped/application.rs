@@ -322,15 +322,15 @@ async fn the_decision_ends_when_a_look_up_shows_the_refund() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_step_without_effect_is_not_offered_again() {
+async fn a_step_without_effect_needs_an_approver_the_second_time() {
     let mut service = Box::pin(stuck(STEP)).await;
     assert_eq!(service.resume("k-1")["result"], "waiting_for_service");
     let expire = "SET session_replication_role = replica; UPDATE unstuck.decision SET not_after = now() - interval '1 second'";
     service.ground.run(expire).await;
     let step = &service.json(&["resume", "acme", "k-1"])["steps"][0];
     assert_eq!(
-        (&step["step"], &step["application_step"]),
-        (&json!("refuse"), &Value::Null),
+        (&step["step"], &step["needs_approval"]),
+        (&json!("adopt"), &json!(true)),
         "{step}"
     );
 }

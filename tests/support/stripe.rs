@@ -202,6 +202,11 @@ impl Stripe {
         requests
     }
 
+    /// Answers a request of the product that another server has received.
+    pub fn respond(&self, request: &Request) -> Response {
+        read::respond(&self.account(), request)
+    }
+
     fn account(&self) -> MutexGuard<'_, Account> {
         self.account.lock().unwrap()
     }

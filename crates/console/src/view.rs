@@ -148,6 +148,7 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         {
             model.data.unresolved_records().is_empty()
                 && model.data.correction_candidates().is_empty()
+                && model.data.rowless_operations().is_empty()
         }
         // Letters start the search there.
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)

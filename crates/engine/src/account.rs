@@ -8,8 +8,8 @@ use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{
-    ChargeItems, LiveReconciliationSettings, ProviderChargeCache, ReconciliationFinding,
-    ReconciliationState,
+    AccountCharge, ChargeItems, LiveReconciliationSettings, ProviderChargeCache,
+    ReconciliationFinding, ReconciliationState,
 };
 use payments::policy::Policy;
 use payments::query::TimeWindow;
@@ -130,6 +130,11 @@ impl ProviderAccountContext {
         self.provider.name()
     }
 
+    /// Whether every database that uses this provider is selected, so that a charge without a row really has none.
+    pub fn has_all_databases(&self) -> bool {
+        self.unselected_databases.is_empty()
+    }
+
     pub(crate) fn databases(&self) -> SharedDatabases {
         SharedDatabases::new(self.databases.clone())
     }
@@ -150,6 +155,23 @@ impl ProviderAccountContext {
             .findings()
             .filter(|one| one.database == database);
         own.cloned().collect()
+    }
+
+    /// Returns the findings about kept charges that have no row, the newest first.
+    pub(crate) fn rowless_findings(&self) -> Vec<ReconciliationFinding> {
+        let mut findings: Vec<_> = self
+            .lock()
+            .state
+            .findings()
+            .filter(|finding| finding.rowless_operation().is_some())
+            .cloned()
+            .collect();
+        findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
+        findings
+    }
+
+    pub(crate) fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {
+        self.lock().state.tracked_charge(id)
     }
 
     /// Returns the saved charges with these ids that no paid row records.

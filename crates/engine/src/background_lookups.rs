@@ -159,6 +159,13 @@ fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
         .filter(|id| !listed.contains(id))
         .take(FIRST_BATCH_SIZE);
     all.extend(others.map(|id| target(&id, None)));
+    let rowless = snapshot.rowless_operations();
+    all.extend(
+        rowless
+            .iter()
+            .take(MAX_BATCH_SIZE)
+            .map(|id| target(id, None)),
+    );
     all
 }
 
@@ -217,6 +224,12 @@ impl LookupWorker {
     /// be read from the database.
     async fn look_up_payments_and_publish_results(&mut self, targets: &[Target]) -> Option<()> {
         let ids: Vec<RecordId> = targets.iter().map(|target| target.id.clone()).collect();
+        Box::pin(crate::rowless::load_operations(
+            &self.store,
+            &self.providers,
+            &ids,
+        ))
+        .await;
         let read = self.store.load_records_with_history(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
         let looked_up = look_up_idempotency_records(

@@ -4,15 +4,18 @@
 //! Every change of a record goes through `OperatorSession::execute_validated_changes`: that of the dialog for one payment,
 //! a plan's canary, and each of its batches.
 
-use super::finish_command::run_command_with_timeout;
+use super::finish_command::{CommandEnvironment, run_command_with_timeout};
 use super::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
 use super::session::OperatorSession;
 use crate::ask_provider::EvidenceFreshness;
+use futures_util::future::join_all;
 use guard::log::Outcome;
 use guard::plan::{Armed, PendingExternalCommand};
 use guard::record_history::RecordWithHistory;
+use payments::application::ResumeCommand;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use tokio::sync::Mutex;
 
 /// Selects where the result of a provider look-up is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -137,11 +140,15 @@ impl OperatorSession {
             .map(Armed::pending_external_command)
             .collect();
         let outcomes = self.store.execute_guarded_changes(changes).await;
+        // The commands run side by side, and take turns on one connection to the audit log.
+        let log = Mutex::new(());
+        let mut runs = Vec::new();
         for (outcome, command) in outcomes.iter().zip(commands) {
             if let (Outcome::Done { .. }, Some(command)) = (outcome, command) {
-                Box::pin(self.run_configured_resume_command(command)).await;
+                runs.push(self.run_configured_resume_command(command, &log));
             }
         }
+        join_all(runs).await;
         outcomes
     }
 
@@ -167,14 +174,36 @@ impl OperatorSession {
 
     /// Runs the command configured in `[finish]`, and writes its start and its result to the audit
     /// log. The caller reads the result from there.
-    async fn run_configured_resume_command(&self, command: PendingExternalCommand) {
+    async fn run_configured_resume_command(
+        &self,
+        command: PendingExternalCommand,
+        log: &Mutex<()>,
+    ) {
+        let turn = log.lock().await;
         if self.is_interrupted() {
             return;
         }
         if let Err(why) = self.store.log_finish_command_start(&command).await {
             return tracing::warn!("the command in [finish] was not started: {why}");
         }
-        let end = run_command_with_timeout(&command, self.wait_for_interrupt()).await;
+        drop(turn);
+        let end = match command.command_line() {
+            ResumeCommand::Resend(resend) => {
+                payments::fault::step("resend", "", self.resend_events(resend)).await
+            }
+            ResumeCommand::Team(line) => {
+                let environment = CommandEnvironment {
+                    name: &self.context.environment.name,
+                    hidden: Vec::new(),
+                };
+                match run_command_with_timeout(line, &environment, self.wait_for_interrupt()).await
+                {
+                    Ok(exit) => exit.into(),
+                    Err(outcome) => outcome,
+                }
+            }
+        };
+        let _turn = log.lock().await;
         if let Err(why) = self.store.log_external_command_result(command, &end).await {
             tracing::warn!(
                 "the result of the command in [finish] could not be written to the audit log \

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::calibration::calibrate_provider;
-use super::{clock, payer};
+use super::{clock, payer, rowless};
 use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
 use payments::calibration::LookUpCalibrationResult;
@@ -122,7 +122,20 @@ pub async fn search_database_then_providers(
     term: &SearchTerm,
 ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
     let found = store.search_payments(term).await?;
-    let Some(id) = term.provider_id().filter(|_| found.is_empty()) else {
+    if !found.is_empty() {
+        return Ok(found);
+    }
+    let mut named = Box::pin(rowless::search(
+        store,
+        providers,
+        std::slice::from_ref(term),
+    ))
+    .await?;
+    let Some(id) = named
+        .pop()
+        .and_then(|charge| charge.id.as_charge())
+        .or(term.provider_id())
+    else {
         return Ok(found);
     };
     match Box::pin(find_charge(store, providers, &id)).await {
@@ -133,12 +146,13 @@ pub async fn search_database_then_providers(
                 .as_ref()
                 .map(|order| format!(" for order {order}"));
             let why = format!(
-                "{} has the charge {} ({}, {}){}, but no payment row belongs to it",
+                "{} has the charge {} ({}, {}){}, but no payment row belongs to it. {}",
                 found.provider,
                 charge.provider_ref,
                 charge.class,
                 charge.money(),
-                order.unwrap_or_default()
+                order.unwrap_or_default(),
+                rowless::next_step(store, &charge.provider_ref)
             );
             Err(StoreError::CannotAnswer { why })
         }

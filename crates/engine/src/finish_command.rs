@@ -1,4 +1,4 @@
-//! Runs the command configured in `[finish]` as a child process. The executor decides whether it
+//! Runs the command configured in `[finish]`, or Stripe's CLI, as a child process. The executor decides whether it
 //! may run, and writes it to the audit log.
 
 use std::fs::File;
@@ -12,16 +12,15 @@ use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 
 use super::clock;
-use guard::plan::PendingExternalCommand;
-use payments::application::FinishCommandOutcome;
+use payments::application::{ExternalResumeCommand, FinishCommandOutcome};
 use payments::mask::SensitiveDataMasker;
 
 /// The prefix of the environment variables that hold unstuck's own credentials. They are not passed
 /// to the command.
 const PRIVATE_ENV_PREFIX: &str = "UNSTUCK_";
 
-/// The number of bytes read from the end of the command's output to find its last line.
-const OUTPUT_TAIL_BYTES: u64 = 4096;
+/// The number of bytes that are read from the end of the output.
+const OUTPUT_TAIL_BYTES: u64 = 1 << 20;
 
 const MAX_LINE_LENGTH: usize = 200;
 
@@ -38,40 +37,65 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// Runs the command configured in `[finish]`, and kills it if it exceeds its timeout or `interrupted` ends first.
+/// How a command's environment differs from ours.
+pub struct CommandEnvironment<'a> {
+    /// The name of the environment that is acted on.
+    pub name: &'a str,
+    /// The variables that the command must not inherit, besides unstuck's own.
+    pub hidden: Vec<&'a str>,
+}
+
+/// A process that has ended by itself.
+pub struct Exit {
+    pub status: ExitStatus,
+    /// Standard output and standard error together.
+    pub output: String,
+}
+
+impl From<Exit> for FinishCommandOutcome {
+    fn from(exit: Exit) -> Self {
+        if exit.status.success() {
+            return Self::Succeeded;
+        }
+        Self::Failed {
+            status: describe_exit_status(exit.status),
+            last_line: last_line_for_log(&exit.output),
+        }
+    }
+}
+
+/// Runs a command, and kills it if it exceeds its timeout or `interrupted` ends first.
 pub async fn run_command_with_timeout(
-    command: &PendingExternalCommand,
+    line: &ExternalResumeCommand,
+    environment: &CommandEnvironment<'_>,
     interrupted: impl Future<Output = ()>,
-) -> FinishCommandOutcome {
-    let limit = command.command_line().timeout;
-    let (mut child, output) = match spawn_resume_command(command) {
-        Ok(started) => started,
-        Err(why) => return FinishCommandOutcome::NotStarted(why.to_string()),
-    };
+) -> Result<Exit, FinishCommandOutcome> {
+    let limit = line.timeout;
+    let (mut child, output) = spawn_resume_command(line, environment)
+        .map_err(|why| FinishCommandOutcome::NotStarted(why.to_string()))?;
     let id = child.id().and_then(|id| i32::try_from(id).ok());
     let mut group = ProcessGroup(id.map(Pid::from_raw));
     let ended = tokio::select! {
         ended = clock::with_timeout(Duration::from_secs(limit.0), child.wait()) => ended,
-        () = interrupted => return FinishCommandOutcome::Interrupted,
+        () = interrupted => return Err(FinishCommandOutcome::Interrupted),
     };
     let Some(Ok(status)) = ended else {
-        return FinishCommandOutcome::TimedOut(limit);
+        return Err(FinishCommandOutcome::TimedOut(limit));
     };
     // A command that has ended may leave work to a background process.
     group.0.take();
-    if status.success() {
-        return FinishCommandOutcome::Succeeded;
-    }
-    FinishCommandOutcome::Failed {
-        status: describe_exit_status(status),
-        last_line: last_output_line(output).ok().flatten(),
-    }
+    Ok(Exit {
+        status,
+        output: read_tail(output).unwrap_or_default(),
+    })
 }
 
 /// Starts the command, and redirects its output to a temporary file. A pipe is not used, because a
 /// background process of the command could keep it open.
-fn spawn_resume_command(command: &PendingExternalCommand) -> io::Result<(Child, File)> {
-    let line = command.command_line();
+fn spawn_resume_command(
+    line: &ExternalResumeCommand,
+    environment: &CommandEnvironment<'_>,
+) -> io::Result<(Child, File)> {
     let output = tempfile::tempfile()?;
     let mut process = Command::new(&line.program);
     for (name, _) in std::env::vars_os() {
@@ -79,12 +103,12 @@ fn spawn_resume_command(command: &PendingExternalCommand) -> io::Result<(Child, 
             process.env_remove(name);
         }
     }
+    for name in &environment.hidden {
+        process.env_remove(name);
+    }
     let child = process
         .args(&line.arguments)
-        .env(
-            "UNSTUCK_FINISH_ENVIRONMENT",
-            &command.database_command().environment,
-        )
+        .env("UNSTUCK_FINISH_ENVIRONMENT", environment.name)
         .stdin(Stdio::null())
         .stdout(output.try_clone()?)
         .stderr(output.try_clone()?)
@@ -102,16 +126,18 @@ fn describe_exit_status(status: ExitStatus) -> String {
     }
 }
 
-fn last_output_line(mut output: File) -> io::Result<Option<String>> {
+fn read_tail(mut output: File) -> io::Result<String> {
     let length = output.metadata()?.len();
     output.seek(SeekFrom::Start(length.saturating_sub(OUTPUT_TAIL_BYTES)))?;
     let mut tail = Vec::new();
     output.take(OUTPUT_TAIL_BYTES).read_to_end(&mut tail)?;
-    let text = String::from_utf8_lossy(&tail);
-    let line = text.lines().map(str::trim).rfind(|line| !line.is_empty());
-    Ok(line.map(|line| {
-        let masked = SensitiveDataMasker::default().mask_text(line);
-        let printable = masked.chars().filter(|letter| !letter.is_control());
-        printable.take(MAX_LINE_LENGTH).collect()
-    }))
+    Ok(String::from_utf8_lossy(&tail).into_owned())
+}
+
+/// Returns the last line of a text, shortened and with credentials masked.
+pub fn last_line_for_log(text: &str) -> Option<String> {
+    let line = text.lines().map(str::trim).rfind(|line| !line.is_empty())?;
+    let masked = SensitiveDataMasker::default().mask_text(line);
+    let printable = masked.chars().filter(|letter| !letter.is_control());
+    Some(printable.take(MAX_LINE_LENGTH).collect())
 }

@@ -13,7 +13,10 @@ mod watcher;
 
 use crate::ask_provider::EvidenceFreshness;
 
-pub use applying::{ApplyPlanJob, SECONDS_TO_WAIT_AFTER_COMMAND, SMALL_PLAN_MAX_STEPS};
+pub use applying::{
+    ApplyPlanJob, CONCURRENT_RESENDS, MAX_RESENDS_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS,
+    WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER,
+};
 pub use approving::BulkApprovalJob;
 pub use planning::{BulkProposals, PlanningJob};
 

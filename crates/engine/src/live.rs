@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use super::account::ProviderAccountContext;
 use super::clock;
 use super::item_storage::LocalState;
+use super::missed_event::explain_findings;
 pub use databases::MAX_CLOCK_SKEW;
 pub(crate) use databases::SharedDatabases;
 use databases::SlowDatabasePolicy;
@@ -445,6 +446,20 @@ impl Reconciler {
         self.read_acknowledged_findings().await;
         self.state
             .close_acknowledged_items(&self.scope, &self.acknowledged, now);
+        if *self.state.phase() == LiveReconciliationPhase::Current {
+            let endpoint = self
+                .databases
+                .stores()
+                .find_map(|store| store.resend_endpoint());
+            let webhooks = explain_findings(
+                self.account.provider(),
+                endpoint,
+                &self.state,
+                &self.acknowledged,
+                now,
+            );
+            self.state.webhooks = Box::pin(webhooks).await;
+        }
         self.publish_and_save_state(&self.state).await;
         end
     }

@@ -7,12 +7,11 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use futures_util::stream::{self, StreamExt as _};
 
 use crate::account::ProviderAccountContext;
 use crate::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::clock;
-use crate::missed_event::add_missed_webhook_event;
+use crate::missed_event::{FinishedLookup, add_events};
 use crate::paid_siblings::add_charges_of_paid_siblings;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
@@ -20,9 +19,6 @@ use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use store::postgres::PgStore;
-
-/// The number of payments whose missed webhook event is searched for at the same time.
-const MAX_CONCURRENT_EVENT_SEARCHES: usize = 8;
 
 /// The reason why a provider look-up could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -202,20 +198,15 @@ async fn look_up_at_provider(
             .await;
         }
     }
-    let mut searches = Vec::new();
+    let mut lookups = Vec::new();
     for (record, evidence) in pair_results_with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&record.detail);
-        searches.push(add_missed_webhook_event(
-            store,
-            provider,
-            &record.detail,
+        lookups.push(FinishedLookup {
+            detail: &record.detail,
             evidence,
-        ));
+        });
     }
-    stream::iter(searches)
-        .buffer_unordered(MAX_CONCURRENT_EVENT_SEARCHES)
-        .collect::<()>()
-        .await;
+    Box::pin(add_events(store, provider, lookups, freshness)).await;
     results
 }
 

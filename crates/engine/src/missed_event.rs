@@ -1,50 +1,184 @@
-//! Finds the provider's webhook event that the payment service has missed, so that it can be
-//! resent.
+//! Finds the webhook events that the application has missed, for lookups and for the cause of an incident.
+//!
+//! Failing to read them never changes what is said about money.
 
-use payments::application::FinishViaApplicationConfig;
-use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
+use std::collections::BTreeSet;
+
+use payments::application::{RecordedPaidState, SecondDelivery, WebhookEndpoint};
+use payments::evidence::{Evidence, LookupOutcome};
+use payments::live::{
+    AccountCharge, FindingAcknowledgementKey, ReconciliationState, UndeliveredWebhooks,
+};
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::ResumeExecutor;
-use provider::HttpProvider;
+use payments::terms::{PaymentMappingDetails, ResumeExecutor};
+use payments::time::Instant;
+use provider::{EventQuery, EventsWanted, HttpProvider};
 use store::postgres::PgStore;
 
-/// Adds the id of the missed webhook event to a look-up result. This applies only to an unfinished
-/// payment with exactly one successful charge, which the payment service has to record itself.
-///
-/// The event is only advice. Failing to find it never changes what the look-up says about money.
-pub async fn add_missed_webhook_event(
+use crate::ask_provider::EvidenceFreshness;
+
+pub struct FinishedLookup<'a> {
+    pub detail: &'a RecordDetail,
+    pub evidence: &'a mut Evidence,
+}
+
+/// Adds their events to the charges of the payments that are still to be finished. All of them share one search.
+pub async fn add_events(
     store: &PgStore,
     provider: &HttpProvider,
-    detail: &RecordDetail,
-    evidence: &mut Evidence,
+    mut lookups: Vec<FinishedLookup<'_>>,
+    freshness: EvidenceFreshness,
 ) {
-    let application = detail.terms.application.as_deref();
-    let is_wanted = detail.record.status == RecordStatus::Processing
-        && detail.terms.adopt == ResumeExecutor::Service
-        && application.is_none_or(FinishViaApplicationConfig::needs_webhook_event);
-    let query = ProviderLookUpQuery::for_idempotency_record(detail, evidence.operator.clone());
-    let Some(charge) = sole_paid_charge(evidence).filter(|_| is_wanted) else {
+    lookups.retain(|lookup| {
+        may_be_finished(lookup.detail) && lookup.evidence.has_charge_that_moved_money()
+    });
+    let Some(query) = lookups
+        .first()
+        .and_then(|first| event_query(&first.detail.terms, freshness))
+    else {
         return;
     };
+    if query.wanted == EventsWanted::Undelivered && !provider.is_stripe() {
+        return;
+    }
+    let queries: Vec<_> = lookups
+        .iter()
+        .map(|lookup| {
+            ProviderLookUpQuery::for_idempotency_record(
+                lookup.detail,
+                lookup.evidence.operator.clone(),
+            )
+        })
+        .collect();
     let Ok(sent) = store
-        .translate_to_provider_ids(&[query], &provider.charge_fields_holding_our_ids())
+        .translate_to_provider_ids(&queries, &provider.charge_fields_holding_our_ids())
         .await
     else {
         return;
     };
-    let account = sent.first().and_then(|query| query.account.as_ref());
-    let kind = application.and_then(|application| application.event.as_deref());
-    charge.details.event = Box::pin(provider.find_event_to_resend(charge, kind, account)).await;
+    let mut asked = Vec::new();
+    let mut slots = Vec::new();
+    for (lookup, sent) in lookups.into_iter().zip(sent) {
+        let LookupOutcome::Found { observed, .. } = &mut lookup.evidence.outcome else {
+            continue;
+        };
+        for charge in observed {
+            if charge.class.has_ever_moved_money() && !charge.is_matched_only_by_amount_and_time() {
+                asked.push(AccountCharge {
+                    charge: charge.clone(),
+                    account: sent.account.clone(),
+                });
+                slots.push(&mut charge.details.event);
+            }
+        }
+    }
+    for (slot, found) in slots
+        .into_iter()
+        .zip(provider.find_events(&asked, query).await)
+    {
+        if query.wanted == EventsWanted::Any || found.is_undelivered() {
+            *slot = Some(found);
+        }
+    }
 }
 
-fn sole_paid_charge(evidence: &mut Evidence) -> Option<&mut ObservedCharge> {
-    let LookupOutcome::Found { observed, .. } = &mut evidence.outcome else {
+fn may_be_finished(detail: &RecordDetail) -> bool {
+    let may_be_corrected = !detail.terms.corrections.is_off()
+        && !RecordedPaidState::from_record_detail(detail).is_recorded_as_paid();
+    detail.record.status == RecordStatus::Processing || may_be_corrected
+}
+
+/// Chooses what to ask: the events that the step names, or only those that a plan has to warn of.
+fn event_query(
+    terms: &PaymentMappingDetails,
+    freshness: EvidenceFreshness,
+) -> Option<EventQuery<'_>> {
+    let application = terms.application.as_deref();
+    let names_events = match application {
+        Some(application) => application.needs_webhook_event(),
+        None => terms.adopt == ResumeExecutor::Service,
+    };
+    // The run of a large plan shows no warnings, because its operator has read them.
+    let warns = terms.second_delivery() == SecondDelivery::MayRepeatWork
+        && freshness != EvidenceFreshness::FreshInBulk;
+    if !names_events && !warns {
         return None;
+    }
+    Some(EventQuery {
+        wanted: if names_events {
+            EventsWanted::Any
+        } else {
+            EventsWanted::Undelivered
+        },
+        only_type: application.and_then(|application| application.event.as_deref()),
+        endpoint: terms.resend_endpoint(),
+    })
+}
+
+/// Reads what Stripe has not delivered about the unrecorded charges. Without such a charge it sends no request.
+pub async fn explain_findings(
+    provider: &HttpProvider,
+    resend_endpoint: Option<&str>,
+    state: &ReconciliationState,
+    acknowledged: &BTreeSet<FindingAcknowledgementKey>,
+    now: Instant,
+) -> UndeliveredWebhooks {
+    let mut charges = state.charges_to_explain(acknowledged, now);
+    if charges.is_empty() || !provider.is_stripe() {
+        return UndeliveredWebhooks::default();
+    }
+    if state.webhooks.is_current(&charges, now) {
+        return state.webhooks.clone();
+    }
+    let unrecorded = charges.len();
+    if resend_endpoint.is_some() {
+        charges.extend(state.charges_not_to_record(acknowledged, now));
+    }
+    let query = EventQuery {
+        wanted: EventsWanted::Undelivered,
+        only_type: None,
+        endpoint: None,
     };
-    let is_paid = |hit: &&mut ObservedCharge| {
-        hit.class == ChargeStatusClass::Succeeded && !hit.is_matched_only_by_amount_and_time()
+    let (found, endpoints) = tokio::join!(
+        provider.find_events(&charges, query),
+        provider.webhook_endpoints(None)
+    );
+    let mut webhooks = UndeliveredWebhooks {
+        read_at: Some(now),
+        disabled_endpoint: disabled_endpoint(endpoints.unwrap_or_default(), resend_endpoint),
+        ..UndeliveredWebhooks::default()
     };
-    let mut paid = observed.iter_mut().filter(is_paid);
-    paid.next().filter(|_| paid.next().is_none())
+    for (position, (asked, found)) in charges.into_iter().zip(found).enumerate() {
+        let id = asked.charge.provider_ref;
+        if position < unrecorded {
+            webhooks.events.insert(
+                id,
+                found
+                    .events
+                    .iter()
+                    .filter_map(|event| event.created_at)
+                    .collect(),
+            );
+        } else if found.may_arrive_until(now).is_some() {
+            webhooks.unwanted.push(id);
+        }
+    }
+    webhooks
+}
+
+/// Accounts keep old endpoints, so a disabled one explains something only if no enabled one could record payments.
+fn disabled_endpoint(
+    mut endpoints: Vec<WebhookEndpoint>,
+    configured: Option<&str>,
+) -> Option<String> {
+    endpoints.retain(|endpoint| match configured {
+        Some(id) => endpoint.id == id,
+        None => !endpoint.success_types.is_empty(),
+    });
+    if endpoints.iter().any(|endpoint| endpoint.is_enabled) {
+        return None;
+    }
+    // Stripe lists the newest endpoint first.
+    endpoints.into_iter().next().map(|endpoint| endpoint.id)
 }

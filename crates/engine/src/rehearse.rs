@@ -1,5 +1,7 @@
 //! Rehearses resumes on the payments that the service has finished itself. It only reads.
 
+mod events;
+
 use std::collections::BTreeMap;
 use std::slice;
 
@@ -192,6 +194,9 @@ impl Rehearsal {
         let settings = session.store.rehearsed_settings().await?;
         let mut tally = RehearsalReportBuilder::new(&self.history, &settings.accepted_differences);
         tally.add_look_ups(&self.results, &session.context, clock::now().0);
+        if let Some(endpoint) = session.store.resend_endpoint() {
+            tally.add_resend(endpoint, &Box::pin(self.find_recent_events(session)).await?);
+        }
         for (why, operations) in &self.uncalibrated {
             tally.add_failed_provider_settings_check(operations, why);
         }

@@ -9,6 +9,7 @@ use crate::executor::{LookupStorage, find_stored_lookup};
 use crate::live::{Reconciler, ReconciliationRunMode};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::observer::{Observer, SnapshotDetailLevel};
+use crate::rowless;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
@@ -44,7 +45,7 @@ pub struct OperatorSession {
     pub server: DatabaseServerInfo,
     /// Whether the operator has asked to stop the work in progress.
     interrupted: watch::Sender<bool>,
-    pub(crate) providers: Vec<Arc<ProviderAccountContext>>,
+    pub providers: Vec<Arc<ProviderAccountContext>>,
 }
 
 /// An error that stopped the work on one idempotency record before anything was changed.
@@ -190,6 +191,12 @@ impl OperatorSession {
         &self,
         id: &RecordId,
     ) -> Result<RecordWithHistory, RecordProcessingError> {
+        Box::pin(rowless::load_operations(
+            &self.store,
+            &self.providers,
+            std::slice::from_ref(id),
+        ))
+        .await;
         let record = self.store.load_record_with_history(id).await?;
         record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
     }
@@ -199,6 +206,7 @@ impl OperatorSession {
         &self,
         ids: &[RecordId],
     ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
+        Box::pin(rowless::load_operations(&self.store, &self.providers, ids)).await;
         let mut all = Vec::with_capacity(ids.len());
         let (mut size, mut slow_records) = (ids.len(), 0);
         while let Some(part) = ids

@@ -62,8 +62,6 @@ impl Worker {
         providers: Vec<Arc<ProviderAccountContext>>,
         context: OperatorContext,
     ) -> Self {
-        #[cfg(debug_assertions)]
-        super::fault::install_pause_hook();
         Self {
             store,
             providers,
@@ -321,6 +319,7 @@ impl Worker {
 /// Marks a future as part of an action, so that a test can stop it at every await.
 #[cfg(debug_assertions)]
 pub fn as_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    super::fault::install_pause_hook();
     super::fault::make_pausable_by_test(work)
 }
 

@@ -41,7 +41,7 @@ pub(super) use finishing::{
 };
 pub use payments::recovery::StepRefusal;
 pub(super) use pending_command::{COMMAND_HASH_PREFIX, plan_hash_part_for_external_command};
-pub use pending_command::{PendingExternalCommand, planned_external_command};
+pub use pending_command::{PendingExternalCommand, planned_external_command, planned_resend};
 pub use phrase::ConfirmationPhrase;
 pub(super) use writes::planned_writes;
 pub use writes::{PlannedWrite, WrittenRow};

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
-use payments::application::ExternalResumeCommand;
+use payments::application::ResumeCommand;
 use payments::ids::{ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
@@ -69,7 +69,7 @@ pub enum PlanLine {
     ApplicationMayRefund,
     /// The team's configured external command is run once, after the resume decision has been stored.
     RunCommand {
-        command: ExternalResumeCommand,
+        command: ResumeCommand,
         /// The id of the payment operation's newest earlier resume decision, if there is one.
         newest: Option<ResumeId>,
     },
@@ -187,7 +187,14 @@ impl PlanLine {
             Self::ApplicationMayRefund => {
                 "your application MAY REFUND the charge if it cannot complete the order".to_owned()
             }
-            Self::RunCommand { command, .. } => format!(
+            Self::RunCommand {
+                command: command @ ResumeCommand::Resend(_),
+                ..
+            } => format!("resend the webhook once: {command}"),
+            Self::RunCommand {
+                command: ResumeCommand::Team(command),
+                ..
+            } => format!(
                 "run your command once, for at most {}: {command}",
                 time::format_duration(command.timeout)
             ),

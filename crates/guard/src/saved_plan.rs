@@ -13,6 +13,7 @@ mod proposal;
 mod result;
 mod review;
 mod summary;
+mod webhooks;
 
 use std::fmt;
 use std::str::FromStr;
@@ -39,6 +40,7 @@ pub use proposal::{
 pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
 pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};
 pub use summary::{PlanEffects, PlanSummary, Subtotal};
+pub use webhooks::{UnwantedRetry, WebhookNotes};
 
 /// The maximum number of steps in one plan.
 pub const MAX_PLAN_STEPS: usize = 10_000;
@@ -190,6 +192,10 @@ impl SavedPlanStep {
             why,
             "Wait for the approver, or escalate the record.",
         ))
+    }
+
+    pub fn resends_webhook(&self) -> bool {
+        crate::plan::planned_resend(&self.promises).is_some()
     }
 
     /// Returns the charge with which this step marks its payment as paid, unless it is a correction or runs a command.

@@ -42,6 +42,9 @@ pub struct DatabaseServerInfo {
     /// Whether `[finish]` turns corrections on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_corrections: bool,
+    /// The endpoint of `[finish] resend`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resend_endpoint: Option<String>,
 }
 
 /// The warning that follows the name of a table in [`DatabaseServerInfo::unmapped_key_stores`].

@@ -184,3 +184,10 @@ pub(super) fn declares_payment_insert(mapping: &Mapping) -> bool {
             .any(|insert| insert.table == payments.from)
     })
 }
+
+impl Mapping {
+    /// Returns the endpoint of `[finish] resend`.
+    pub fn resend_endpoint(&self) -> Option<&str> {
+        application_mark_paid_config(self)?.resend.as_deref()
+    }
+}

@@ -252,6 +252,8 @@ impl Schema {
                 return Ok(());
             }
             "payments.corrected" => return Err("corrections are off".to_owned()),
+            "payments.resent" if self.mapping.resend_endpoint().is_some() => return Ok(()),
+            "payments.resent" => return Err("[finish] has no `resend`".to_owned()),
             "distributed" if self.is_citus_coordinator() => return Ok(()),
             "distributed" => return Err("this server is not Citus".to_owned()),
             "payments.last" if self.writes_payment_row_last() => return Ok(()),

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::alarm::decided;
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::ids::{Key, RecordId, Scope};
+use payments::live::WebhookCause;
 use payments::money::ExactOrCappedCount;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
@@ -162,6 +163,16 @@ pub fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
             == (&new.at_risk, new.changes.value(), new.providers.value())
         && decided::record_ids_awaiting_service(old) == decided::record_ids_awaiting_service(new)
         && short_lease_violations(old).eq(short_lease_violations(new))
+        && webhook_causes(old) == webhook_causes(new)
+}
+
+/// Returns the causes that Stripe's deliveries show for the charges that are not recorded.
+pub fn webhook_causes(snapshot: &Snapshot) -> Vec<WebhookCause<'_>> {
+    snapshot
+        .live
+        .iter()
+        .filter_map(|summary| summary.webhooks.cause(&summary.findings, snapshot.db_now))
+        .collect()
 }
 
 fn short_lease_violations(snapshot: &Snapshot) -> impl Iterator<Item = &RuleViolation> {
@@ -183,12 +194,27 @@ pub fn group_records_by_cause(
     let short_leases = short_lease_violations(snapshot)
         .filter_map(|breach| breach.scope.as_ref().zip(breach.key.as_ref()))
         .collect();
+    let webhooks = webhook_causes(snapshot);
+    let mut undelivered: BTreeMap<&RecordId, &str> = BTreeMap::new();
+    for cause in &webhooks {
+        for id in cause
+            .findings
+            .iter()
+            .filter_map(|finding| finding.record.as_ref())
+        {
+            undelivered.insert(id, &cause.why);
+        }
+    }
     for record in waiting {
         if decided.contains(&record.id) {
             by_reason
                 .entry(AWAITING_SERVICE_CAUSE.to_owned())
                 .or_default()
                 .push(record);
+            continue;
+        }
+        if let Some(why) = undelivered.get(&record.id) {
+            by_reason.entry((*why).to_owned()).or_default().push(record);
             continue;
         }
         let ended = exit_events
@@ -230,6 +256,9 @@ pub fn group_records_by_cause(
             })
         })
         .collect();
+    for cause in &webhooks {
+        add_rowless_charges(&mut groups, cause);
+    }
     // Records without a common cause come after the other groups, and those that need no operator
     // come last.
     groups.sort_by_key(|group| {
@@ -240,6 +269,29 @@ pub fn group_records_by_cause(
         )
     });
     groups
+}
+
+fn add_rowless_charges(groups: &mut Vec<RecordsWithSameCause>, cause: &WebhookCause<'_>) {
+    for finding in &cause.findings {
+        let Some(id) = finding.rowless_operation() else {
+            continue;
+        };
+        let Some(group) = groups.iter_mut().find(|group| group.why == cause.why) else {
+            groups.push(RecordsWithSameCause {
+                why: cause.why.clone(),
+                records: vec![id],
+                money: finding.money.iter().cloned().collect(),
+                since: finding.at,
+                unlisted: 0,
+            });
+            continue;
+        };
+        group.records.push(id);
+        group.since = group.since.min(finding.at);
+        if let Some(money) = &finding.money {
+            group.money.add(money);
+        }
+    }
 }
 
 /// Returns the list positions of the records that are stuck or have an unknown outcome, with each

@@ -1,10 +1,11 @@
 //! The application's own step: how a payment is finished where writing its rows would damage the application.
 //!
 //! A framework such as pretix does more than set a status when an order is paid. The step is therefore named with its ids
-//! filled in, or run as the team's command, and the rows are only watched.
+//! filled in, or run as the team's command or as a resent webhook, and the rows are only watched.
 
 mod command;
 mod event;
+mod resend;
 mod template;
 
 use std::collections::BTreeMap;
@@ -20,8 +21,16 @@ use crate::terms::ResumeExecutor;
 
 pub use command::{
     CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, FinishCommandTemplate,
+    ResumeCommand,
 };
-pub use event::{ResendableWebhookEvent, WebhookEventIdSearchResult};
+pub use event::{
+    ChargeEvents, Delivery, EventSearch, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEvent,
+    format_retry_end,
+};
+pub use resend::{
+    EndpointState, RESEND_TIMEOUT, ResendCommand, ResendRoute, STRIPE_CLI, STRIPE_CLI_MISSING,
+    WebhookEndpoint, is_stripe_id,
+};
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
 
@@ -34,6 +43,20 @@ pub struct FinishViaApplicationConfig {
     /// The instruction that is used instead of `event` and `step` when the payment has no stored provider id.
     pub step_without_ref: Option<Template>,
     pub command: Option<FinishCommandTemplate>,
+    /// The id of the webhook endpoint to which Stripe's CLI sends a payment's events again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resend: Option<String>,
+    #[serde(default)]
+    pub second_delivery: SecondDelivery,
+}
+
+/// What a person has declared about an event that arrives after its payment was finished.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SecondDelivery {
+    #[default]
+    MayRepeatWork,
+    ChangesNothing,
 }
 
 /// The values from a payment's rows that are needed only when the team's application, rather than `unstuck`, completes
@@ -55,9 +78,9 @@ pub struct FinishViaAppInstruction {
     /// declared.
     pub sentences: Vec<String>,
     /// The provider's webhook event that has to be sent to the application again.
-    pub event: Option<ResendableWebhookEvent>,
-    /// The team's command that is run when the payment is resumed.
-    pub command: Option<ExternalResumeCommand>,
+    pub event: Option<ChargeEvents>,
+    /// The command that is run when the payment is resumed.
+    pub command: Option<ResumeCommand>,
     /// The reason why the command configured in `[finish]` cannot be run for this payment.
     pub not_runnable: Option<CommandNotRunnable>,
 }
@@ -82,7 +105,9 @@ impl FinishViaApplicationConfig {
     /// Whether the `[finish]` configuration refers to a webhook event, which the provider then has to be asked for.
     pub fn needs_webhook_event(&self) -> bool {
         let event = TemplatePart::Value(Placeholder::Event);
-        self.event.is_some() || self.templates().any(|text| text.0.contains(&event))
+        self.resend.is_some()
+            || self.event.is_some()
+            || self.templates().any(|text| text.0.contains(&event))
     }
 
     /// Returns a text that changes whenever this `[finish]` configuration does. It goes into a plan's hash.
@@ -98,18 +123,36 @@ impl FinishViaApplicationConfig {
             let head = [command.program.clone(), command.timeout.0.to_string()];
             head.into_iter().chain(command.arguments.iter().map(text))
         });
-        join_length_prefixed([
+        let mut parts = vec![
             join_length_prefixed(&self.event),
             join_length_prefixed(self.step.iter().map(text)),
             join_length_prefixed(self.step_without_ref.iter().map(text)),
             join_length_prefixed(command),
-        ])
+        ];
+        if let Some(endpoint) = &self.resend {
+            let is_idempotent = self.second_delivery == SecondDelivery::ChangesNothing;
+            parts.push(format!("resend {endpoint} {is_idempotent}"));
+        }
+        join_length_prefixed(parts)
     }
 
     fn templates(&self) -> impl Iterator<Item = &Template> {
         let arguments = self.command.iter().flat_map(|command| &command.arguments);
         let texts = self.step.iter().chain(&self.step_without_ref);
         texts.chain(arguments)
+    }
+}
+
+impl RecordDetail {
+    /// Returns the endpoint to which a resume sends this payment's events. An application with `step_without_ref`
+    /// ignores the events of a payment that stores no provider id.
+    pub fn resends_to(&self) -> Option<&str> {
+        let application = self.terms.application.as_ref()?;
+        let stores_no_ref = self.record.provider_ref.is_none() || self.terms.rows.is_rowless_charge;
+        if stores_no_ref && application.step_without_ref.is_some() {
+            return None;
+        }
+        application.resend.as_deref()
     }
 }
 
@@ -148,13 +191,27 @@ impl FinishViaAppInstruction {
             return Self::suggest_resending_webhook(charge);
         };
         let values = PlaceholderValues { detail, charge };
+        if let Some(endpoint) = detail.resends_to() {
+            return Some(Self {
+                sentences: application
+                    .step
+                    .iter()
+                    .map(|text| text.fill_for_display(values))
+                    .collect(),
+                event: charge.details.event.clone(),
+                command: Some(ResumeCommand::Resend(ResendCommand::for_charge(
+                    endpoint, charge,
+                )?)),
+                not_runnable: None,
+            });
+        }
         let mut instruction = Self::from_configured_templates(application, values);
         let command = application.command.as_ref();
         match command
             .map(|command| command.fill_placeholders(values))
             .transpose()
         {
-            Ok(command) => instruction.command = command,
+            Ok(command) => instruction.command = command.map(ResumeCommand::Team),
             Err(why) => {
                 let sentence = format!("The command in [finish] cannot be run: {why}.");
                 instruction.sentences.push(sentence);
@@ -180,10 +237,10 @@ impl FinishViaAppInstruction {
     /// Returns the heading for the manual instructions. If a command is configured, the heading presents the
     /// instructions as an alternative to it, so that nobody completes the payment twice.
     pub fn heading(&self) -> &'static str {
-        if self.command.is_some() {
-            "OR MANUALLY"
-        } else {
-            "YOUR STEP"
+        match self.command {
+            Some(ResumeCommand::Team(_)) => "OR MANUALLY",
+            Some(ResumeCommand::Resend(_)) => "AFTERWARDS",
+            None => "YOUR STEP",
         }
     }
 
@@ -225,7 +282,7 @@ impl FinishViaAppInstruction {
         let event = kind.map(|kind| {
             let found = charge.details.event.clone();
             let found = found.filter(|event| event.kind == *kind);
-            found.unwrap_or_else(|| ResendableWebhookEvent::with_unknown_event_id(kind))
+            found.unwrap_or_else(|| ChargeEvents::not_searched(kind))
         });
         let resend = event
             .iter()

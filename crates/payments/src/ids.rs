@@ -123,6 +123,17 @@ pub struct RecordId {
 }
 
 impl RecordId {
+    /// The scope of an operation that is a charge without a payment row. Its key is the charge's id.
+    const CHARGE_SCOPE: &str = "charge";
+
+    pub fn of_charge(charge: &ProviderRef) -> Self {
+        Self::new(Self::CHARGE_SCOPE, charge.as_str())
+    }
+
+    pub fn as_charge(&self) -> Option<ProviderRef> {
+        (self.scope.as_str() == Self::CHARGE_SCOPE).then(|| ProviderRef::new(self.key.as_str()))
+    }
+
     /// Creates the id of an idempotency record from a scope and an idempotency key.
     pub fn new(scope: impl Into<String>, key: impl Into<String>) -> Self {
         Self {

@@ -29,6 +29,7 @@ mod rule_candidates;
 mod state;
 mod summary;
 mod tracked;
+mod webhooks;
 
 pub use asked_rows::{
     PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp, RowLookupResponse,
@@ -72,3 +73,4 @@ pub use summary::{
     is_live_reconciliation_rule, reconciliation_rule_reports,
 };
 pub use tracked::{ChargeId, TrackedCharge};
+pub use webhooks::{AccountCharge, MAX_CHARGES_EXPLAINED, UndeliveredWebhooks, WebhookCause};

@@ -16,6 +16,7 @@ mod hits;
 mod not_found;
 mod overdue;
 mod paid_order;
+mod resending;
 mod served;
 
 use super::calibration::LookUpCalibrationResult;
@@ -176,8 +177,9 @@ pub fn next_step(
             return Decision::refuse(1, why, ESCALATION_ADVICE);
         }
     };
-    let served = case.refuse_if_database_rows_conflict(decision);
-    case.wait_if_worker_may_write(case.withhold_correction(served))
+    let served = case.refuse_if_database_rows_conflict(case.refuse_change_without_row(decision));
+    let allowed = case.check_resend(case.withhold_correction(served));
+    case.wait_if_worker_may_write(allowed)
 }
 
 /// Returns the two provider look-ups that together prove that nothing was charged, the earlier first, or `None` while

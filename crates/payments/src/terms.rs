@@ -12,7 +12,9 @@ mod rows;
 
 use serde::{Deserialize, Serialize};
 
-use super::application::{ApplicationInstructionValues, FinishViaApplicationConfig};
+use super::application::{
+    ApplicationInstructionValues, FinishViaApplicationConfig, SecondDelivery,
+};
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
 
@@ -259,6 +261,22 @@ impl Default for PaymentMappingDetails {
 }
 
 impl PaymentMappingDetails {
+    /// Returns the endpoint of `[finish] resend`.
+    pub fn resend_endpoint(&self) -> Option<&str> {
+        self.application.as_ref()?.resend.as_deref()
+    }
+
+    pub fn second_delivery(&self) -> SecondDelivery {
+        if let Some(application) = &self.application {
+            return application.second_delivery;
+        }
+        // Row writes need either `worker_life` or `late_worker = "guarded"`.
+        if self.adopt != ResumeExecutor::Service && self.worker_life.is_none() {
+            return SecondDelivery::ChangesNothing;
+        }
+        SecondDelivery::MayRepeatWork
+    }
+
     /// Returns true if the service stores a decline only in its idempotency record, and keeps no payment row for it.
     pub fn fails_without_payment_row(&self) -> bool {
         matches!(

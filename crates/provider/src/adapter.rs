@@ -109,6 +109,10 @@ pub struct Adapter {
 }
 
 impl Adapter {
+    pub fn is_stripe(&self) -> bool {
+        self.kind == "stripe"
+    }
+
     /// Returns the adapter's look-up that lists all charges in a time period, if the provider offers one.
     pub fn look_up_listing_charges_by_time(&self) -> Option<&LookUpDefinition> {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());

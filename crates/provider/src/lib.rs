@@ -57,6 +57,7 @@ pub use ask::{
     ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
 };
 pub use calibrate::ExpectedLiveOrTestMode;
+pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
 pub use file::parse_adapter_file as read_adapter;
 pub use get_only::ProviderRequestLimits;
 pub use http::{HttpProvider, ProviderSetupError};

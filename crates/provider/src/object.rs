@@ -225,6 +225,8 @@ pub struct ObjectFieldPointers {
     pub live: Option<JsonPointer>,
     pub customer: Option<JsonPointer>,
     pub card: Option<JsonPointer>,
+    /// The fields that may hold the payer's e-mail address.
+    pub email: Vec<JsonPointer>,
     pub paid_at: Option<JsonPointer>,
     pub hold_expires: Option<JsonPointer>,
     /// The field with the list of the charge's refunds.

@@ -240,6 +240,10 @@ fn parse_observed_charge(
         details: ChargeDetails {
             customer: optional(&fields.customer),
             card: optional(&fields.card),
+            email: fields
+                .email
+                .iter()
+                .find_map(|at| optional(&Some(at.clone()))),
             extras,
             subtotal: (fields.subtotal.as_ref())
                 .and_then(|at| {

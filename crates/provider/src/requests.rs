@@ -48,6 +48,9 @@ impl Adapter {
                 requests.push(request);
             }
         }
+        if self.is_stripe() {
+            requests.push(format!("GET {}", crate::events::STRIPE_ENDPOINTS_PATH));
+        }
         requests
     }
 }

@@ -15,6 +15,7 @@ pub mod footprint;
 pub mod history;
 pub mod look_up;
 pub mod report;
+pub mod resend;
 pub mod summary;
 pub mod value;
 pub mod writes;

@@ -327,7 +327,7 @@ impl<'h> RehearsalReportBuilder<'h> {
         }
     }
 
-    fn build_provider_look_up_difference(
+    pub(crate) fn build_provider_look_up_difference(
         &self,
         detail: String,
         fix: String,

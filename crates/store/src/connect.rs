@@ -197,6 +197,10 @@ pub(super) async fn inspect_database_quickly(
         closed: BTreeMap::new(),
         unmapped_key_stores: Vec::new(),
         allows_corrections: !profile.corrections.is_off(),
+        resend_endpoint: profile
+            .application
+            .as_ref()
+            .and_then(|application| application.resend.clone()),
     };
     Ok(DatabaseInspection {
         profile,

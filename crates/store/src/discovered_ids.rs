@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::lock_ignoring_poison;
 use super::postgres::PgStore;
 use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge};
-use payments::ids::{OrderId, PaymentId, ProviderKey, RecordId};
+use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderName, RecordId};
 use payments::record::RecordDetail;
 use payments::terms::PaymentWithSameIdempotencyKey;
 
@@ -24,11 +24,52 @@ pub(super) struct DiscoveredPaymentIds {
     /// The provider idempotency keys that appear on charges which seem to belong to this payment operation, but differ
     /// from the operation's own key.
     pub strange_keys: BTreeSet<ProviderKey>,
+    /// The charge of an operation that has no row, as `get_record` takes it.
+    pub rowless_charge: Option<String>,
 }
 
 pub(super) type DiscoveredIdsByRecord = BTreeMap<RecordId, DiscoveredPaymentIds>;
 
 impl PgStore {
+    /// Returns the endpoint of `[finish] resend`.
+    pub fn resend_endpoint(&self) -> Option<&str> {
+        self.options.mapping.as_ref()?.resend_endpoint()
+    }
+
+    /// Returns `event` of `[finish]`.
+    pub fn configured_event_type(&self) -> Option<&str> {
+        let finish = self.options.mapping.as_ref()?.finish.as_ref()?;
+        finish.application.as_ref()?.event.as_deref()
+    }
+
+    /// Makes a charge without a row readable as an operation. Returns whether this changes what is read.
+    pub fn remember_rowless_charge(
+        &self,
+        provider: &ProviderName,
+        charge: &ObservedCharge,
+    ) -> bool {
+        let id = RecordId::of_charge(&charge.provider_ref);
+        let facts = serde_json::json!({
+            "provider": provider,
+            "charge": {
+                "ref": charge.provider_ref,
+                "aliases": charge.aliases.iter().collect::<BTreeSet<_>>(),
+                "amount": charge.money.amount,
+                "currency": charge.money.currency,
+                "order": charge.order,
+                "created_at": charge.details.paid_at.or(charge.created_at),
+            },
+        });
+        let facts = Some(facts.to_string());
+        let is_new = self.discovered_payment_ids(&id).rowless_charge != facts;
+        self.update_discovered_payment_ids(&id, |known| known.rowless_charge = facts);
+        is_new
+    }
+
+    pub fn knows_rowless_charge(&self, id: &RecordId) -> bool {
+        self.discovered_payment_ids(id).rowless_charge.is_some()
+    }
+
     /// Remembers the order id of a payment operation whose rows do not name it. An order id in the rows takes
     /// precedence.
     pub fn remember_order_id(&self, id: &RecordId, order: OrderId) {
@@ -44,6 +85,14 @@ impl PgStore {
         evidence: &Evidence,
     ) -> bool {
         let record = &detail.record;
+        if detail.terms.rows.is_rowless_charge {
+            let own = evidence
+                .charges()
+                .iter()
+                .find(|charge| RecordId::of_charge(&charge.provider_ref) == record.id);
+            return own
+                .is_some_and(|charge| self.remember_rowless_charge(&evidence.provider, charge));
+        }
         let owners: Vec<_> = evidence
             .charges()
             .iter()

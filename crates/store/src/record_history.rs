@@ -25,7 +25,8 @@ use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::terms::{
     ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OperatorHoldKind, PaymentMappingDetails,
-    PaymentRowWriteOnResume, ResumeExecutor, RowDataForResumeChecks, RowWritesOnResume,
+    PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor, RowDataForResumeChecks,
+    RowWritesOnResume,
 };
 
 /// The maximum number of provider look-ups that are read for one idempotency record. It leaves room for the two empty
@@ -187,7 +188,11 @@ impl IdempotencyRecordRow {
                 }
             },
             orders: terms.orders,
-            payment_row: terms.payment_row,
+            payment_row: if self.rows.is_rowless_charge {
+                PaymentRowInsertTiming::LastOrNever
+            } else {
+                terms.payment_row
+            },
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
@@ -396,13 +401,23 @@ impl DiscoveredPaymentIds {
     }
 
     /// Returns the SQL parameters of the query `get_record` for this idempotency record.
-    fn record_query_parameters(&self, id: &RecordId) -> [SqlParameter; 4] {
+    fn record_query_parameters(&self, id: &RecordId) -> [SqlParameter; 5] {
         let [scope, key, _, order] = self.payment_query_parameters(id, 1);
         let payment = self
             .payment
             .as_ref()
             .map(|payment| SqlParameter::Text(payment.as_str().to_owned()));
-        [scope, key, order, payment.unwrap_or(SqlParameter::Null)]
+        let charge = self
+            .rowless_charge
+            .clone()
+            .map_or(SqlParameter::Null, SqlParameter::Text);
+        [
+            scope,
+            key,
+            order,
+            payment.unwrap_or(SqlParameter::Null),
+            charge,
+        ]
     }
 
     /// Returns the SQL parameters of a query about one payment operation: its scope, its key, a row limit and its order

@@ -54,6 +54,10 @@ impl PgStore {
             .simulate_crash_of_completed_payment(&mut record.detail, record.at);
         let order = &mut record.detail.record.order;
         *order = order.take().or(self.discovered_payment_ids(&id).order);
+        // The events of a finished payment were delivered, which forbids a resend. The rehearsal checks them apart.
+        if let Some(application) = &mut record.detail.terms.application {
+            application.resend = None;
+        }
         record.evidence.clear();
         record.timeline = DatabaseQueryOutcome::known(Vec::new(), record.at);
     }

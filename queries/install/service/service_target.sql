@@ -9,6 +9,16 @@ operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
 ,
 -- end
 {own_rows}
+-- if payments.resent, payments.provider_ref, not distributed
+seen AS (
+  SELECT e.provider, h.charge
+  FROM unstuck.evidence e CROSS JOIN LATERAL jsonb_array_elements(e.observed) AS h (charge)
+  WHERE $1::text = 'charge' AND e.scope = $1::text AND e.key = $2::text AND h.charge ->> 'ref' = $2::text
+  ORDER BY e.id DESC
+  LIMIT 1
+),
+{rowless_charge}
+-- end
 line AS (
   SELECT k.order_id AS record_order, pay.order_id AS payment_order, pay.id AS own_payment, pay.status AS own_status, pay.provider_ref AS own_ref,
     coalesce(pay.provider, k.provider) AS own_provider, nullif(coalesce(k.provider_key, pay.provider_key), '') AS provider_key,
@@ -27,4 +37,15 @@ SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key,
   l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
   encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}
 FROM line l
+-- if payments.resent, payments.provider_ref, not distributed
+UNION ALL
+-- A handler may create the order too, so this operation needs none.
+SELECT $1::text, $2::text, c.status, NULL, c.provider_ref, NULL, -1, NULL, NULL,
+  c.created_at, NULL, c.version, c.payment_id, c.order_id, c.payment_status,
+  c.amount, c.currency, c.provider, NULL,
+  NULL, c.payment_id IS NOT NULL, true, false, {has payments.once},
+  c.created_at, 0, c.created_at,
+  c.version, {live in staging}
+FROM rowless c
+-- end
 LIMIT 1

@@ -4,9 +4,26 @@
 LEFT JOIN LATERAL (
   SELECT k.* FROM near_idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
 ) k ON true
+-- if payments.resent, payments.provider_ref, not distributed
+-- A webhook handler may store any id of the charge, and inserts the row of a charge that has none.
+CROSS JOIN LATERAL (
+  SELECT d.scope = 'charge' AND d.key = d.provider_ref AND d.payment_id IS NULL AS is_rowless, (
+    SELECT p.id
+    FROM unstuck.evidence e
+    CROSS JOIN LATERAL jsonb_array_elements(e.observed) AS h (charge)
+    CROSS JOIN LATERAL (SELECT coalesce(h.charge -> 'aliases', '[]'::jsonb) || (h.charge -> 'ref') AS refs) c
+    CROSS JOIN LATERAL jsonb_array_elements(c.refs) AS a (ref)
+    JOIN payments p ON p.provider_ref_raw = {(a.ref ->> 0) as payments.provider_ref}
+    WHERE d.is_asked AND e.id = d.evidence_id AND c.refs @> to_jsonb(d.provider_ref)
+    ORDER BY p.status <> 'succeeded', p.id_raw
+    LIMIT 1) AS stored_by
+) resent
+-- else
+CROSS JOIN (SELECT false AS is_rowless, NULL::text AS stored_by) resent
+-- end
 LEFT JOIN LATERAL (
   SELECT p.* FROM near_payments p
-  WHERE d.is_asked AND (p.id_raw = {d.payment_id as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
+  WHERE d.is_asked AND (p.id_raw = {(CASE WHEN resent.is_rowless THEN resent.stored_by ELSE d.payment_id END) as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
   ORDER BY p.urgency
   LIMIT 1
 ) pay ON true
@@ -14,7 +31,7 @@ CROSS JOIN LATERAL (
   SELECT
     CASE
       WHEN NOT d.is_asked OR d.action = 'hand_back' THEN NULL
-      WHEN pay.id IS NULL AND (d.payment_id IS NOT NULL OR k.key IS NULL) THEN 'its row is gone'
+      WHEN pay.id IS NULL AND NOT resent.is_rowless AND (d.payment_id IS NOT NULL OR k.key IS NULL) THEN 'its row is gone'
       WHEN d.action = 'adopt' AND pay.status = 'refunded' THEN 'the payment was refunded'
     END AS obstacle,
   (
@@ -27,7 +44,7 @@ CROSS JOIN LATERAL (
       WHEN d.action = 'adopt' THEN k.is_done AND coalesce(k.response_code, 200) BETWEEN 200 AND 299
       ELSE coalesce(k.response_code, 400) NOT BETWEEN 200 AND 299
     END
-    AND (d.action <> 'adopt' OR coalesce(pay.provider_ref, k.provider_ref, d.provider_ref) = d.provider_ref)
+    AND (d.action <> 'adopt' OR coalesce(pay.provider_ref, k.provider_ref, d.provider_ref) = d.provider_ref OR pay.id = resent.stored_by)
 -- if payments.corrected
     -- The record of a payment that had failed must not replay that failure.
     AND (d.action <> 'adopt' OR k.key IS NULL OR (k.is_done AND coalesce(k.response_code, 200) BETWEEN 200 AND 299))

@@ -26,6 +26,7 @@ pub(super) async fn check_providers(
         )];
     }
     let mut findings = Vec::new();
+    let mut stripe = None;
     for (adapter, (name, opened)) in settings.providers.iter().zip(opened) {
         findings.extend(report_adapter_requests(adapter));
         let provider = match opened {
@@ -50,6 +51,16 @@ pub(super) async fn check_providers(
             &name,
             &provider.probe_key_permissions().await,
         ));
+        if provider.is_stripe() {
+            stripe.get_or_insert(provider);
+        }
+    }
+    if let Some(application) = settings
+        .mapping
+        .as_ref()
+        .and_then(|mapping| mapping.finish.as_ref()?.application.as_ref())
+    {
+        findings.extend(super::resend::check(application, stripe.as_ref()).await);
     }
     findings
 }

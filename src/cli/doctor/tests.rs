@@ -25,6 +25,7 @@ fn healthy_server_facts() -> DatabaseServerInfo {
     DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
         allows_corrections: false,
+        resend_endpoint: None,
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),

@@ -93,7 +93,7 @@ async fn apply_confirmed_plan(
     let mut results = ResumeResultPrinter::new(args.json, plan.steps().len());
     let mut advance = progress::start_progress_bar("Applying", plan.steps().len(), out);
     let mut statuses = Vec::new();
-    while let Some(batch) = Box::pin(run.next_batch()).await {
+    while let Some(batch) = engine::worker::as_action(Box::pin(run.next_batch())).await {
         let count = batch.len();
         for report in batch {
             statuses.push(report.result.status);
@@ -106,6 +106,9 @@ async fn apply_confirmed_plan(
         .filter(|(_, status)| **status == PlanStepStatus::WaitingForService)
         .map(|(step, _)| step)
         .collect();
+    if waiting.iter().any(|step| step.resends_webhook()) {
+        results.count_waiting_as_failure();
+    }
     if let Some(limit) = args.watch.filter(|_| !waiting.is_empty()) {
         results.begin_waiting_for_service(limit, out);
         let ids: Vec<_> = waiting.iter().map(|step| &step.id).collect();

@@ -1,4 +1,4 @@
-//! Finds the finished payments for which `resume --all` considers a correction, and the findings that it leaves out.
+//! Finds the finished payments for which `resume --all` considers a correction, the charges without a row, and the findings that it leaves out.
 
 use std::collections::BTreeSet;
 
@@ -14,14 +14,15 @@ use payments::rule::RuleState;
 use pgconnect::EnvVarReader;
 
 #[derive(Default)]
-pub struct CorrectionCandidates {
+pub struct Candidates {
     pub ids: BTreeSet<RecordId>,
+    pub rowless: Vec<RecordId>,
     pub findings: Vec<KnownFinding>,
     /// Why there may be more of them.
     pub gap: Option<String>,
 }
 
-impl CorrectionCandidates {
+impl Candidates {
     /// Compares the providers' charges with the rows, as `unstuck findings` does.
     pub async fn find(settings: &Settings, variable: EnvVarReader<'_>) -> Result<Self, Failure> {
         let (consoles, _) = connect::build_consoles(
@@ -46,7 +47,7 @@ impl CorrectionCandidates {
                 return None;
             };
             Some(format!(
-                "NOT KNOWN: more payments may need a correction, because {why}."
+                "NOT KNOWN: more payments may need a step, because {why}."
             ))
         });
         let mut findings = Vec::new();
@@ -64,6 +65,7 @@ impl CorrectionCandidates {
         Ok(Self {
             findings,
             ids: snapshot.correction_candidates(),
+            rowless: snapshot.rowless_operations(),
             gap,
         })
     }

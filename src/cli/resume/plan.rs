@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::ResumeArgs;
-use super::candidates::CorrectionCandidates;
+use super::candidates::Candidates;
 use super::plan_files::PlanFiles;
 use super::report::{self, PaidStateByRecord, PlanSaveOutcome};
-use super::{progress, watch};
+use super::{progress, rowless, watch};
 use crate::cli::list::fail_if_truncated;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
@@ -15,6 +15,7 @@ use console::data::WriteMode;
 use engine::clock;
 use engine::executor::LookupStorage;
 use engine::group::PlanningJob;
+use engine::rowless::RowlessCharge;
 use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ChargedLeftOut, ProposedRecoveryStep, SavedPlan};
@@ -51,6 +52,7 @@ pub async fn run(
         gaps: Vec::new(),
         left_out: 0,
         charged_left_out: Vec::new(),
+        rowless: Vec::new(),
         caveat: None,
     };
     let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
@@ -110,6 +112,10 @@ pub async fn run(
                 "charged_left_out".to_owned(),
                 report::left_out_json(&planner.charged_left_out),
             );
+            fields.insert(
+                "charges_without_row".to_owned(),
+                planner.rowless.iter().map(rowless::to_json).collect(),
+            );
             fields.insert("caveat".to_owned(), planner.caveat.clone().into());
             fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
         }
@@ -130,7 +136,7 @@ pub async fn run(
         let rows = watched.get(&proposal.record.id);
         rows.map_or_else(|| is_covered(proposal), |rows| rows.is_recorded_as_paid())
     };
-    if proposals.iter().all(is_settled) {
+    if planner.rowless.is_empty() && proposals.iter().all(is_settled) {
         Ok(ExitCode::Ok)
     } else {
         Ok(ExitCode::Finding)
@@ -206,6 +212,7 @@ struct ResumePlanner<'a> {
     /// The number of open payments that were not asked about, because they are known to have no money.
     left_out: usize,
     charged_left_out: Vec<ChargedLeftOut>,
+    rowless: Vec<RowlessCharge>,
     /// Why more charged payments may be left out than were counted.
     caveat: Option<String>,
 }
@@ -216,11 +223,14 @@ impl ResumePlanner<'_> {
             let is_all_clear = self.charged_left_out.is_empty() && self.caveat.is_none();
             out.print_line(if is_all_clear {
                 "There is nothing to resume."
+            } else if !self.rowless.is_empty() {
+                "Customers were charged, but there is no payment row to resume."
             } else {
                 "No payment is stuck, so there is no plan."
             });
         }
         report::print_charged_left_out(&self.charged_left_out, out);
+        rowless::print(&self.rowless, out);
         if let Some(caveat) = &self.caveat {
             out.print_line(caveat);
         }
@@ -306,34 +316,47 @@ impl ResumePlanner<'_> {
         variable: EnvVarReader<'_>,
         out: &mut Out<'_>,
     ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
-        let ids = self.backlog_record_ids().await?;
+        let server = &self.session.server;
+        let mut ids = self.backlog_record_ids().await?;
+        // Only a comparison finds a charge without a row, and an empty plan looks like an all-clear.
+        let mut candidates = None;
+        if server.resend_endpoint.is_some() || ids.is_empty() {
+            let found = candidates.insert(Box::pin(Candidates::find(settings, variable)).await?);
+            if server.resend_endpoint.is_some() {
+                ids.append(&mut found.rowless);
+            }
+        }
         let mut planning = PlanningJob::new(self.session, &ids, self.keeping);
         look_up_all(&mut planning, ids.len(), out).await;
         let mut finished = Vec::new();
-        let mut compared = None;
-        if !self.session.server.allows_corrections {
-            // An empty plan looks like an all-clear, so it needs a comparison even if nothing can be corrected.
-            if ids.is_empty() {
-                let candidates = Box::pin(CorrectionCandidates::find(settings, variable)).await?;
-                self.caveat = candidates.gap;
-                compared = Some(candidates.findings);
-            }
-        } else if planning.has_ordinary_steps() {
+        if server.allows_corrections && planning.has_ordinary_steps() {
             self.caveat = Some(CORRECTIONS_FOLLOW.to_owned());
-        } else {
-            let mut candidates = Box::pin(CorrectionCandidates::find(settings, variable)).await?;
+        } else if server.allows_corrections {
+            let found = match &mut candidates {
+                Some(found) => found,
+                none => none.insert(Box::pin(Candidates::find(settings, variable)).await?),
+            };
             for id in &ids {
-                candidates.ids.remove(id);
+                found.ids.remove(id);
             }
-            self.gaps.extend(candidates.gap);
-            compared = Some(candidates.findings);
-            finished.extend(candidates.ids);
+            self.gaps.extend(found.gap.take());
+            finished.extend(std::mem::take(&mut found.ids));
             planning = planning.followed_by(&finished);
             look_up_all(&mut planning, finished.len(), out).await;
         }
+        if let Some(gap) = candidates.as_mut().and_then(|found| found.gap.take()) {
+            self.caveat = Some(gap);
+        }
+        let compared = candidates.map(|found| found.findings);
         let bulk = planning.into_proposals(compared).await;
         self.gaps.extend(bulk.gaps);
         self.charged_left_out = bulk.charged_left_out;
+        self.rowless = engine::rowless::with_orders(&self.session.store, bulk.rowless).await?;
+        Box::pin(engine::rowless::add_payers(
+            &self.session.providers,
+            &mut self.rowless,
+        ))
+        .await;
         Ok(bulk.steps)
     }
 
@@ -344,6 +367,7 @@ impl ResumePlanner<'_> {
         self.left_out = left_out;
         if let (DatabaseQueryOutcome::Off { why }, DatabaseQueryOutcome::Off { .. }) =
             (&backlog.stuck, &backlog.unknown)
+            && self.session.providers.is_empty()
         {
             return Err(Failure::for_undetermined_result(why));
         }

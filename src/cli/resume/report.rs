@@ -12,9 +12,9 @@ use guard::approval::ApprovalRequirement;
 use guard::plan::PlanAssumptions;
 use guard::saved_plan::{
     ApprovalReview, ChargedLeftOut, PlanEffects, PlanId, PlanStepReport, PlanStepResult,
-    PlanStepStatus, PlanSummary, ProposedRecoveryStep, Subtotal,
+    PlanStepStatus, PlanSummary, ProposedRecoveryStep, Subtotal, WebhookNotes,
 };
-use payments::application::{FinishViaAppInstruction, RecordedPaidState};
+use payments::application::{ChargeEvents, FinishViaAppInstruction, RecordedPaidState};
 use payments::ids::RecordId;
 use payments::next_step::ResumeKind;
 use payments::text::glyphs::Charset;
@@ -75,6 +75,7 @@ pub fn plan_json(
             "detail": proposal.why,
             "writes": proposal.assumptions.as_ref().map_or(&[][..], |step| &step.writes),
             "warning": proposal.assumptions.as_ref().and_then(|step| step.warning.as_ref()),
+            "unwanted_events": proposal.unwanted_retry.as_ref().map_or(&[][..], |retry| &retry.events),
             "retry": proposal.retry,
             "application_step": proposal.instruction.as_ref().map(application_instruction_json),
             "recorded": watched.get(&record.id).map(|agreement| agreement.is_recorded_as_paid()),
@@ -97,13 +98,15 @@ fn plan_subtotals_json(subtotals: &[Subtotal]) -> Value {
 
 fn application_instruction_json(instruction: &FinishViaAppInstruction) -> Value {
     let event = instruction.event.as_ref();
-    let command = instruction.command.as_ref().map(|command| {
-        let words = std::iter::once(&command.program).chain(&command.arguments);
-        words.collect::<Vec<_>>()
-    });
+    let first_line = instruction
+        .command
+        .as_ref()
+        .and_then(|command| command.lines().into_iter().next());
+    let command = first_line.map(|line| [vec![line.program], line.arguments].concat());
     json!({
         "text": instruction.text_including_command(),
-        "event": event.and_then(|event| event.event_id_if_found()),
+        "event": event.and_then(|event| event.likeliest_id()),
+        "events": event.map(ChargeEvents::ids_to_send).unwrap_or_default(),
         "event_type": event.map(|event| &event.kind),
         "command": command,
     })
@@ -165,13 +168,16 @@ pub fn print_plan(
         }
     }
     let summary = PlanSummary::from_proposals(proposals);
+    let webhooks = WebhookNotes::of(proposals);
     if is_large {
         out.print_line(&format!(
             "{} payments were looked up. Add --json to list each one.",
             proposals.len()
         ));
         print_payments_left_out_of_plan(&summary, out);
+        print_list("Events to send again:", &webhooks.by_hand, out);
     }
+    print_list(WebhookNotes::UNWANTED_HEADING, &webhooks.unwanted, out);
     out.print_line("");
     if !is_large && proposals.iter().any(|proposal| proposal.step.marks_paid()) {
         out.print_line(MARK_AS_PAID_EXPLANATION);
@@ -196,12 +202,15 @@ pub fn print_plan(
         PlanSaveOutcome::Plan { id, expires_at } => {
             out.print_line(&format!("Plan {id} for {}:", settings.environment_name()));
             print_totals(&summary.planned, out);
+            if let Some(resends) = &summary.resends {
+                out.print_line(resends);
+            }
             for retry in &summary.retries {
                 out.print_line(&format!("Afterwards, the client's retry {retry}."));
             }
             if is_large {
                 print_effects(&summary.effects, out);
-                print_corrections(&summary.corrections, out);
+                print_list("Corrections:", &summary.corrections, out);
                 if let Some(step) = &summary.application_step {
                     out.print_line(&format!(
                         "Each payment needs your application's step, as for {step}"
@@ -243,12 +252,7 @@ pub fn effect_lines(step: &PlanAssumptions) -> impl Iterator<Item = String> {
 }
 
 fn print_effects(effects: &PlanEffects, out: &mut Out<'_>) {
-    if !effects.writes.is_empty() {
-        out.print_line("Writes:");
-    }
-    for write in &effects.writes {
-        print_indented(write, out);
-    }
+    print_list("Writes:", &effects.writes, out);
     if let Some(warning) = &effects.warning {
         out.print_line("Warning:");
         print_indented(warning, out);
@@ -277,12 +281,12 @@ fn print_totals(subtotals: &[Subtotal], out: &mut Out<'_>) {
     }
 }
 
-fn print_corrections(corrections: &[String], out: &mut Out<'_>) {
-    if !corrections.is_empty() {
-        out.print_line("Corrections:");
+fn print_list(heading: &str, items: &[String], out: &mut Out<'_>) {
+    if !items.is_empty() {
+        out.print_line(heading);
     }
-    for correction in corrections {
-        print_indented(correction, out);
+    for item in items {
+        print_indented(item, out);
     }
 }
 
@@ -312,7 +316,7 @@ pub fn print_approval_review(review: &ApprovalReview, out: &mut Out<'_>) {
         print_totals(&review.subtotals(), out);
     }
     print_effects(&review.effects(), out);
-    print_corrections(&review.corrections(), out);
+    print_list("Corrections:", &review.corrections(), out);
     for reason in review.reasons_for_approval() {
         out.print_line(&safe_truncated_text(&reason));
     }
@@ -351,8 +355,8 @@ pub struct ResumeResultPrinter {
     all: usize,
     counts: BTreeMap<PlanStepStatus, usize>,
     advice: Option<String>,
-    /// Whether `--watch` has waited for the recovery steps that were left to the payment service.
-    has_watched: bool,
+    /// Whether `--watch` or a resend has waited for the recovery steps that were left to the payment service.
+    has_waited: bool,
     /// Whether a printed step is named `adopt`, so that the text has to explain the name.
     has_adopt: bool,
 }
@@ -365,7 +369,7 @@ impl ResumeResultPrinter {
             all,
             counts: BTreeMap::new(),
             advice: None,
-            has_watched: false,
+            has_waited: false,
             has_adopt: false,
         }
     }
@@ -414,8 +418,12 @@ impl ResumeResultPrinter {
         }
     }
 
+    pub fn count_waiting_as_failure(&mut self) {
+        self.has_waited = true;
+    }
+
     pub fn begin_waiting_for_service(&mut self, limit: Seconds, out: &mut Out<'_>) {
-        self.has_watched = true;
+        self.has_waited = true;
         if self.json.is_none() {
             print_waiting_notice(limit, out);
         }
@@ -456,7 +464,7 @@ impl ResumeResultPrinter {
             out.print_lines(&self.advice.unwrap_or_default());
         }
         let codes = self.counts.keys().map(|status| {
-            if *status == PlanStepStatus::WaitingForService && self.has_watched {
+            if *status == PlanStepStatus::WaitingForService && self.has_waited {
                 ExitCode::Finding
             } else {
                 exit_code_for_step_status(*status)

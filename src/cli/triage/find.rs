@@ -102,6 +102,9 @@ fn format_command_to_pick_match(one: &PaymentSearchMatch) -> String {
         .map(|at| at.format(", %Y-%m-%d %H:%MZ").to_string())
         .unwrap_or_default();
     let name = match &one.names.order_code {
+        _ if one.id.as_charge().is_some() && one.payment.is_none() => {
+            format!("{} --lookup", quote_shell_argument(one.id.key.as_str()))
+        }
         Some(code) if !one.has_idempotency_record() => quote_shell_argument(code.as_str()),
         Some(_) | None => format!(
             "{} --scope {}",

@@ -95,6 +95,10 @@ pub(super) async fn find_and_triage_case(
             if found.candidates.is_empty() && search == TriageSearchExtent::AnyCharge {
                 let case = provider_id::case_for_unmatched_charge(&found, what);
                 let name = found.charge.provider_ref.as_str();
+                if found.charge.holds_money() {
+                    let next = engine::rowless::next_step(&store, &found.charge.provider_ref);
+                    unanswered.push(format!("No payment row stores {name}. {next}."));
+                }
                 return Ok(TriagedSupportCase {
                     id: RecordId::new(found.provider.as_str(), name),
                     command: format!("unstuck triage {} --lookup", quote_shell_argument(name)),
@@ -112,6 +116,12 @@ pub(super) async fn find_and_triage_case(
                 ids,
                 Some(provider_id::provider_charge_to_case_charge(&found)),
             )
+        }
+        // A returning customer's address finds the earlier payments, and the ticket is most likely about this charge.
+        Err(TriageSearchError::Several(candidates, unused)) if asks => {
+            let rowless = provider_id::find_rowless_charges(&store, &providers, what).await?;
+            let candidates = rowless.into_iter().chain(candidates).collect();
+            return Err(TriageSearchError::Several(candidates, unused));
         }
         ids => (ids?, None),
     };

@@ -1,22 +1,65 @@
-//! `unstuck triage ID --lookup` for a provider id that no row stores.
+//! `unstuck triage ID --lookup` for a charge that no row stores, named by its id, its order or its payer's e-mail address.
 
 use std::sync::Arc;
 
 use super::find::TriageSearchError;
 use engine::account::ProviderAccountContext;
 use engine::find_charge::{FoundCharge, find_charge};
+use engine::live::{Reconciler, ReconciliationRunMode};
+use engine::{clock, rowless};
 use payments::evidence::ChargeStatusClass;
+use payments::ids::ProviderRef;
 use store::postgres::PgStore;
+use triage::candidates::PaymentSearchMatch;
 use triage::case::{Charge, ProviderLookupResult, ProviderLookupSummary, SupportCase};
-use triage::search_term::extract_provider_ids;
+use triage::search_term::{SearchTermQueue, extract_provider_ids};
 
-/// Returns the first charge in the text that a provider knows.
+/// Returns the first charge in the text that a provider knows, or else the charge without a row that the text names.
 pub(super) async fn find_charge_named_in_text(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
     what: &str,
 ) -> Result<Option<FoundCharge>, TriageSearchError> {
-    for id in extract_provider_ids(what) {
+    if let Some(found) = first_known_charge(store, providers, extract_provider_ids(what)).await? {
+        return Ok(Some(found));
+    }
+    for account in providers
+        .iter()
+        .filter(|account| account.has_all_databases())
+    {
+        let mut reconciler = Reconciler::new(Arc::clone(account), ReconciliationRunMode::Once);
+        Box::pin(reconciler.reconcile_if_due_and_summarise(clock::now().0)).await;
+    }
+    let rowless = find_rowless_charges(store, providers, what).await?;
+    if rowless.len() > 1 {
+        return Err(TriageSearchError::Several(rowless, Vec::new()));
+    }
+    let ids = rowless
+        .iter()
+        .filter_map(|found| found.id.as_charge())
+        .collect();
+    first_known_charge(store, providers, ids).await
+}
+
+/// Returns the charges without a row whose order or payer the text names, as of the last comparison.
+pub(super) async fn find_rowless_charges(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+    what: &str,
+) -> Result<Vec<PaymentSearchMatch>, TriageSearchError> {
+    let mut queue = SearchTermQueue::from_text(what, clock::now().0);
+    let terms: Vec<_> = std::iter::from_fn(|| queue.next(0)).collect();
+    Box::pin(rowless::search(store, providers, &terms))
+        .await
+        .map_err(|error| TriageSearchError::NotKnown(error.to_string()))
+}
+
+async fn first_known_charge(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+    ids: Vec<ProviderRef>,
+) -> Result<Option<FoundCharge>, TriageSearchError> {
+    for id in ids {
         let found = Box::pin(find_charge(store, providers, &id)).await;
         if let Some(found) =
             found.map_err(|error| TriageSearchError::NotKnown(error.to_string()))?

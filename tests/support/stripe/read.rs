@@ -9,7 +9,7 @@ use super::{Fault, error, not_found, seconds_ago};
 use crate::support::http::{Parameters, Request, Response};
 
 /// The path of each kind of object, and the prefix of its ids.
-const RESOURCES: [(&str, &str); 8] = [
+const RESOURCES: [(&str, &str); 9] = [
     ("/v1/charges", "ch_"),
     ("/v1/checkout/sessions", "cs_"),
     ("/v1/disputes", "dp_"),
@@ -18,6 +18,7 @@ const RESOURCES: [(&str, &str); 8] = [
     ("/v1/payment_intents", "pi_"),
     ("/v1/payouts", "po_"),
     ("/v1/refunds", "re_"),
+    ("/v1/webhook_endpoints", "we_"),
 ];
 
 pub fn respond(account: &Account, request: &Request) -> Response {
@@ -103,6 +104,7 @@ fn matches_filters(object: &Value, query: &Parameters) -> bool {
         "created[gte]" => created(object) >= value.parse::<i64>().unwrap(),
         "created[lte]" => created(object) <= value.parse::<i64>().unwrap(),
         "payment_intent" | "charge" => object[name] == value,
+        "delivery_success" => (object["pending_webhooks"] == 0) == (value == "true"),
         "types[]" => query.values("types[]").any(|kind| object["type"] == kind),
         _ => true,
     })

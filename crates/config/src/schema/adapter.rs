@@ -692,6 +692,11 @@ fn json_field_pointer_keys(unless_wrapper: fn(TomlKeySpec) -> TomlKeySpec) -> Ve
         describe_key("customer", Pointer, "The provider's id of the customer."),
         describe_key("card", Pointer, "The fingerprint of the card."),
         describe_key(
+            "email",
+            Pointers,
+            "The fields that may hold the payer's e-mail address. It names the payer of a charge without a row, and is never stored.",
+        ),
+        describe_key(
             "updated",
             Pointer,
             "The time of the last update. Set it only if the list by time selects by it.",

@@ -138,6 +138,8 @@ fn resume_section_keys() -> Vec<TomlKeySpec> {
             "An instruction that replaces `event` and `step` when the payment stores no \
              provider id.",
         ),
+describe_key("resend", Text, "The id of the Stripe webhook endpoint whose handler records payments. A resume has Stripe's CLI send the payment's events to it again."),
+describe_key("idempotent_handler", ValueType::Boolean, "Declares that a second delivery of an event changes nothing. Without it, `resend` waits until Stripe's own retries are over."),
         describe_key(
             "command",
             Texts,

@@ -298,13 +298,23 @@ impl ConsoleData {
             .map_or(Subject::Finding(first.kind), Subject::Payment);
         let mut ids = findings.iter().filter_map(|one| one.record.as_ref());
         let survey = self.snapshot().and_then(|all| all.survey.as_ref());
-        let known = (survey.zip(first.record.as_ref())).and_then(|(all, id)| all.newest_result(id));
+        let rowless = if self.resends_webhooks() {
+            first.rowless_operation()
+        } else {
+            None
+        };
+        let operation = first.record.as_ref().or(rowless.as_ref());
+        let known = survey
+            .zip(operation)
+            .and_then(|(all, id)| all.newest_result(id));
         // A look-up from before the refund is being repeated.
         let known = known.filter(|one| one.state != PaymentState::ChargedTwice);
-        let step = match (known, &first.record) {
+        let step = match (known, operation) {
             (_, Some(_)) if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
             (_, Some(id)) if self.is_left_to_service(id) => NextStep::Wait,
             (Some(known), _) if known.next.fits_bulk_plan() => known.next,
+            (Some(known), _) if rowless.is_some() && known.next == NextStep::Wait => NextStep::Wait,
+            (None, _) if rowless.is_some() => NextStep::Resume(ResumeKind::Adopt),
             (None, Some(_)) if first.kind.may_be_corrected() && self.allows_corrections() => {
                 NextStep::Correct(subject.correction())
             }

@@ -155,12 +155,27 @@ impl ConsoleData {
                 .is_some_and(|known| known.next.goes_before_corrections())
         };
         let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
+        ids.extend(self.rowless_operations());
         if !open.iter().any(has_ordinary_step) {
             let mut more = self.correction_candidates();
             more.retain(|id| !ids.contains(id));
             ids.extend(more);
         }
         ids
+    }
+
+    pub fn resends_webhooks(&self) -> bool {
+        self.server
+            .as_ref()
+            .is_some_and(|server| server.resend_endpoint.is_some())
+    }
+
+    /// Returns the charges without a row that a plan looks up, if webhooks are resent.
+    pub fn rowless_operations(&self) -> Vec<RecordId> {
+        match self.snapshot() {
+            Some(snapshot) if self.resends_webhooks() => snapshot.rowless_operations(),
+            Some(_) | None => Vec::new(),
+        }
     }
 
     /// Returns the payments that may need a correction and that nobody is handling, if corrections are on.

@@ -268,9 +268,9 @@ impl ResumeDialog {
         now: Now,
     ) -> UiRequests {
         if let Selection::Many(ids) = &mut self.selection {
-            let finished = data.correction_candidates();
+            let unlisted = [data.correction_candidates(), data.rowless_operations()].concat();
             ids.retain(|id| {
-                data.latest_poll.find_listed_record(id).is_some() || finished.contains(id)
+                data.latest_poll.find_listed_record(id).is_some() || unlisted.contains(id)
             });
             if ids.is_empty() {
                 return UiRequests::info_notice("None of these payments is left.", now)

@@ -5,6 +5,8 @@
 //! after its batch. The charges of the next batch are read meanwhile. The audit log says what an earlier run has done, so nothing is done twice, and
 //! a contradiction is not forgotten.
 
+mod resending;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -32,6 +34,10 @@ use crate::executor::{FinalProviderCheck, LookupStorage};
 use crate::session::{
     OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
+use payments::application::STRIPE_CLI_MISSING;
+use resending::{RESEND_BATCH_SIZE, ResendProgress};
+
+pub use resending::{CONCURRENT_RESENDS, MAX_RESENDS_WITHOUT_EFFECT, WAIT_FOR_HANDLER};
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
 /// the others.
@@ -44,9 +50,12 @@ const APPROVAL_REQUEST_BATCH_SIZE: usize = 500;
 /// In a resume plan of up to this many payments, the provider is asked once more before every change.
 pub const SMALL_PLAN_MAX_STEPS: usize = 10;
 
-/// The number of seconds to wait for the service to record the payment after the configured resume command has run. The
+/// The time to wait for the service to record the payment after the configured resume command has run. The
 /// command may only have asked the provider to send a webhook.
-pub const SECONDS_TO_WAIT_AFTER_COMMAND: usize = 10;
+pub const WAIT_AFTER_COMMAND: Duration = Duration::from_secs(10);
+
+const SHORTEST_READ_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_READ_PAUSE: Duration = Duration::from_secs(1);
 
 const UNEXPECTED_RESULT_STOP_MESSAGE: &str =
     "An earlier step did not end as planned, so the run stopped.";
@@ -74,12 +83,19 @@ pub struct ApplyPlanJob<'a> {
     /// The reading of the next batch's charges. It goes on while that batch's rows are read.
     reading_ahead: Option<Shared<BoxFuture<'a, Vec<ChargeReadings>>>>,
     write_session: Option<WriteSessionKeeper>,
+    resends: ResendProgress,
 }
 
 /// A resume step of the current batch, and its result once it has one.
 struct PlanStepWithResult<'a> {
     step: &'a SavedPlanStep,
     result: Option<PlanStepResult>,
+}
+
+impl PlanStepWithResult<'_> {
+    fn status(&self) -> Option<PlanStepStatus> {
+        Some(self.result.as_ref()?.status)
+    }
 }
 
 impl<'a> ApplyPlanJob<'a> {
@@ -89,12 +105,17 @@ impl<'a> ApplyPlanJob<'a> {
     ) -> Result<Self, StoreError> {
         let applied = session.store.applied_plan_step_hashes(plan.steps()).await?;
         let earlier = session.store.recent_changes_contradicting_plan().await?;
-        let objection = Box::pin(blocking_reason_from_earlier_runs(
+        let mut objection = Box::pin(blocking_reason_from_earlier_runs(
             session,
             plan.steps(),
             &earlier,
         ))
         .await;
+        if plan.steps().iter().any(SavedPlanStep::resends_webhook)
+            && crate::resend::find_cli().is_none()
+        {
+            objection = Some(format!("{STRIPE_CLI_MISSING} Then run this plan again."));
+        }
         Ok(Self {
             earlier,
             objection,
@@ -107,6 +128,7 @@ impl<'a> ApplyPlanJob<'a> {
             watcher: BatchProgressReporter::default(),
             reading_ahead: None,
             write_session: None,
+            resends: ResendProgress::Untried,
         })
     }
 
@@ -137,6 +159,7 @@ impl<'a> ApplyPlanJob<'a> {
         }
         let size = match self.halted {
             Some(_) => self.rest.len(),
+            None if self.rest.iter().any(SavedPlanStep::resends_webhook) => RESEND_BATCH_SIZE,
             // A command can take long, and the look-ups of a batch would grow old meanwhile.
             None if planned_external_command(&first.promises).is_some() => 1,
             None if self.will_request_approval(first).await => APPROVAL_REQUEST_BATCH_SIZE,
@@ -399,6 +422,10 @@ impl<'a> ApplyPlanJob<'a> {
     async fn apply_changes(&mut self, changes: Vec<(&mut PlanStepWithResult<'a>, Armed)>) {
         let mut slots = Vec::new();
         let mut together = Vec::new();
+        let (resends, changes): (Vec<_>, Vec<_>) = changes
+            .into_iter()
+            .partition(|(slot, _)| slot.step.resends_webhook());
+        Box::pin(self.resend_webhooks(resends)).await;
         for (slot, armed) in changes {
             let is_plain = planned_external_command(&slot.step.promises).is_none();
             match self.halted {
@@ -413,11 +440,7 @@ impl<'a> ApplyPlanJob<'a> {
         if self.halted.is_some() {
             return;
         }
-        let check = if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
-            FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
-        } else {
-            FinalProviderCheck::StoredLookup
-        };
+        let check = self.final_check_in_batch();
         let mut changed = 0;
         while !slots.is_empty() {
             let count = self.watcher.next_chunk_size(slots.len());
@@ -426,6 +449,14 @@ impl<'a> ApplyPlanJob<'a> {
                 .await;
             changed += count;
             self.watcher.report_sent_count(changed);
+        }
+    }
+
+    fn final_check_in_batch(&self) -> FinalProviderCheck {
+        if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
+            FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
+        } else {
+            FinalProviderCheck::StoredLookup
         }
     }
 
@@ -443,12 +474,13 @@ impl<'a> ApplyPlanJob<'a> {
         let check = FinalProviderCheck::Separate(self.required_freshness());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
+        if has_command {
+            self.wait_for_service(&mut [&mut *slot], WAIT_AFTER_COMMAND, 0)
+                .await;
+        }
         let Some(result) = &mut slot.result else {
             return;
         };
-        if has_command {
-            self.wait_for_service(step, result).await;
-        }
         if let Some(satisfied) = satisfied.filter(|_| result.status == PlanStepStatus::Done) {
             match satisfied.recheck_after_change(self.session, &step.id).await {
                 CanaryCheck::Passed => {}
@@ -468,15 +500,32 @@ impl<'a> ApplyPlanJob<'a> {
         }
     }
 
-    /// Gives the payment service a few seconds to complete a payment after the resume's configured command has run.
-    async fn wait_for_service(&self, step: &SavedPlanStep, result: &mut PlanStepResult) {
-        for _ in 0..SECONDS_TO_WAIT_AFTER_COMMAND {
-            if result.status != PlanStepStatus::WaitingForService || self.session.is_interrupted() {
-                break;
+    /// Reads the payments that wait for the service again, until at most `tolerated` still do or the time is over.
+    async fn wait_for_service(
+        &self,
+        slots: &mut [&mut PlanStepWithResult<'a>],
+        limit: Duration,
+        tolerated: usize,
+    ) {
+        let elapsed = clock::stopwatch();
+        while elapsed() < limit && !self.session.is_interrupted() {
+            let waiting: Vec<_> = slots
+                .iter_mut()
+                .filter(|slot| slot.status() == Some(PlanStepStatus::WaitingForService))
+                .collect();
+            if waiting.len() <= tolerated {
+                return;
             }
-            clock::sleep_for(Duration::from_secs(1)).await;
-            *result = verified_step_result(step, self.session.read_record(&step.id).await);
-            self.log_unexpected_step_result(step, result, None).await;
+            clock::sleep_for((elapsed() / 2).clamp(SHORTEST_READ_PAUSE, LONGEST_READ_PAUSE)).await;
+            let ids: Vec<RecordId> = waiting.iter().map(|slot| slot.step.id.clone()).collect();
+            for (slot, after) in waiting
+                .into_iter()
+                .zip(self.session.read_records(&ids).await)
+            {
+                let result = slot.result.insert(verified_step_result(slot.step, after));
+                self.log_unexpected_step_result(slot.step, result, None)
+                    .await;
+            }
         }
     }
 

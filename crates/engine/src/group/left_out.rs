@@ -13,17 +13,13 @@ use crate::session::OperatorSession;
 const MAX_FINDINGS_READ_AGAIN: usize = 200;
 
 impl OperatorSession {
-    /// Counts what a plan leaves out. Without the findings of a new comparison, it uses those of the last one.
+    /// Counts what a plan leaves out.
     pub(super) async fn charged_left_out(
         &self,
         selection: &BulkSelection,
-        compared: Option<Vec<KnownFinding>>,
+        findings: &[KnownFinding],
     ) -> Result<Vec<ChargedLeftOut>, StoreError> {
-        let findings = match compared {
-            Some(findings) => findings,
-            None => Box::pin(self.unplanned_saved_findings(selection)).await?,
-        };
-        let uncovered = selection.uncovered(&findings).into_iter();
+        let uncovered = selection.uncovered(findings).into_iter();
         let ids: Vec<RecordId> = uncovered
             .filter_map(|known| known.finding.record.clone())
             .take(MAX_FINDINGS_READ_AGAIN)
@@ -36,10 +32,11 @@ impl OperatorSession {
         {
             rows.insert(record.detail.record.id.clone(), record.detail);
         }
-        Ok(selection.charged_left_out(&findings, &rows))
+        Ok(selection.charged_left_out(findings, &rows))
     }
 
-    async fn unplanned_saved_findings(
+    /// Returns the findings of the last comparison, without those of the planned payments.
+    pub(super) async fn unplanned_saved_findings(
         &self,
         selection: &BulkSelection,
     ) -> Result<Vec<KnownFinding>, StoreError> {
@@ -52,6 +49,7 @@ impl OperatorSession {
         for account in &self.providers {
             account.ensure_state_loaded().await;
             findings.extend(account.findings_in(&self.store));
+            findings.extend(account.rowless_findings());
         }
         findings.retain(|finding| !planned.contains(&finding.record_id()));
         if findings.is_empty() {

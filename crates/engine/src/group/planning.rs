@@ -7,6 +7,7 @@ use payments::ids::RecordId;
 use crate::clock;
 use crate::executor::LookupStorage;
 use crate::session::{OperatorSession, RecordLookupResult};
+use payments::live::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
@@ -34,6 +35,8 @@ impl BatchOrder {
 pub struct BulkProposals {
     pub steps: Vec<ProposedRecoveryStep>,
     pub charged_left_out: Vec<ChargedLeftOut>,
+    /// The unacknowledged charges without a row that have no step.
+    pub rowless: Vec<ReconciliationFinding>,
     /// A sentence for each thing that could not be read or looked up.
     pub gaps: Vec<String>,
 }
@@ -160,7 +163,20 @@ impl<'a> PlanningJob<'a> {
     /// of a comparison that was made for this plan.
     pub async fn into_proposals(mut self, compared: Option<Vec<KnownFinding>>) -> BulkProposals {
         let selection = select_bulk_steps(self.proposals);
-        let charged_left_out = match self.session.charged_left_out(&selection, compared).await {
+        let mut rowless = Vec::new();
+        let counting = async {
+            let findings = match compared {
+                Some(findings) => findings,
+                None => self.session.unplanned_saved_findings(&selection).await?,
+            };
+            for known in selection.uncovered(&findings) {
+                if !known.is_acknowledged && known.finding.rowless_operation().is_some() {
+                    rowless.push(known.finding.clone());
+                }
+            }
+            self.session.charged_left_out(&selection, &findings).await
+        };
+        let charged_left_out = match Box::pin(counting).await {
             Ok(counted) => counted,
             Err(why) => {
                 self.gaps.push(format!(
@@ -172,6 +188,7 @@ impl<'a> PlanningJob<'a> {
         BulkProposals {
             steps: selection.steps,
             charged_left_out,
+            rowless,
             gaps: self.gaps,
         }
     }

@@ -7,6 +7,7 @@ use super::super::action::{ApprovalRule, GuardedChange};
 use super::super::plan_line::PlanLine;
 use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
 use crate::record_history::RecordWithHistory;
+use payments::application::SecondDelivery;
 use payments::calibration::LookUpCalibrationResult;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{ChargeOwner, Evidence};
@@ -66,6 +67,9 @@ pub fn approval_needed(
         }
         ApprovalRule::ByRisk if record.is_acknowledged() => {
             always("The purchase was acknowledged and may have been settled by hand")
+        }
+        ApprovalRule::ByRisk if let Some(why) = doubt_about_application_step(change, record) => {
+            ApprovalRequirement::Yes(why)
         }
         ApprovalRule::ByRisk if uses_charge_matched_by_order(change, record) => {
             always("This uses a charge that names the order but not this payment")
@@ -147,6 +151,37 @@ fn approval_need_by_amount_limit(
         }
         Some(Some(_)) | None => ApprovalRequirement::No,
     }
+}
+
+/// Returns why a second person has to agree before the application is asked to record a charge.
+fn doubt_about_application_step(
+    change: &GuardedChange,
+    record: &RecordWithHistory,
+) -> Option<String> {
+    let terms = &record.detail.terms;
+    if terms.application.is_none() || !matches!(change, GuardedChange::Adopt { .. }) {
+        return None;
+    }
+    if let Some(decision) = terms
+        .rows
+        .sent_by_decision
+        .or(terms.rows.fruitless_decision)
+    {
+        return Some(format!(
+            "Decision {decision} has ended, and the payment is still not recorded. An application that cannot complete an order \
+             may refund it, so the approver has to check why the step had no effect."
+        ));
+    }
+    let mut doubts = Vec::new();
+    if terms.rows.is_rowless_charge {
+        doubts.push("No row stores this charge, so the approver has to check that it is this application's.");
+    }
+    if record.detail.resends_to().is_some()
+        && terms.second_delivery() == SecondDelivery::MayRepeatWork
+    {
+        doubts.push("The handler is not declared idempotent, so the approver has to check that no earlier delivery did part of its work.");
+    }
+    (!doubts.is_empty()).then(|| doubts.join(" "))
 }
 
 fn repeating_payment<'r>(

@@ -6,7 +6,7 @@ use super::expect::ExpectedPaymentValues;
 use super::{OperatorInput, Plan, expected_order_version, planned_external_command};
 use crate::action::{ChargeOrNoChargeProof, GuardedChange};
 use crate::approval::StoredPlan;
-use payments::application::ExternalResumeCommand;
+use payments::application::ResumeCommand;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Key, Operator, PlanHash, RecordId, ResumeId, Scope, Version,
 };
@@ -66,7 +66,7 @@ pub struct GuardedCallArguments {
     pub verdict: Option<&'static str>,
     /// The team's external command, which is run after the resume decision has been stored.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub command: Option<ExternalResumeCommand>,
+    pub command: Option<ResumeCommand>,
     /// The hash of the installed functions that the plan was made for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mapping: Option<String>,

@@ -8,10 +8,10 @@ use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_an
 use super::{
     ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,
     plan_lines_for_uncharged_payment, plan_lines_to_record_charge, planned_external_command,
-    planned_writes,
+    planned_resend, planned_writes,
 };
 use crate::plan::expect::PlanAssumptions;
-use payments::application::FinishViaAppInstruction;
+use payments::application::{FinishViaAppInstruction, SecondDelivery};
 use payments::environment::EnvironmentKind;
 use payments::evidence::LiveOrTestMode;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
@@ -764,12 +764,32 @@ fn webhook_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option
     let id = change.charge_id()?;
     let mut charges = record.newest_provider_look_up()?.charges().iter();
     let charge = charges.find(|charge| charge.is_known_by_id(id))?;
-    record
-        .detail
-        .terms
+    let terms = &record.detail.terms;
+    if let Some(stored) = terms
         .plan_facts
+        .as_ref()
+        .and_then(|facts| facts.webhook_warning(charge))
+    {
+        return Some(stored);
+    }
+    let retry = charge
+        .details
+        .event
         .as_ref()?
-        .webhook_warning(charge)
+        .describe_late_retry(record.at)?;
+    let consequence = match terms.second_delivery() {
+        _ if !matches!(change, GuardedChange::Adopt { .. }) => {
+            "Your handler may then record the payment as paid after all."
+        }
+        SecondDelivery::MayRepeatWork => {
+            "Unless your handler skips a finished payment, that webhook will finish this one a second time."
+        }
+        SecondDelivery::ChangesNothing if record.detail.resends_to().is_some() => {
+            "A resend does not stop that, so this plan relies on idempotent_handler."
+        }
+        SecondDelivery::ChangesNothing => return None,
+    };
+    Some(format!("{retry} {consequence}"))
 }
 
 /// Returns what will not happen, what cannot be undone, and what holds if a step fails.
@@ -780,6 +800,13 @@ pub(crate) fn describe_guarantees(
     change: &GuardedChange,
     promises: &[PlanLine],
 ) -> [&'static str; 3] {
+    if planned_resend(promises).is_some() {
+        return [
+            "unstuck itself writes none of your rows; Stripe's CLI asks for the resend with its own login",
+            "whatever your handler does with the event, including a refund",
+            "the log has Stripe's response; no event is sent again without a new plan",
+        ];
+    }
     if planned_external_command(promises).is_some() {
         return [
             "unstuck itself sends nothing to the provider and writes none of your rows; the command is your own code",

@@ -2,18 +2,18 @@
 
 use super::{Armed, GuardedCallArguments};
 use crate::plan_line::PlanLine;
-use payments::application::ExternalResumeCommand;
+use payments::application::{ResendCommand, ResumeCommand};
 
 /// The team's external command, after it has passed the safety checks. Only an [`Armed`] creates one, and the database
 /// lets the command start once per resume decision.
 #[derive(Debug)]
 pub struct PendingExternalCommand {
-    line: ExternalResumeCommand,
+    line: ResumeCommand,
     order: GuardedCallArguments,
 }
 
 impl PendingExternalCommand {
-    pub fn command_line(&self) -> &ExternalResumeCommand {
+    pub fn command_line(&self) -> &ResumeCommand {
         &self.line
     }
 
@@ -34,13 +34,21 @@ impl Armed {
 }
 
 /// Returns the team's external command that these plan lines will run.
-pub fn planned_external_command(promises: &[PlanLine]) -> Option<&ExternalResumeCommand> {
+pub fn planned_external_command(promises: &[PlanLine]) -> Option<&ResumeCommand> {
     promises.iter().find_map(|promise| {
         let PlanLine::RunCommand { command, .. } = promise else {
             return None;
         };
         Some(command)
     })
+}
+
+/// Returns the events that these plan lines will have Stripe send again.
+pub fn planned_resend(promises: &[PlanLine]) -> Option<&ResendCommand> {
+    match planned_external_command(promises)? {
+        ResumeCommand::Resend(resend) => Some(resend),
+        ResumeCommand::Team(_) => None,
+    }
 }
 
 /// The prefix that marks the team's external command among the inputs of a plan's hash.
@@ -52,6 +60,6 @@ pub(crate) fn plan_hash_part_for_external_command(promises: &[PlanLine]) -> Opti
     let command = planned_external_command(promises)?;
     Some(format!(
         "{COMMAND_HASH_PREFIX}{} {command}",
-        command.timeout.0
+        command.timeout().0
     ))
 }

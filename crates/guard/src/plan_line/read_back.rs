@@ -331,7 +331,9 @@ fn verify_external_command_result(
     let detail = detail.strip_prefix(&operator).unwrap_or(detail).to_owned();
     match result {
         "done" | "not needed" => PlanEffectVerification::Yes(detail),
-        "started" | "timed out" if decision.state == ResumeRequestState::Finished => {
+        "started" | "timed out" | "unconfirmed"
+            if decision.state == ResumeRequestState::Finished =>
+        {
             PlanEffectVerification::Yes(
                 "the command was cut off, but it has done its work".to_owned(),
             )

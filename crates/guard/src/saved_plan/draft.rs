@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{PlanOrigin, ProposedRecoveryStep, SavedPlan};
+use super::{PlanOrigin, ProposedRecoveryStep, SavedPlan, WebhookNotes};
 use crate::approval::{ApprovalProgress, ApprovalRequest, ApprovalState};
 use crate::plan::PlanAssumptions;
 use payments::policy::OperatorContext;
@@ -16,6 +16,8 @@ pub struct DraftPlan {
     pub standing: ApprovalStanding,
     /// What the step relies on and guarantees, if the plan has only one.
     pub assumptions: Option<PlanAssumptions>,
+    #[serde(default)]
+    pub webhooks: WebhookNotes,
 }
 
 /// How far the approval of a plan's steps had got when it was drawn. A request is bound to the hash of its step, so it
@@ -48,6 +50,7 @@ impl DraftPlan {
                 .and_then(|_| planned.next()?.assumptions.clone()),
             plan,
             gaps,
+            webhooks: WebhookNotes::of(proposals),
         }
     }
 }

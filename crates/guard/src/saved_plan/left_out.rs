@@ -22,6 +22,7 @@ pub enum LeftOutReason {
     Refused,
     Waiting,
     NotLookedUp,
+    NoRow,
     Acknowledged,
 }
 
@@ -62,6 +63,9 @@ impl ChargedLeftOut {
             LeftOutReason::Refused => "a person has to decide. See unstuck findings",
             LeftOutReason::Waiting => "no step is possible yet. Plan again later",
             LeftOutReason::NotLookedUp => "not looked up for this plan. See unstuck findings",
+            LeftOutReason::NoRow => {
+                "no row stores the charge, so a person has to record or refund it"
+            }
             LeftOutReason::Acknowledged => "the finding is acknowledged",
         };
         format!("{} charged {payments}{money}: {why}.", self.count)
@@ -96,6 +100,7 @@ impl KnownFinding {
         }
         Some(match rows {
             _ if self.is_acknowledged => LeftOutReason::Acknowledged,
+            _ if self.finding.rowless_operation().is_some() => LeftOutReason::NoRow,
             _ if !kind.may_be_corrected() || self.finding.record.is_none() => {
                 LeftOutReason::Refused
             }
@@ -127,7 +132,8 @@ impl BulkSelection {
                 .order
                 .as_ref()
                 .is_some_and(|order| orders.contains(order));
-            if !has_order && seen.insert(known.finding.record_id()) {
+            let is_looked_up = seen.contains(&RecordId::of_charge(&known.finding.charge));
+            if !has_order && !is_looked_up && seen.insert(known.finding.record_id()) {
                 uncovered.push(known);
             }
         }

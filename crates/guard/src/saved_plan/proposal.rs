@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{MAX_PLAN_STEPS, SavedPlanStep};
+use super::{MAX_PLAN_STEPS, SavedPlanStep, UnwantedRetry};
 use crate::action::RequestedAction;
 use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
@@ -51,6 +51,7 @@ pub struct ProposedRecoveryStep {
     pub(super) progress: ApprovalProgress,
     pub(super) is_acknowledged: bool,
     pub assumptions: Option<PlanAssumptions>,
+    pub unwanted_retry: Option<UnwantedRetry>,
 }
 
 impl ProposedRecoveryStep {
@@ -71,6 +72,7 @@ impl ProposedRecoveryStep {
             order_code: record.detail.terms.step_facts.order_code.clone(),
             state: PaymentState::from_newest_look_up(&record).filter(|_| is_open),
             is_acknowledged: record.is_acknowledged(),
+            unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, context, now)
         }
     }
@@ -194,6 +196,7 @@ impl ProposedRecoveryStep {
             planned: None,
             progress: ApprovalProgress::NotNeeded,
             is_acknowledged: false,
+            unwanted_retry: None,
             assumptions: None,
         }
     }
@@ -231,6 +234,7 @@ impl ProposedRecoveryStep {
             }),
             progress: ApprovalProgress::NotNeeded,
             is_acknowledged: false,
+            unwanted_retry: None,
             assumptions: Some(plan.assumptions_and_guarantees().clone()),
         }
     }
@@ -273,6 +277,7 @@ impl ProposedRecoveryStep {
     fn exclude(&mut self, why: String) {
         *self = Self {
             is_acknowledged: self.is_acknowledged,
+            unwanted_retry: self.unwanted_retry.take(),
             order_code: self.order_code.take(),
             state: self.state,
             ..Self::excluded_from_plan(self.record.clone(), NextStep::Escalate, why)

@@ -50,6 +50,9 @@ pub struct PlanSummary {
     pub corrections: Vec<String>,
     /// The configured external command that runs for each payment, shown with the values of the plan's first payment.
     pub command: Option<String>,
+    /// A sentence about the webhooks that the plan resends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resends: Option<String>,
     /// The step that the team's application needs, with the values of the first payment that has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub application_step: Option<String>,
@@ -159,6 +162,9 @@ impl PlanSummary {
         let planned = proposals.iter().filter(|one| one.planned.is_some());
         let steps = proposals.iter().filter_map(|one| one.planned.as_ref());
         let mut summary = Self {
+            resends: super::webhooks::describe_resends(
+                steps.clone().map(|step| step.promises.as_slice()),
+            ),
             corrections: describe_corrections(steps.map(|step| step.promises.as_slice())),
             application_step: planned.clone().find_map(|one| {
                 let step = one
@@ -190,7 +196,7 @@ impl PlanSummary {
                 );
                 summary.needing_approval +=
                     usize::from(proposal.approval != ApprovalRequirement::No);
-                if summary.command.is_none() {
+                if summary.command.is_none() && !step.resends_webhook() {
                     summary.command = crate::plan::planned_external_command(&step.promises)
                         .map(ToString::to_string);
                 }

@@ -2,11 +2,13 @@
 
 use declared::TomlSection;
 use payments::application::{
-    FinishCommandTemplate, FinishViaApplicationConfig, Template, TemplatePart,
+    FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery, Template, TemplatePart,
+    is_stripe_id,
 };
 use payments::time::Seconds;
 
 use crate::finish::{TemplatePiece, split_template};
+use toml::de::DeValue;
 
 const DEFAULT_COMMAND_TIMEOUT: Seconds = Seconds(30);
 
@@ -22,13 +24,32 @@ const COMMAND_SYNTAX_HELP: &str = "`command` must be a list that begins with the
 pub(super) fn parse_mark_paid_settings(
     section: &mut TomlSection<'_>,
 ) -> Option<FinishViaApplicationConfig> {
-    let is_declared = ["event", "step", "step_without_ref", "command"]
+    let is_declared = ["event", "step", "step_without_ref", "command", "resend"]
         .iter()
         .any(|key| section.has_unread_key(key));
+    let resend = section.parse_string("resend", parse_endpoint_id);
+    if let Some(resend) = &resend
+        && section.has_unread_key("command")
+    {
+        section.report_error(
+            &resend.span(),
+            "a resume runs either `resend` or `command`. Remove one of them",
+        );
+    }
+    let idempotent =
+        section.read_typed_value("idempotent_handler", "true or false", DeValue::as_bool);
+    if let Some(idempotent) = &idempotent
+        && !is_declared
+    {
+        section.report_error(
+            &idempotent.span(),
+            "`idempotent_handler` needs `resend`, `event`, `step` or `command`",
+        );
+    }
     let event = section.parse_string("event", parse_event_type);
     let step = section.parse_string("step", parse_instruction_text);
     let step_without_ref = section.parse_string("step_without_ref", parse_instruction_text);
-    if step_without_ref.is_some() && event.is_none() && step.is_none() {
+    if step_without_ref.is_some() && event.is_none() && step.is_none() && resend.is_none() {
         section.report_error(
             &section.source_span(),
             "`step_without_ref` can only be used together with `event` or `step`. Add one of \
@@ -40,8 +61,21 @@ pub(super) fn parse_mark_paid_settings(
         step: step.map(toml::Spanned::into_inner),
         step_without_ref: step_without_ref.map(toml::Spanned::into_inner),
         command: parse_command_settings(section),
+        resend: resend.map(toml::Spanned::into_inner),
+        second_delivery: if idempotent.is_some_and(toml::Spanned::into_inner) {
+            SecondDelivery::ChangesNothing
+        } else {
+            SecondDelivery::MayRepeatWork
+        },
     };
     is_declared.then_some(application)
+}
+
+fn parse_endpoint_id(text: &str) -> Result<String, String> {
+    if !is_stripe_id(text, "we_") {
+        return Err("must be the id of a Stripe webhook endpoint, such as \"we_123\". Stripe's Dashboard shows it under Webhooks".to_owned());
+    }
+    Ok(text.to_owned())
 }
 
 fn parse_event_type(text: &str) -> Result<String, String> {

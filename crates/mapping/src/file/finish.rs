@@ -12,6 +12,7 @@ use crate::finish::{
     LateWorkerBehaviour, ResumeWritesConfig, RowInsert,
 };
 use crate::{Mapping, Relation, UNFINISHED_PAYMENT_STATES};
+use payments::application::SecondDelivery;
 
 /// The mapped tables whose rows a step of `[finish]` may update.
 const TABLES_UPDATABLE_ON_RESUME: &[Relation] = &[
@@ -29,7 +30,7 @@ const LATE_WORKER_HELP: &str = "describe a worker that is still running after it
  Otherwise set worker_life, such as \"15m\", to the time after the lease by which the worker \
  has certainly stopped";
 
-const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by your application (`event`, `step`, `command`) or by \
+const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by your application (`resend`, `event`, `step`, `command`) or by \
  the direct writes under `adopt`, not by both. Remove one of them";
 
 pub(super) fn parse_finish_config_section(
@@ -53,7 +54,14 @@ pub(super) fn parse_finish_config_section(
         _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
     });
     let corrections = section.read_typed_value("corrections", "true or false", DeValue::as_bool);
-    let application = super::application::parse_mark_paid_settings(&mut section);
+    let mut application = super::application::parse_mark_paid_settings(&mut section);
+    // A guarded last write ends the warning about a late webhook. It is not enough for sending one.
+    if let Some(application) = &mut application
+        && guarded.is_some()
+        && application.resend.is_none()
+    {
+        application.second_delivery = SecondDelivery::ChangesNothing;
+    }
     let steps: BTreeMap<DirectWriteAction, FinishStepWrites> = DirectWriteAction::VARIANTS
         .iter()
         .filter_map(|step| {

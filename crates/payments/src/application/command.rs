@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::resend::{RESEND_TIMEOUT, ResendCommand};
 use super::template::{Placeholder, PlaceholderValues, Template, TemplatePart};
 use crate::time::{self, Seconds};
 
@@ -21,6 +22,42 @@ pub struct ExternalResumeCommand {
     pub program: String,
     pub arguments: Vec<String>,
     pub timeout: Seconds,
+}
+
+/// What is run once a decision to mark a payment as paid is stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum ResumeCommand {
+    Team(ExternalResumeCommand),
+    Resend(ResendCommand),
+}
+
+impl ResumeCommand {
+    pub fn lines(&self) -> Vec<ExternalResumeCommand> {
+        match self {
+            Self::Team(line) => vec![line.clone()],
+            Self::Resend(resend) => resend
+                .events
+                .iter()
+                .map(|event| resend.line_for(event))
+                .collect(),
+        }
+    }
+
+    /// Returns the time limit of each line.
+    pub fn timeout(&self) -> Seconds {
+        match self {
+            Self::Team(line) => line.timeout,
+            Self::Resend(_) => RESEND_TIMEOUT,
+        }
+    }
+}
+
+impl fmt::Display for ResumeCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines: Vec<String> = self.lines().iter().map(ToString::to_string).collect();
+        f.write_str(&lines.join("; "))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -45,6 +82,12 @@ pub enum FinishCommandOutcome {
         last_line: Option<String>,
     },
     NotStarted(String),
+    /// Stripe has accepted every event for delivery. The handler's response is never seen.
+    Resent,
+    /// No event was sent, for this reason.
+    NotResent(String),
+    /// An event was or may have been sent before the resend failed for this reason.
+    Unconfirmed(String),
     /// The command was killed at its time limit, and may have done its work.
     TimedOut(Seconds),
     /// The command was killed because unstuck was asked to stop. It may have done its work.
@@ -98,8 +141,9 @@ impl FinishCommandOutcome {
     /// Returns the `result` that is stored in the audit log.
     pub fn as_str(&self) -> &'static str {
         match self {
-            Self::Succeeded => "done",
-            Self::Failed { .. } | Self::NotStarted(_) => "failed",
+            Self::Succeeded | Self::Resent => "done",
+            Self::Unconfirmed(_) => "unconfirmed",
+            Self::Failed { .. } | Self::NotStarted(_) | Self::NotResent(_) => "failed",
             Self::TimedOut(_) | Self::Interrupted => "timed out",
         }
     }
@@ -113,6 +157,12 @@ impl fmt::Display for FinishCommandOutcome {
                 write!(f, "the command ended with {status}")?;
                 last_line.iter().try_for_each(|line| write!(f, ": {line}"))
             }
+            Self::Resent => f.write_str("Stripe has accepted the resend"),
+            Self::NotResent(why) => write!(f, "no event was sent: {why}"),
+            Self::Unconfirmed(why) => write!(
+                f,
+                "the resend failed, and an event may have been sent: {why}"
+            ),
             Self::NotStarted(why) => write!(f, "the command could not be started: {why}"),
             Self::Interrupted => f.write_str(
                 "the command was killed when unstuck was interrupted, and may have done its work",

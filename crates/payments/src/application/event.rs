@@ -1,63 +1,152 @@
-//! The provider's event that announces a charge, which can be sent to the application again.
+//! The provider's events that announce a charge, which can be sent to the application again.
 
 use serde::{Deserialize, Serialize};
 
+use super::resend::ResendRoute;
 use crate::ids::ProviderRef;
+use crate::time::{Instant, Seconds};
+
+/// Stripe retries a failed delivery for this long. A resend does not stop that.
+pub const STRIPE_RETRIES_FOR: Seconds = Seconds(3 * 86_400);
+
+/// Stripe lists an event, and its CLI resends it, for this long.
+pub const STRIPE_KEEPS_EVENTS_FOR: Seconds = Seconds(30 * 86_400);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ResendableWebhookEvent {
+pub struct WebhookEvent {
+    pub id: String,
     /// The provider's type of the event, such as `charge.succeeded`.
     pub kind: String,
-    pub id: WebhookEventIdSearchResult,
+    /// It is read only at Stripe, whose time limits are known.
+    pub created_at: Option<Instant>,
+    pub delivery: Delivery,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Delivery {
+    Delivered,
+    /// At least one endpoint of the account has not accepted the event. The provider does not say which.
+    Undelivered,
+}
+
+/// What a lookup has found out about the webhooks of one charge.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChargeEvents {
+    /// The type and the id of the event that the application most likely listens to.
+    pub kind: String,
+    pub id: EventSearch,
     /// The provider adapter's instructions on how to resend a webhook event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub how: Option<String>,
+    /// The undelivered success events, oldest first. If there are none, these are the delivered ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<WebhookEvent>,
+    /// It is read only for `[finish] resend`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub route: Option<ResendRoute>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum WebhookEventIdSearchResult {
+pub enum EventSearch {
     Found(String),
     /// The webhook event was not among the events that were read from the provider.
     NotListed,
-    /// The event's id could not be looked up, because the API key is not permitted to read the provider's events.
+    /// The API key is not permitted to read the provider's events.
     Forbidden,
     /// The provider's events were not read, for a reason other than missing permission.
     NotKnown,
 }
 
-impl ResendableWebhookEvent {
-    pub(super) fn with_unknown_event_id(kind: &str) -> Self {
+impl WebhookEvent {
+    /// Returns the end of Stripe's own retries, which may have passed.
+    pub fn retried_until(&self) -> Option<Instant> {
+        match self.delivery {
+            Delivery::Delivered => None,
+            Delivery::Undelivered => Some(STRIPE_RETRIES_FOR.after(self.created_at?)),
+        }
+    }
+}
+
+/// Formats the end of Stripe's retries. It is at most three days away, so the weekday names it.
+pub fn format_retry_end(until: Instant) -> String {
+    until.format("%A %H:%MZ").to_string()
+}
+
+impl ChargeEvents {
+    pub(super) fn not_searched(kind: &str) -> Self {
         Self {
             kind: kind.to_owned(),
-            id: WebhookEventIdSearchResult::NotKnown,
+            id: EventSearch::NotKnown,
             how: None,
+            events: Vec::new(),
+            route: None,
         }
     }
 
-    pub fn event_id_if_found(&self) -> Option<&str> {
+    pub fn likeliest_id(&self) -> Option<&str> {
         match &self.id {
-            WebhookEventIdSearchResult::Found(id) => Some(id),
-            WebhookEventIdSearchResult::NotListed
-            | WebhookEventIdSearchResult::Forbidden
-            | WebhookEventIdSearchResult::NotKnown => None,
+            EventSearch::Found(id) => Some(id),
+            EventSearch::NotListed | EventSearch::Forbidden | EventSearch::NotKnown => None,
         }
     }
 
-    /// Returns the text that names the event to resend and says how to resend it. The caller puts the verb "send"
-    /// before it.
+    pub fn is_undelivered(&self) -> bool {
+        self.events
+            .iter()
+            .any(|event| event.delivery == Delivery::Undelivered)
+    }
+
+    /// Returns the ids of the events to send again. Without a known endpoint, delivered events may be of types that the
+    /// application does not take, so only the likeliest of those is named.
+    pub fn ids_to_send(&self) -> Vec<&str> {
+        if self.is_undelivered() || self.route.is_some() {
+            return self.events.iter().map(|event| event.id.as_str()).collect();
+        }
+        Vec::from_iter(self.likeliest_id())
+    }
+
+    /// Returns the time until which Stripe may still deliver one of the events by itself.
+    pub fn may_arrive_until(&self, now: Instant) -> Option<Instant> {
+        let until = self
+            .events
+            .iter()
+            .filter_map(WebhookEvent::retried_until)
+            .max()?;
+        (until > now).then_some(until)
+    }
+
+    /// Returns a sentence about Stripe's own retry, if one can still come.
+    pub fn describe_late_retry(&self, now: Instant) -> Option<String> {
+        let until = format_retry_end(self.may_arrive_until(now)?);
+        let ids = self.ids_to_send().join(" and ");
+        Some(format!(
+            "Stripe has not delivered {ids}, and may retry until {until}."
+        ))
+    }
+
+    /// Returns the text that names the events to resend and says how. The caller puts the verb "send" before it.
     pub(super) fn resend_instructions(&self, charge: &ProviderRef) -> String {
         let kind = &self.kind;
-        let unnamed = |note: &str| format!("the {kind} event of {charge} again.{note}");
+        let unnamed = format!("the {kind} event of {charge} again.");
         let text = match &self.id {
-            WebhookEventIdSearchResult::Found(id) => format!("event {id} ({kind}) again."),
-            WebhookEventIdSearchResult::NotListed => {
-                unnamed(" Its id was not found; the event may be too old.")
+            EventSearch::Found(_) if self.ids_to_send().len() > 1 => {
+                let names: Vec<String> = self
+                    .events
+                    .iter()
+                    .map(|event| format!("{} ({})", event.id, event.kind))
+                    .collect();
+                format!("events {} again.", names.join(" and then "))
             }
-            WebhookEventIdSearchResult::Forbidden => {
-                unnamed(" To see the event's id, give the API key permission to read events.")
+            EventSearch::Found(id) => format!("event {id} ({kind}) again."),
+            EventSearch::NotListed => {
+                format!("{unnamed} Its id was not found; the event may be too old.")
             }
-            WebhookEventIdSearchResult::NotKnown => unnamed(""),
+            EventSearch::Forbidden => format!(
+                "{unnamed} To see the event's id, give the API key permission to read events."
+            ),
+            EventSearch::NotKnown => unnamed,
         };
         match &self.how {
             Some(how) => format!("{text} {how}"),

@@ -107,7 +107,7 @@ impl PlaceholderValues<'_> {
                 .details
                 .event
                 .as_ref()?
-                .event_id_if_found()?
+                .likeliest_id()?
                 .to_owned(),
             Placeholder::Payment => record.payment.as_ref()?.to_string(),
             Placeholder::Order => order()?,

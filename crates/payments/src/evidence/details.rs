@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::ObservedCharge;
-use crate::application::ResendableWebhookEvent;
+use crate::application::ChargeEvents;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
 use crate::time::Instant;
 
@@ -18,6 +18,9 @@ pub struct ChargeDetails {
     /// The provider's fingerprint of the card. It is not a card number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub card: Option<String>,
+    /// The payer's e-mail address. It is never stored.
+    #[serde(skip)]
+    pub email: Option<String>,
     #[serde(skip_serializing_if = "ChargeExtras::is_empty")]
     pub extras: ChargeExtras,
     /// The price before tax and discounts, in minor units, where the charge's checkout or invoice states another one.
@@ -44,7 +47,7 @@ pub struct ChargeDetails {
     /// The provider's webhook event that announces this charge. The event is searched for only while the service has
     /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub event: Option<ResendableWebhookEvent>,
+    pub event: Option<ChargeEvents>,
     /// Warnings, one sentence each, about information on this charge that the provider cannot supply.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,

@@ -276,6 +276,16 @@ impl ProviderChargeCache {
         Some(&self.open.get(id)?.charge)
     }
 
+    /// Returns the refunded charges since `from` that no row stores or may belong to.
+    pub(super) fn refunded_without_row(
+        &self,
+        from: Instant,
+    ) -> impl Iterator<Item = &TrackedCharge> {
+        self.open.values().filter(move |kept| {
+            kept.purchase.is_none() && kept.made_at() >= from && kept.charge.is_fully_refunded()
+        })
+    }
+
     /// Returns the charges of a period that belong to a purchase, have no paid row, and were refunded.
     pub fn refunded_charges(&self, period: TimeWindow) -> Vec<ObservedCharge> {
         self.open

@@ -75,6 +75,12 @@ impl ReconciliationFinding {
         self.record.clone().unwrap_or_else(of_charge)
     }
 
+    /// Returns the operation of a kept charge that has no payment row.
+    pub fn rowless_operation(&self) -> Option<RecordId> {
+        let is_rowless = self.kind == FindingKind::NotRecorded && self.record.is_none();
+        is_rowless.then(|| RecordId::of_charge(&self.charge))
+    }
+
     pub fn sentence(&self) -> String {
         format!(
             "Charge {} at {}: {}.",

@@ -34,6 +34,7 @@ use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
 use super::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, Custody, TrackedCharge,
 };
+use super::webhooks::UndeliveredWebhooks;
 use crate::balance::Choice;
 use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
@@ -243,6 +244,8 @@ pub struct ReconciliationState {
     pub(super) candidates: BTreeMap<usize, CandidateProgress>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) foreign: ForeignCharges,
+    #[serde(default, skip_serializing_if = "UndeliveredWebhooks::is_empty")]
+    pub webhooks: UndeliveredWebhooks,
 }
 
 impl ReconciliationState {
@@ -619,6 +622,7 @@ impl ReconciliationState {
             requests: self.requests,
             findings,
             acknowledged: known.len(),
+            webhooks: self.webhooks.clone(),
             acknowledged_findings: known.into_iter().cloned().collect(),
             refunded_doubles: self
                 .tracked

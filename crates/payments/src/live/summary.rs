@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::capabilities::ReconciliationBlindSpot;
 use super::finding::ReconciliationFinding;
+use super::webhooks::UndeliveredWebhooks;
 use crate::calibration::LookUpCalibrationResult;
 use crate::ids::ProviderName;
 use crate::query::TimeWindow;
@@ -57,6 +58,8 @@ pub struct LiveReconciliationSummary {
     pub refunded_doubles: Vec<ReconciliationFinding>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_covered: Vec<ReconciliationBlindSpot>,
+    #[serde(default, skip_serializing_if = "UndeliveredWebhooks::is_empty")]
+    pub webhooks: UndeliveredWebhooks,
 }
 
 impl LiveReconciliationSummary {
@@ -70,6 +73,7 @@ impl LiveReconciliationSummary {
             status,
             calibration: None,
             compared: None,
+            webhooks: UndeliveredWebhooks::default(),
             expires_at: None,
             requests: 0,
             findings: Vec::new(),

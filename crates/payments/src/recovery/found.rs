@@ -336,7 +336,7 @@ impl<'a> LookupWithCharges<'a> {
     ) -> Option<Decision> {
         let detail = self.case.detail;
         let name = &hit.provider_ref;
-        if detail.record.payment.is_some() {
+        if detail.record.payment.is_some() || detail.terms.rows.is_rowless_charge {
             return None;
         }
         if detail.terms.payment_row == PaymentRowInsertTiming::First {

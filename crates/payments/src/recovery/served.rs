@@ -27,8 +27,7 @@ impl RecoveryInputs<'_> {
                     self.refuse_if_record_may_stay_open()
                         .filter(|_| terms.adopt != ResumeExecutor::Service)
                 })
-                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt"))
-                .or_else(|| self.refuse_if_app_action_had_no_effect(charge)),
+                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt")),
             RecoveryStep::FinishAsFailed { .. }
             | RecoveryStep::FinishAsReversed { .. }
             | RecoveryStep::FinishAsNotCharged => self
@@ -38,8 +37,7 @@ impl RecoveryInputs<'_> {
             RecoveryStep::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
             RecoveryStep::Correct { correction, charge } if correction.marks_paid() => self
                 .refuse_if_order_cannot_be_paid(charge)
-                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt"))
-                .or_else(|| self.refuse_if_app_action_had_no_effect(charge)),
+                .or_else(|| self.refuse_if_resume_writes_incomplete(terms.adopt, "adopt")),
             RecoveryStep::Correct { .. } => self
                 .refuse_if_final_status_differs(&PaymentStatus::Failed)
                 .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
@@ -180,24 +178,6 @@ impl RecoveryInputs<'_> {
                 ),
                 "Renew the column of expires_at there, as in { sql = \"{now} + interval '24 hours'\" }, \
                  and run unstuck install --apply.",
-            )
-        })
-    }
-
-    /// Refuses to ask the team's application to record the payment again if that was already tried once and had no
-    /// effect.
-    fn refuse_if_app_action_had_no_effect(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
-        let terms = &self.detail.terms;
-        terms.application.as_ref()?;
-        terms.rows.fruitless_decision.map(|decision| {
-            StepRefusal::new(
-                format!(
-                    "Decision {decision} gave your application its step for {}, and the payment is still \
-                     not recorded. The step is not offered again, because an application that cannot \
-                     complete an order may refund it.",
-                    charge.provider_ref
-                ),
-                "Escalate the record, and find out from the application's log why the step had no effect.",
             )
         })
     }

@@ -37,6 +37,12 @@ pub struct RowDataForResumeChecks {
     /// The id of the newest decision to mark the payment as paid, if that decision expired without effect although the
     /// team's application was asked to record the payment.
     pub fruitless_decision: Option<ResumeId>,
+    /// The newest decision whose command may have reached the application. It is read only for `[finish] resend`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sent_by_decision: Option<ResumeId>,
+    /// Whether the operation is a charge for which the webhook handler has to insert the payment row.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_rowless_charge: bool,
     /// The other payment rows with the same idempotency key. Some services insert one for each retry.
     pub key_payments: Vec<PaymentWithSameIdempotencyKey>,
     /// What the balance needs to know about the operation's payment and the other payments of its order.

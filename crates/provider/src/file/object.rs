@@ -282,6 +282,7 @@ fn parse_object_fields(
         aliases: section.parse_string_list("aliases", JsonPointer::parse),
         customer: optional_json_pointer(&mut section, "customer"),
         card: optional_json_pointer(&mut section, "card"),
+        email: section.parse_string_list("email", JsonPointer::parse),
         paid_at: optional_json_pointer(&mut section, "paid_at"),
         hold_expires: optional_json_pointer(&mut section, "hold_expires"),
         refunds: optional_json_pointer(&mut section, "refunds"),

@@ -16,6 +16,7 @@ use crate::{decision, retry_text};
 use guard::approval::ApprovalState;
 use guard::plan::PlanAssumptions;
 use guard::plan_line::PlanLine;
+use guard::saved_plan::WebhookNotes;
 use guard::saved_plan::{DraftPlan, PlanStepStatus, SavedPlanStep};
 use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
@@ -376,6 +377,12 @@ fn many_step_lines(draft: &DraftPlan) -> Vec<Line> {
     let mut lines = vec![Line::empty()];
     lines.extend(correction_lines(&summary.corrections));
     lines.extend(write_lines(&summary.effects));
+    lines.extend(
+        summary
+            .resends
+            .iter()
+            .map(|resends| labelled_row("WEBHOOKS", resends)),
+    );
     lines.extend(summary.command.iter().map(|command| {
         labelled_row(
             "YOUR COMMAND",
@@ -385,6 +392,30 @@ fn many_step_lines(draft: &DraftPlan) -> Vec<Line> {
     lines.extend(application_step_line(draft));
     lines.extend(retry_lines(draft));
     lines.push(no_charge_line());
+    lines.extend(event_lines(
+        "Events to send again:",
+        &draft.webhooks.by_hand,
+    ));
+    lines.extend(event_lines(
+        WebhookNotes::UNWANTED_HEADING,
+        &draft.webhooks.unwanted,
+    ));
+    lines
+}
+
+fn event_lines(heading: &str, events: &[String]) -> Vec<Line> {
+    if events.is_empty() {
+        return Vec::new();
+    }
+    let mut lines = vec![
+        Line::empty(),
+        Line::new(StyleRole::Caution, format!(" {heading}")),
+    ];
+    lines.extend(
+        events
+            .iter()
+            .map(|text| Line::empty().append_plain(format!("   {text}"))),
+    );
     lines
 }
 

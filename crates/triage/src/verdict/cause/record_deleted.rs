@@ -41,7 +41,15 @@ pub(super) fn detect_deleted_idempotency_record(
         .seen
         .at
         .filter(|charged| age(*charged, stored) > MAX_PROVIDER_CLOCK_SKEW);
-    let used = used.or(charged)?;
+    let Some(used) = used else {
+        return Some(format!(
+            "Key {key} was charged at {}, but its record was created at {}{}. The first record was rolled back with its \
+             transaction or deleted, and the retry charged again.",
+            format_optional_time(Some(charged?)),
+            format_optional_time(Some(stored)),
+            format_delay_suffix(charged, Some(stored)),
+        ));
+    };
     Some(format!(
         "Key {key} was used at {}, but its record was created at {}{}. The first record was \
          deleted in between, and the retry charged again.",

@@ -1,0 +1,103 @@
+//! Resends the webhooks of a batch: one payment alone, and then several at a time.
+//!
+//! The handler's response is never seen, so only the rows show that a delivery has worked.
+
+use std::time::Duration;
+
+use guard::plan::Armed;
+use guard::saved_plan::PlanStepStatus;
+
+use super::{
+    ApplyPlanJob, INTERRUPTED_MESSAGE, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE,
+};
+use crate::clock;
+use crate::executor::FinalProviderCheck;
+
+pub const CONCURRENT_RESENDS: usize = 8;
+
+/// The run stops when this many deliveries in a row have had no effect.
+pub const MAX_RESENDS_WITHOUT_EFFECT: usize = 3;
+
+/// The time that Stripe and the handler get to record a payment.
+pub const WAIT_FOR_HANDLER: Duration = Duration::from_secs(20);
+
+pub(super) const RESEND_BATCH_SIZE: usize = 5 * CONCURRENT_RESENDS;
+
+/// Once a slow handler has let a batch's lookups grow this old, each payment is checked with the provider again.
+const MAX_LOOKUP_AGE: Duration = Duration::from_secs(10);
+
+const FIRST_WITHOUT_EFFECT: &str = "The first webhook was resent and its payment is still not recorded, so the run stopped. \
+    Stripe's Dashboard shows the endpoint's response.";
+const SEVERAL_WITHOUT_EFFECT: &str = "Several webhooks in a row were resent without effect, so the run stopped. \
+    Stripe's Dashboard shows the endpoint's responses.";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ResendProgress {
+    /// No payment of this run has been read back as paid.
+    Untried,
+    Working {
+        without_effect: usize,
+    },
+}
+
+impl<'a> ApplyPlanJob<'a> {
+    pub(super) async fn resend_webhooks(
+        &mut self,
+        changes: Vec<(&mut PlanStepWithResult<'a>, Armed)>,
+    ) {
+        let lookup_age = clock::stopwatch();
+        let mut rest = changes.into_iter();
+        let mut sent = Vec::new();
+        while self.halted.is_none() && rest.len() > 0 {
+            let (size, tolerated) = match self.resends {
+                ResendProgress::Untried => (1, 0),
+                // A straggler does not hold up the next payments.
+                ResendProgress::Working { without_effect: 0 } => {
+                    (CONCURRENT_RESENDS, MAX_RESENDS_WITHOUT_EFFECT - 1)
+                }
+                ResendProgress::Working { .. } => (CONCURRENT_RESENDS, 0),
+            };
+            let check = if self.resends == ResendProgress::Untried || lookup_age() > MAX_LOOKUP_AGE
+            {
+                FinalProviderCheck::Separate(self.required_freshness())
+            } else {
+                self.final_check_in_batch()
+            };
+            let (mut slots, armed): (Vec<_>, Vec<_>) = rest.by_ref().take(size).unzip();
+            let borrowed = slots.iter_mut().map(|slot| &mut **slot).collect();
+            self.execute_and_verify(borrowed, armed, check).await;
+            self.wait_for_service(&mut slots, WAIT_FOR_HANDLER, tolerated)
+                .await;
+            if self.session.is_interrupted() {
+                self.halt(INTERRUPTED_MESSAGE);
+            }
+            for status in slots.iter().filter_map(|slot| slot.status()) {
+                self.count_resend(status);
+            }
+            sent.append(&mut slots);
+            self.watcher.report_sent_count(sent.len());
+        }
+        if self.halted.is_none() {
+            self.wait_for_service(&mut sent, WAIT_FOR_HANDLER, 0).await;
+        }
+    }
+
+    fn count_resend(&mut self, status: PlanStepStatus) {
+        if status.stops_plan_execution() {
+            return self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
+        }
+        if status == PlanStepStatus::Done {
+            self.resends = ResendProgress::Working { without_effect: 0 };
+        }
+        if status != PlanStepStatus::WaitingForService {
+            return;
+        }
+        let ResendProgress::Working { without_effect } = &mut self.resends else {
+            return self.halt(FIRST_WITHOUT_EFFECT);
+        };
+        *without_effect += 1;
+        if *without_effect >= MAX_RESENDS_WITHOUT_EFFECT {
+            self.halt(SEVERAL_WITHOUT_EFFECT);
+        }
+    }
+}

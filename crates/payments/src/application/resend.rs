@@ -1,0 +1,144 @@
+//! `[finish] resend`: the endpoint at Stripe, and the command with which Stripe's CLI sends events to it.
+
+use serde::{Deserialize, Serialize};
+
+use super::ExternalResumeCommand;
+use crate::evidence::{LiveOrTestMode, ObservedCharge};
+use crate::ids::ProviderAccount;
+use crate::recovery::StepRefusal;
+use crate::time::Seconds;
+
+/// The name of Stripe's CLI on PATH.
+pub const STRIPE_CLI: &str = "stripe";
+
+pub const STRIPE_CLI_MISSING: &str = "Stripe's CLI was not found as `stripe` on PATH. Install it (npm install -g @stripe/cli), \
+    and run stripe login.";
+
+/// The time limit for sending one event.
+pub const RESEND_TIMEOUT: Seconds = Seconds(30);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookEndpoint {
+    pub id: String,
+    /// The address without its query and credentials, which may hold a secret.
+    pub url: String,
+    pub is_enabled: bool,
+    /// The types that it subscribes to, of those that announce a success.
+    pub success_types: Vec<String>,
+}
+
+/// Whether the endpoint of `[finish] resend` can be sent an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EndpointState {
+    Ready,
+    Disabled,
+    NotSubscribed,
+    Missing,
+    Forbidden,
+    NotKnown,
+}
+
+impl EndpointState {
+    /// Returns what keeps events from reaching the endpoint `id`, and the way on.
+    pub fn obstacle(self, id: &str) -> Option<StepRefusal> {
+        Some(match self {
+            Self::Ready => return None,
+            Self::Disabled => StepRefusal::new(
+                format!("The webhook endpoint {id} is disabled."),
+                "Repair it, and enable it in Stripe's Dashboard.",
+            ),
+            Self::NotSubscribed => StepRefusal::new(
+                format!(
+                    "The webhook endpoint {id} takes no event that announces a successful payment."
+                ),
+                "Check its events in Stripe's Dashboard, and `resend` and `event` in [finish].",
+            ),
+            Self::Missing => StepRefusal::new(
+                format!("Stripe has no webhook endpoint {id} in this account and mode."),
+                "Correct `resend` in [finish].",
+            ),
+            Self::Forbidden => StepRefusal::new(
+                "The API key may not read webhook endpoints.",
+                "Give it that permission in Stripe's Dashboard.",
+            ),
+            Self::NotKnown => StepRefusal::new(
+                format!("Stripe gave no usable response about the webhook endpoint {id}."),
+                "Try again.",
+            ),
+        })
+    }
+}
+
+/// Where the events of one charge would be sent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResendRoute {
+    pub endpoint: EndpointState,
+    /// The connected account that has the events.
+    pub account: Option<ProviderAccount>,
+    /// The provider's address, if that is a mock on this machine.
+    pub api_base: Option<String>,
+}
+
+/// The runs of Stripe's CLI for one payment. Events are sent one after another, oldest first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResendCommand {
+    pub events: Vec<String>,
+    pub endpoint: String,
+    pub mode: Option<LiveOrTestMode>,
+    pub account: Option<ProviderAccount>,
+    pub api_base: Option<String>,
+}
+
+/// Whether a text is an id of Stripe's with this prefix, so that no program can mistake it for an option or a path.
+pub fn is_stripe_id(text: &str, prefix: &str) -> bool {
+    let Some(rest) = text.strip_prefix(prefix) else {
+        return false;
+    };
+    !rest.is_empty()
+        && rest
+            .chars()
+            .all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
+}
+
+impl ResendCommand {
+    pub(crate) fn for_charge(endpoint: &str, charge: &ObservedCharge) -> Option<Self> {
+        let found = charge.details.event.as_ref()?;
+        let route = found.route.as_ref()?;
+        let events = found.ids_to_send();
+        if events.is_empty() || !events.iter().all(|id| is_stripe_id(id, "evt_")) {
+            return None;
+        }
+        Some(Self {
+            events: events.into_iter().map(str::to_owned).collect(),
+            endpoint: endpoint.to_owned(),
+            mode: charge.mode,
+            account: route.account.clone(),
+            api_base: route.api_base.clone(),
+        })
+    }
+
+    pub fn line_for(&self, event: &str) -> ExternalResumeCommand {
+        let mut arguments = vec![
+            "events".to_owned(),
+            "resend".to_owned(),
+            event.to_owned(),
+            format!("--webhook-endpoint={}", self.endpoint),
+            "--confirm".to_owned(),
+        ];
+        if self.mode == Some(LiveOrTestMode::Live) {
+            arguments.push("--live".to_owned());
+        }
+        if let Some(account) = &self.account {
+            arguments.push(format!("--account={account}"));
+        }
+        if let Some(address) = &self.api_base {
+            arguments.push(format!("--api-base={address}"));
+        }
+        ExternalResumeCommand {
+            program: STRIPE_CLI.to_owned(),
+            arguments,
+            timeout: RESEND_TIMEOUT,
+        }
+    }
+}

@@ -1,0 +1,358 @@
+//! Searches the provider's events for those of many charges at once.
+//!
+//! The undelivered events are listed first, because that list is short and has what the application has missed. Only
+//! the charges without one are searched for among all events.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use payments::application::{
+    ChargeEvents, Delivery, EndpointState, EventSearch, ResendRoute, WebhookEvent,
+};
+use payments::evidence::ObservedCharge;
+use payments::ids::{ProviderAccount, ProviderRef};
+use payments::live::AccountCharge;
+use payments::query::TimeWindow;
+use payments::time::{Instant, Seconds};
+
+use super::{EventListSettings, ListNotRead, text_at, with_parameter};
+use crate::clock;
+use crate::http::HttpProvider;
+use crate::json::{Json, JsonPointer};
+
+/// The events of one success are created within this time of each other, and normally of the charge.
+const EVENT_DELAY: Seconds = Seconds(60);
+
+/// Charges that are less than this apart share one list of all events.
+const SHARED_LIST_GAP: Seconds = Seconds(900);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EventsWanted {
+    Undelivered,
+    /// The undelivered events of a charge, or else its delivered ones.
+    Any,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct EventQuery<'a> {
+    pub wanted: EventsWanted,
+    /// Replaces the adapter's types of success events.
+    pub only_type: Option<&'a str>,
+    /// Narrows the types to those that this endpoint takes.
+    pub endpoint: Option<&'a str>,
+}
+
+/// One charge, and what has been found for it so far.
+struct Sought<'a> {
+    charge: &'a ObservedCharge,
+    account: Option<&'a ProviderAccount>,
+    events: Vec<WebhookEvent>,
+    failure: Option<ListNotRead>,
+}
+
+struct Search<'a> {
+    provider: &'a HttpProvider,
+    settings: &'a EventListSettings,
+    types: &'a [String],
+    query: EventQuery<'a>,
+    account: Option<&'a ProviderAccount>,
+}
+
+impl EventListSettings {
+    pub(super) fn success_types(&self, only_type: Option<&str>) -> Vec<String> {
+        match only_type {
+            Some(kind) => vec![kind.to_owned()],
+            None => self.paid.iter().map(|paid| paid.kind.clone()).collect(),
+        }
+    }
+
+    /// Ranks a type of event for a charge. The types that fit one of its ids come first, the most specific at their head.
+    fn rank(&self, kind: &str, charge: &ObservedCharge) -> usize {
+        let Some((place, paid)) = self
+            .paid
+            .iter()
+            .enumerate()
+            .find(|(_, paid)| paid.kind == kind)
+        else {
+            return 0;
+        };
+        if ids_of(charge).any(|id| id.starts_with(&paid.id_prefix)) {
+            place
+        } else {
+            self.paid.len() + place
+        }
+    }
+}
+
+fn ids_of(charge: &ObservedCharge) -> impl Iterator<Item = &str> {
+    std::iter::once(&charge.provider_ref)
+        .chain(&charge.aliases)
+        .map(ProviderRef::as_str)
+}
+
+impl HttpProvider {
+    /// Returns the events of these charges in the same order, or an empty list if the provider cannot show them.
+    pub async fn find_events(
+        &self,
+        charges: &[AccountCharge],
+        query: EventQuery<'_>,
+    ) -> Vec<ChargeEvents> {
+        let Some(settings) = &self.declared.events else {
+            return Vec::new();
+        };
+        let needs_stripe = query.wanted == EventsWanted::Undelivered || query.endpoint.is_some();
+        if charges.is_empty() || (needs_stripe && !self.is_stripe()) {
+            return Vec::new();
+        }
+        let mut types = settings.success_types(query.only_type);
+        let mut endpoint = None;
+        if let Some(id) = query.endpoint {
+            endpoint = Some(match self.ready_endpoint(id, query.only_type).await {
+                Ok(ready) => {
+                    types = ready.success_types;
+                    EndpointState::Ready
+                }
+                Err(state) => state,
+            });
+        }
+        let mut all: Vec<Sought<'_>> = charges.iter().map(Sought::new).collect();
+        let accounts: BTreeSet<_> = all.iter().map(|sought| sought.account).collect();
+        for account in accounts {
+            let search = Search {
+                provider: self,
+                settings,
+                types: &types,
+                query,
+                account,
+            };
+            let own = all
+                .iter_mut()
+                .filter(|sought| sought.account == account)
+                .collect();
+            search.run(own).await;
+        }
+        let mut results = Vec::new();
+        for sought in all {
+            let route = endpoint.map(|endpoint| ResendRoute {
+                endpoint,
+                account: sought.account.cloned(),
+                api_base: self.loopback_address(),
+            });
+            results.push(ChargeEvents {
+                route,
+                ..sought.into_result(settings, &types)
+            });
+        }
+        results
+    }
+}
+
+impl<'a> Sought<'a> {
+    fn new(asked: &'a AccountCharge) -> Self {
+        let mut sought = Self {
+            charge: &asked.charge,
+            account: asked.account.as_ref(),
+            events: Vec::new(),
+            failure: None,
+        };
+        if sought.paid_at().is_none() {
+            sought.failure = Some(ListNotRead::Failed);
+        }
+        sought
+    }
+
+    fn paid_at(&self) -> Option<Instant> {
+        self.charge.details.paid_at.or(self.charge.created_at)
+    }
+
+    /// Whether the charge needs no list beyond `end`. An event just before that may have companions just after it.
+    fn is_settled_by(&self, end: Instant) -> bool {
+        let is_whole = self
+            .events
+            .iter()
+            .all(|event| event.created_at <= Some(EVENT_DELAY.before(end)));
+        self.failure.is_some() || (!self.events.is_empty() && is_whole)
+    }
+
+    fn into_result(self, settings: &EventListSettings, types: &[String]) -> ChargeEvents {
+        let mut events = if self.failure.is_some() {
+            Vec::new()
+        } else {
+            self.events
+        };
+        if events
+            .iter()
+            .any(|event| event.delivery == Delivery::Undelivered)
+        {
+            events.retain(|event| event.delivery == Delivery::Undelivered);
+        }
+        // Lists begin with the newest event, which also orders the events of one second.
+        events.reverse();
+        events.sort_by_key(|event| event.created_at);
+        let likeliest = events
+            .iter()
+            .min_by_key(|event| settings.rank(&event.kind, self.charge));
+        let likeliest_type = types
+            .iter()
+            .min_by_key(|kind| settings.rank(kind, self.charge));
+        ChargeEvents {
+            kind: likeliest
+                .map(|event| &event.kind)
+                .or(likeliest_type)
+                .cloned()
+                .unwrap_or_default(),
+            id: match likeliest {
+                Some(event) => EventSearch::Found(event.id.clone()),
+                None => self
+                    .failure
+                    .map_or(EventSearch::NotListed, EventSearch::from),
+            },
+            how: settings.resend.clone(),
+            events,
+            route: None,
+        }
+    }
+}
+
+impl Search<'_> {
+    async fn run(&self, mut open: Vec<&mut Sought<'_>>) {
+        open.retain(|sought| sought.failure.is_none());
+        open.sort_by_key(|sought| sought.paid_at());
+        if self.provider.is_stripe() {
+            self.search_groups(vec![&mut open], EventsWanted::Undelivered)
+                .await;
+            open.retain(|sought| sought.events.is_empty() && sought.failure.is_none());
+        }
+        if self.query.wanted == EventsWanted::Any {
+            let groups = open
+                .chunk_by_mut(|earlier, later| {
+                    later.paid_at() <= earlier.paid_at().map(|at| SHARED_LIST_GAP.after(at))
+                })
+                .collect();
+            self.search_groups(groups, EventsWanted::Any).await;
+        }
+    }
+
+    /// Lists the period of each group of charges. For those without a result it then lists all the time since, because
+    /// a bank debit succeeds days later.
+    async fn search_groups(&self, groups: Vec<&mut [&mut Sought<'_>]>, wanted: EventsWanted) {
+        let mut late = Vec::new();
+        let mut listed_to = None;
+        for group in groups {
+            let Some(period) = period_around(group) else {
+                continue;
+            };
+            self.list(period, wanted, group).await;
+            for sought in group {
+                if !sought.is_settled_by(period.to) {
+                    listed_to.get_or_insert(period.to);
+                    late.push(&mut **sought);
+                }
+            }
+        }
+        let to = EVENT_DELAY.after(clock::now());
+        if let Some(from) = listed_to
+            && from < to
+        {
+            self.list(TimeWindow { from, to }, wanted, &mut late).await;
+        }
+    }
+
+    async fn list(
+        &self,
+        period: TimeWindow,
+        wanted: EventsWanted,
+        charges: &mut [&mut Sought<'_>],
+    ) {
+        if let Err(failure) = self.try_list(period, wanted, charges).await {
+            for sought in charges {
+                sought.failure = Some(failure);
+            }
+        }
+    }
+
+    async fn try_list(
+        &self,
+        period: TimeWindow,
+        wanted: EventsWanted,
+        charges: &mut [&mut Sought<'_>],
+    ) -> Result<(), ListNotRead> {
+        let settings = self.settings;
+        let mut target = settings
+            .path
+            .fill_for_period(period)
+            .map_err(|_| ListNotRead::Failed)?;
+        if wanted == EventsWanted::Undelivered {
+            target = with_parameter(&target, "delivery_success", "false");
+        }
+        for kind in self.types {
+            target = with_parameter(&target, &settings.type_parameter, kind);
+        }
+        // Two payments of one order have each other's charges in their lookups.
+        let mut positions: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for (position, sought) in charges.iter().enumerate() {
+            for id in ids_of(sought.charge) {
+                positions.entry(id).or_default().push(position);
+            }
+        }
+        let take = |item: &Json| {
+            let Some(event) = self.parse_success_event(item, wanted) else {
+                return;
+            };
+            let names = settings.charge.iter().filter_map(|at| text_at(item, at));
+            for position in names.filter_map(|name| positions.get(name)).flatten() {
+                if let Some(sought) = charges.get_mut(*position)
+                    && sought.events.iter().all(|known| known.id != event.id)
+                {
+                    sought.events.push(event.clone());
+                }
+            }
+        };
+        self.provider
+            .read_whole_list(settings, &target, self.account, take)
+            .await
+    }
+
+    fn parse_success_event(&self, item: &Json, listed_as: EventsWanted) -> Option<WebhookEvent> {
+        let settings = self.settings;
+        let kind = text_at(item, &settings.kind)?.to_owned();
+        // A Checkout Session with a bank debit completes unpaid, days before the money arrives.
+        let is_unpaid = text_at(
+            item,
+            &JsonPointer::from_dotted("data.object.payment_status"),
+        ) == Some("unpaid");
+        if !self.types.contains(&kind) || (is_unpaid && self.query.only_type.is_none()) {
+            return None;
+        }
+        let pending = settings
+            .undelivered
+            .as_ref()
+            .and_then(|at| item.value_at(at));
+        let is_undelivered = listed_as == EventsWanted::Undelivered
+            || matches!(pending, Some(Json::Number(count)) if count != "0");
+        let mut created_at = None;
+        if self.provider.is_stripe() {
+            let seconds = item
+                .value_at(&JsonPointer::from_dotted("created"))?
+                .scalar_text()?;
+            created_at = Some(Instant::from_timestamp(seconds.parse().ok()?, 0)?);
+        }
+        Some(WebhookEvent {
+            id: text_at(item, &settings.id)?.to_owned(),
+            kind,
+            created_at,
+            delivery: if is_undelivered {
+                Delivery::Undelivered
+            } else {
+                Delivery::Delivered
+            },
+        })
+    }
+}
+
+fn period_around(oldest_first: &[&mut Sought<'_>]) -> Option<TimeWindow> {
+    let last_event = EVENT_DELAY.after(oldest_first.last()?.paid_at()?);
+    Some(TimeWindow {
+        from: EVENT_DELAY.before(oldest_first.first()?.paid_at()?),
+        to: EVENT_DELAY.after(last_event),
+    })
+}

@@ -1,0 +1,48 @@
+//! Checks what `[finish] resend` needs: Stripe's CLI and the webhook endpoint.
+
+use super::DoctorFinding;
+use payments::application::{FinishViaApplicationConfig, STRIPE_CLI_MISSING, SecondDelivery};
+use provider::HttpProvider;
+
+pub(super) async fn check(
+    application: &FinishViaApplicationConfig,
+    stripe: Option<&HttpProvider>,
+) -> Vec<DoctorFinding> {
+    let Some(id) = &application.resend else {
+        return Vec::new();
+    };
+    let mut findings = vec![match engine::resend::find_cli() {
+        Some(path) => DoctorFinding::check_passed(format!(
+            "resend: Stripe's CLI is {}; only a resend shows whether its login works",
+            path.display()
+        )),
+        None => DoctorFinding::check_failed(
+            "resend: no webhook can be sent from this machine",
+            STRIPE_CLI_MISSING,
+        ),
+    }];
+    let Some(stripe) = stripe else {
+        findings.push(DoctorFinding::check_failed(
+            "resend: it works only with Stripe, which cannot be asked",
+            "configure [providers.stripe], or use `command` in [finish]",
+        ));
+        return findings;
+    };
+    match stripe
+        .ready_endpoint(id, application.event.as_deref())
+        .await
+    {
+        Ok(endpoint) => findings.push(DoctorFinding::check_passed(format!(
+            "resend: {id} ({}) is enabled and takes {}",
+            endpoint.url,
+            endpoint.success_types.join(", ")
+        ))),
+        Err(state) => findings.extend(state.obstacle(id).map(|obstacle| {
+            DoctorFinding::check_failed(format!("resend: {}", obstacle.why), obstacle.way_out)
+        })),
+    }
+    if application.second_delivery == SecondDelivery::MayRepeatWork {
+        findings.push(DoctorFinding::check_passed("resend: without idempotent_handler, it waits for the three days of Stripe's own retries"));
+    }
+    findings
+}

@@ -1,0 +1,239 @@
+//! Missed webhooks: the cause, the warning in every plan, and `[finish] resend`.
+
+use serde_json::json;
+
+use crate::support::stripe::{Fault, seconds_ago};
+use crate::support::webhook_shop::{DAY, HOUR, IDEMPOTENT, RESEND, Row, WebhookShop};
+
+#[track_caller]
+fn assert_step(shop: &WebhookShop, name: &str, step: &str, words: &str) {
+    let planned = shop.json(&["resume", "payment", &format!("pay_{name}")]);
+    let first = &planned["steps"][0];
+    assert_eq!(first["step"], step, "{planned}");
+    assert!(first.to_string().contains(words), "{first}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_plan_resends_each_event_once_and_lists_those_that_must_not_arrive() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 12).await;
+    shop.sell("refunded", HOUR, Row::Pending).await;
+    shop.stripe.refund("refunded", 2_500);
+    shop.sell("cancelled", HOUR, Row::Pending).await;
+    shop.sql("UPDATE orders SET status = 'cancelled' WHERE id = 'ord_cancelled'")
+        .await;
+
+    let text = shop.place.run(&["resume", "--all"]).output;
+    for words in [
+        "resends 12 events to we_shop",
+        "(refunded): evt_refunded",
+        "(cancelled): evt_cancelled",
+    ] {
+        assert!(text.contains(words), "{text}");
+    }
+    let plan = shop.plan();
+    assert!(shop.sent().is_empty());
+    for _ in 0..2 {
+        let ran = shop.apply(&plan);
+        assert_eq!(
+            (ran.code, shop.sent().len(), shop.handler_runs().await),
+            (0, 12, 12),
+            "{ran:?}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_subscribed_events_of_a_payment_are_sent_oldest_first() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", HOUR, Row::Pending).await;
+    shop.stripe.change(
+        "we_shop",
+        &json!({"enabled_events": ["payment_intent.succeeded", "charge.succeeded"]}),
+    );
+    for (id, kind) in [
+        ("evt_charge", "charge.succeeded"),
+        ("evt_invoice", "invoice.paid"),
+    ] {
+        let object = json!({"id": "other", "payment_intent": "pi_a"});
+        shop.stripe.add(json!({"id": id, "type": kind, "created": seconds_ago(HOUR + 20), "pending_webhooks": 1, "data": {"object": object}}));
+    }
+    assert_eq!(shop.apply(&shop.plan()).code, 0);
+    assert_eq!(shop.sent(), ["evt_charge", "evt_a"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_handler_that_is_not_idempotent_gets_nothing_that_could_arrive_twice() {
+    let shop = WebhookShop::open(RESEND).await;
+    for (name, age) in [
+        ("young", 3 * DAY - HOUR),
+        ("over", 4 * DAY),
+        ("delivered", 5 * DAY),
+        ("ancient", 31 * DAY),
+    ] {
+        shop.sell(name, age, Row::Pending).await;
+    }
+    shop.stripe
+        .change("evt_delivered", &json!({"pending_webhooks": 0}));
+    assert_step(&shop, "young", "wait", "may retry until");
+    assert_step(&shop, "delivered", "refuse", "part of its work");
+    assert_step(&shop, "ancient", "refuse", "older than 30 days");
+
+    let ran = shop.apply_with_approver(&shop.plan());
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert_eq!(shop.sent(), ["evt_over"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_obstacle_is_named_with_its_way_on() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 2).await;
+    shop.stripe
+        .change("we_shop", &json!({"status": "disabled"}));
+    assert_step(&shop, "a0", "refuse", "we_shop is disabled");
+    for command in ["check", "doctor"] {
+        let ran = shop.place.run(&[command]);
+        assert!(ran.output.contains("we_shop is disabled"), "{ran:?}");
+    }
+    shop.stripe.change("we_shop", &json!({"status": "enabled"}));
+    shop.stripe.set_fault(Some(Fault::Forbidden("events")));
+    assert_step(&shop, "a0", "refuse", "may not read events");
+    shop.stripe.set_fault(None);
+
+    let plan = shop.plan();
+    let [cli, away] = ["stripe", "away"].map(|name| shop.place.path().join(name));
+    std::fs::rename(&cli, &away).unwrap();
+    for ran in [shop.apply(&plan), shop.place.run(&["doctor"])] {
+        assert!(
+            ran.code != 0
+                && ran.output.contains("CLI was not found")
+                && !ran.output.contains("token="),
+            "{ran:?}"
+        );
+    }
+    std::fs::rename(&away, &cli).unwrap();
+
+    shop.deliveries.lock().unwrap().is_denied = true;
+    let denied = shop.apply(&plan);
+    assert_eq!((denied.code, shop.sent().len()), (1, 1), "{denied:?}");
+    assert!(denied.output.contains("stripe login"), "{denied:?}");
+    shop.deliveries.lock().unwrap().is_denied = false;
+    assert_eq!(
+        (shop.apply(&shop.plan()).code, shop.handler_runs().await),
+        (0, 2)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_events_of_unrecorded_charges_are_a_cause() {
+    let shop = WebhookShop::open(RESEND).await;
+    shop.stripe
+        .change("evt_old3", &json!({"pending_webhooks": 1}));
+    let healthy = shop.place.run(&["check"]);
+    assert_eq!(healthy.code, 0, "{healthy:?}");
+    for request in shop.api.take_requests() {
+        assert!(
+            request.query.get("delivery_success").is_none(),
+            "{request:?}"
+        );
+    }
+
+    let shop = WebhookShop::open(RESEND).await;
+    shop.stripe
+        .change("evt_old3", &json!({"pending_webhooks": 1}));
+    shop.sell_many("a", 3).await;
+    let line = shop.place.run(&["check"]).output;
+    assert!(
+        line.contains("Stripe has not delivered 3 events since")
+            && line.contains("may retry until"),
+        "{line}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_charge_without_a_row_is_resent_with_an_approver() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    for name in ["a", "b", "foreign", "refunded"] {
+        shop.sell(name, HOUR, Row::Missing).await;
+    }
+    shop.stripe
+        .change("evt_foreign", &json!({"pending_webhooks": 0}));
+    shop.stripe.refund("refunded", 2_500);
+    let text = shop.place.run(&["resume", "--all"]).output;
+    assert!(text.contains("(refunded): evt_refunded"), "{text}");
+
+    let ran = shop.apply_with_approver(&shop.plan());
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let mut sent = shop.sent();
+    sent.sort();
+    assert_eq!(sent, ["evt_a", "evt_b"]);
+    let again = shop.json(&["resume", "charge", "pi_a"]);
+    assert_eq!(again["steps"][0]["step"], "nothing", "{again}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_resend_a_charge_without_a_row_is_listed_and_found_by_a_ticket() {
+    let shop = WebhookShop::open("step = 'Confirm {ref}.'").await;
+    shop.sell("a", HOUR, Row::Missing).await;
+    for question in ["ord_a", "A@example.com"] {
+        let answer = shop.json(&["triage", question, "--lookup"]);
+        assert_eq!(answer["verdict"], "paid_not_recorded", "{answer}");
+    }
+    let ran = shop.place.run(&["resume", "--all"]);
+    assert_eq!(ran.code, 1, "{ran:?}");
+    assert!(
+        ran.output
+            .contains("pi_a  EUR 25.00  order ord_a  a@example.com"),
+        "{ran:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_step_by_hand_lists_all_its_events() {
+    let shop = WebhookShop::open("event = 'payment_intent.succeeded'").await;
+    shop.sell_many("a", 30).await;
+    let text = shop.place.run(&["resume", "--all"]).output;
+    for number in 0..30 {
+        assert!(text.contains(&format!("evt_a{number} ")), "{text}");
+    }
+    let lists = shop
+        .api
+        .take_requests()
+        .into_iter()
+        .filter(|request| request.path == "/v1/events");
+    assert_eq!(lists.count(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn row_writes_and_commands_warn_of_the_late_retry_unless_the_last_write_is_guarded() {
+    let writes = "adopt = { payments = { status = 'paid' }, orders = { status = 'paid' } }";
+    for (finish, warns) in [
+        (format!("worker_life = '1m'\n{writes}"), true),
+        (format!("late_worker = 'guarded'\n{writes}"), false),
+        ("command = ['true']".to_owned(), true),
+    ] {
+        let shop = WebhookShop::open(&finish).await;
+        shop.sell("a", HOUR, Row::Pending).await;
+        let step = &shop.json(&["resume", "--all"])["steps"][0];
+        assert_eq!(step["step"], "adopt", "{step}");
+        assert_eq!(
+            step["warning"].to_string().contains("not delivered evt_a"),
+            warns,
+            "{finish}: {step}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_rehearsal_finds_each_event_and_sends_none() {
+    let shop = WebhookShop::open(RESEND).await;
+    let ran = shop.place.run(&["rehearse", "--json"]);
+    assert!(
+        ran.code == 0 && ran.output.contains("found for 3 of 3"),
+        "{ran:?}"
+    );
+    shop.stripe
+        .change("we_shop", &json!({"enabled_events": ["invoice.paid"]}));
+    assert_eq!(shop.place.run(&["rehearse"]).code, 1);
+    assert!(shop.sent().is_empty());
+}
