@@ -8,8 +8,7 @@ mod totals;
 
 use demo::sql;
 use discover::{
-    DatabaseInspector, DiscoveredDatabase, MappingGuessCertainty, ProposedDatabaseMapping,
-    ProposedTableMapping,
+    Basis, DatabaseInspector, DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping,
 };
 use mapping::ColumnRoleSource;
 use sqlx::postgres::PgConnectOptions;
@@ -60,8 +59,8 @@ fn output(proposal: &ProposedDatabaseMapping, what: &str) -> String {
     let Some(relation) = relation else {
         return "none".to_owned();
     };
-    let (text, certainty) = match (role, relation.field_mapping_for_role(role)) {
-        ("from", _) => (relation.from.clone(), relation.certainty),
+    let (text, basis) = match (role, relation.field_mapping_for_role(role)) {
+        ("from", _) => (relation.from.clone(), relation.basis),
         (_, None) => return "none".to_owned(),
         (_, Some(entry)) => {
             let text = match &entry.source {
@@ -78,10 +77,10 @@ fn output(proposal: &ProposedDatabaseMapping, what: &str) -> String {
                 }
                 ColumnRoleSource::Many(texts) => texts.join(" "),
             };
-            (text, entry.certainty)
+            (text, entry.basis)
         }
     };
-    if certainty == MappingGuessCertainty::Sure {
+    if basis != Basis::Guess {
         text
     } else {
         format!("{text}?")

@@ -2,8 +2,8 @@
 //!
 //! Until then every role is over the payments' own table, which the questions and the samples rely on.
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::failure_reason::find_failure_reason;
 use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn};
@@ -29,7 +29,7 @@ impl DiscoveredDatabase {
         self.map_provider_column(&mut payments, table, provider);
         self.map_currency_and_email(&mut payments, table);
         if let Some(reason) = find_failure_reason(table, &payments) {
-            payments.set_field_mapping("failure_reason", reason, Sure);
+            payments.set_field_mapping("failure_reason", reason, Proven);
         }
         proposal.refunds = refunds::find_refunds(&self.tables, (table, &payments));
         if let Some(order) = &self.related.order {
@@ -43,11 +43,11 @@ impl DiscoveredDatabase {
                     payments.set_field_mapping(
                         "order_id",
                         ColumnRoleSource::One(order.key.name.clone()),
-                        Sure,
+                        Proven,
                     );
                 }
                 (Some(_), _) if let Some((id, _)) = order.derived_ids() => {
-                    payments.set_field_mapping("order_id", ColumnRoleSource::Sql(id), Sure);
+                    payments.set_field_mapping("order_id", ColumnRoleSource::Sql(id), Proven);
                 }
                 (Some(hop), Some(unpaid)) => {
                     // The SELECT gives the payments other ids than their refunds know.
@@ -90,7 +90,7 @@ impl DiscoveredDatabase {
         if let Some((methods, provider)) = methods.zip(provider)
             && let Some(source) = methods.provider_name_expression(table, payments, provider)
         {
-            payments.set_field_mapping("provider", source, Sure);
+            payments.set_field_mapping("provider", source, Proven);
         }
     }
 
@@ -104,20 +104,20 @@ impl DiscoveredDatabase {
             if let Some(code) = column
                 .and_then(|column| field::resolve_currency_code_field(table, column, &self.tables))
             {
-                payments.set_field_mapping("currency", code.to_mapped_source(), entry.certainty);
+                payments.set_field_mapping("currency", code.to_mapped_source(), entry.basis);
             }
         } else if order.is_none_or(|order| order.currency.is_none())
             && let Some((currency, _)) = field::find_currency_field(table, &self.tables)
             && matches!(currency.to_mapped_source(), ColumnRoleSource::Sql(_))
         {
-            payments.set_field_mapping("currency", currency.to_mapped_source(), Unsure);
+            payments.set_field_mapping("currency", currency.to_mapped_source(), Guess);
         }
         if let Some(email) =
             field::find_email_field(table, &self.tables).map(|email| email.to_mapped_source())
             && (matches!(email, ColumnRoleSource::One(_))
                 || order.is_none_or(|order| order.email.is_none()))
         {
-            payments.set_field_mapping("email", email, Sure);
+            payments.set_field_mapping("email", email, Proven);
         }
     }
 
@@ -150,7 +150,7 @@ fn map_amount_and_time_from_order(
         && let Some((amount, _)) =
             best_scoring_column(&roles::AMOUNT_COLUMN_RULES, &order.table, &[])
     {
-        payments.set_field_mapping("amount", from_order(amount), Unsure);
+        payments.set_field_mapping("amount", from_order(amount), Guess);
         payments::set_amount_unit(payments, amount);
     }
     if payments.field_mapping_for_role("created_at").is_none()
@@ -158,7 +158,7 @@ fn map_amount_and_time_from_order(
         && let Some((created, _)) =
             best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[])
     {
-        payments.set_field_mapping("created_at", from_order(created), Unsure);
+        payments.set_field_mapping("created_at", from_order(created), Guess);
     }
 }
 
@@ -212,7 +212,7 @@ impl<'a> PaymentOrderSelect<'a> {
         if self.order.key != self.order.target {
             let key = format!("o.{}", self.order.key.written);
             let source = self.add_column_with_unique_alias("order_key", key.clone(), key);
-            payments.set_field_mapping("order_id", source, Sure);
+            payments.set_field_mapping("order_id", source, Proven);
         }
         if let (None, Some((currency, _))) = (
             payments.field_mapping_for_role("currency"),
@@ -223,7 +223,7 @@ impl<'a> PaymentOrderSelect<'a> {
                 currency.value_sql_for_alias("o"),
                 currency.value_sql_for_alias("o"),
             );
-            payments.set_field_mapping("currency", source, Sure);
+            payments.set_field_mapping("currency", source, Proven);
         }
     }
 
@@ -339,7 +339,7 @@ impl<'a> PaymentOrderSelect<'a> {
             self.table.written
         );
         let source = self.add_column_with_unique_alias("payment_key", of_payment, of_order);
-        payments.set_field_mapping("id", source, Sure);
+        payments.set_field_mapping("id", source, Proven);
     }
 
     /// Adds the payment's time columns to the SELECT. The charge is made before the payment row is written, so the
@@ -375,9 +375,9 @@ impl<'a> PaymentOrderSelect<'a> {
             both => format!("coalesce({})", both.join(", ")),
         };
         let source = self.add_column_with_unique_alias("begun_at", begun, created);
-        payments.set_field_mapping("created_at", source, Sure);
+        payments.set_field_mapping("created_at", source, Proven);
         let source = self.add_column_with_unique_alias("changed_at", changed, updated);
-        payments.set_field_mapping("updated_at", source, Sure);
+        payments.set_field_mapping("updated_at", source, Proven);
     }
 
     fn map_unpaid_order_statuses(&mut self, payments: &mut ProposedTableMapping) {
@@ -391,8 +391,8 @@ impl<'a> PaymentOrderSelect<'a> {
                 quote_sql_literal("paid"),
                 self.order_status_sql(),
             );
-            payments.set_field_mapping("status", source, Sure);
-            payments.set_status_values("succeeded", vec!["paid".to_owned()], Unsure);
+            payments.set_field_mapping("status", source, Proven);
+            payments.set_status_values("succeeded", vec!["paid".to_owned()], Guess);
         }
         let cancelled =
             (!self.order.ended.is_empty()).then_some(("failed", ORDER_CANCELLED_STATUS));
@@ -400,11 +400,11 @@ impl<'a> PaymentOrderSelect<'a> {
             .into_iter()
             .chain(cancelled)
         {
-            let certainty = payments
+            let basis = payments
                 .field_mapping_for_role(state)
-                .map_or(Sure, |entry| entry.certainty);
+                .map_or(Proven, |entry| entry.basis);
             let words = [payments.mapped_values(state), &[word.to_owned()]].concat();
-            payments.set_status_values(state, words, certainty);
+            payments.set_status_values(state, words, basis);
         }
     }
 

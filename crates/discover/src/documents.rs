@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rehearsal::value::{DocumentEncoding, StoredTime, StoredTimestampFormat, decode_json_document};
 use serde_json::Value;
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
 use super::proposal::ProposedTableMapping;
@@ -152,7 +152,7 @@ impl DatabaseInspector<'_> {
             .filter(|_| {
                 payments
                     .field_mapping_for_role("order_id")
-                    .is_none_or(|entry| entry.certainty == Unsure)
+                    .is_none_or(|entry| entry.basis == Guess)
             });
         let column = table
             .columns
@@ -168,7 +168,7 @@ impl DatabaseInspector<'_> {
                 ("card_last4", digits),
             ] {
                 if let Some(source) = source {
-                    payments.set_field_mapping(role, source, Sure);
+                    payments.set_field_mapping(role, source, Proven);
                 }
             }
         }
@@ -215,17 +215,17 @@ impl DatabaseInspector<'_> {
             let is_namespace = |prefix: &str| !prefix.is_empty() && !prefix.contains('/');
             if let Some((_, prefix)) = link.as_ref().filter(|(_, prefix)| is_namespace(prefix)) {
                 let rest = format!("substr({}, {})", key.written, prefix.chars().count() + 1);
-                records.set_field_mapping("key", ColumnRoleSource::Sql(rest), Sure);
+                records.set_field_mapping("key", ColumnRoleSource::Sql(rest), Proven);
                 let has_prefix = format!(
                     "starts_with({}, {})",
                     key.written,
                     quote_sql_literal(prefix)
                 );
-                records.set_field_mapping("only", ColumnRoleSource::Where(has_prefix), Sure);
+                records.set_field_mapping("only", ColumnRoleSource::Where(has_prefix), Proven);
             }
             if let Some((payments, (column, _))) = found.proposal.payments.as_mut().zip(link) {
                 let parts = [("key".to_owned(), vec![column])];
-                payments.set_field_mapping("record", ColumnRoleSource::Parts(parts.into()), Sure);
+                payments.set_field_mapping("record", ColumnRoleSource::Parts(parts.into()), Proven);
             }
             found.proposal.records = Some(records);
             return;
@@ -293,21 +293,21 @@ fn map_json_idempotency_table(
         };
         has(key, &[S::Status, S::Code, S::ResponseCode]) && values.iter().all(is_http)
     })?;
-    let mut records = ProposedTableMapping::new(table, Sure);
-    records.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), Sure);
+    let mut records = ProposedTableMapping::new(table, Proven);
+    records.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), Proven);
     records.set_field_mapping(
         "status",
         ColumnRoleSource::Sql(documents.key_text_sql(status)?),
-        Sure,
+        Proven,
     );
     records.set_field_mapping(
         "response_code",
         ColumnRoleSource::Sql(format!("({})::integer", documents.key_text_sql(code)?)),
-        Sure,
+        Proven,
     );
     match creation_time_sql(&documents) {
         Some(created) => {
-            records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Sure);
+            records.set_field_mapping("created_at", ColumnRoleSource::Sql(created), Proven);
         }
         None => records.guess_unmapped_fields(table, &[&super::roles::CREATED_AT_COLUMN_RULES]),
     }
@@ -324,7 +324,7 @@ fn map_json_idempotency_table(
             .find_shallowest_key(is_named)
             .and_then(|(place, _)| documents.key_text_sql(place))
         {
-            records.set_field_mapping(role, ColumnRoleSource::Sql(sql), Sure);
+            records.set_field_mapping(role, ColumnRoleSource::Sql(sql), Proven);
         }
     }
     let words: BTreeSet<String> = words.iter().filter_map(row::scalar_text).collect();
@@ -344,7 +344,7 @@ fn map_json_idempotency_table(
         by_state.entry(role).or_default().push(word.clone());
     }
     for (role, words) in by_state {
-        records.set_status_values(role, words, Sure);
+        records.set_status_values(role, words, Proven);
     }
     // A store that holds only finished records shows no word for the others.
     if let (None, Some(done)) = (
@@ -362,7 +362,7 @@ fn map_json_idempotency_table(
             documents.key_text_sql(status)?,
             ended.join(", ")
         );
-        records.set_field_mapping("in_progress", ColumnRoleSource::Where(condition), Sure);
+        records.set_field_mapping("in_progress", ColumnRoleSource::Where(condition), Proven);
     }
     records.guess_unmapped_fields(table, &[&super::roles::EXPIRES_AT_COLUMN_RULES]);
     records

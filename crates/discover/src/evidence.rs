@@ -3,6 +3,7 @@
 //! Every [`ColumnScoringRules`] has three short tables of evidence with weights. A guess is certain when its
 //! score is high and well ahead of the next one.
 
+use super::basis::Basis;
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::lexicon::WordMeaning;
 use super::names::{meanings_of_first_comment_words, name_meanings};
@@ -55,13 +56,6 @@ pub enum ColumnProperty {
     RefersElsewhere,
 }
 
-/// How far a guess about a column or table can be trusted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum MappingGuessCertainty {
-    Unsure,
-    Sure,
-}
-
 /// The minimum scores at which the best guess for a column or table is proposed to the user, and at which it counts as
 /// certain.
 #[derive(Debug, Clone, Copy)]
@@ -78,15 +72,15 @@ pub struct ScoreThresholds {
 pub fn highest_scoring_guess<T: Copy>(
     guesses: impl Iterator<Item = (i32, T)>,
     bar: ScoreThresholds,
-) -> Option<(T, MappingGuessCertainty)> {
+) -> Option<(T, Basis)> {
     let mut guesses: Vec<(i32, T)> = guesses.collect();
     guesses.sort_by_key(|(weight, _)| std::cmp::Reverse(*weight));
     let (weight, best) = guesses.first().copied()?;
     let next = guesses.get(1).map_or(i32::MIN, |(weight, _)| *weight);
     if weight >= bar.sure && weight.saturating_sub(next) >= bar.lead {
-        return Some((best, MappingGuessCertainty::Sure));
+        return Some((best, Basis::Proven));
     }
-    (weight >= bar.ask?).then_some((best, MappingGuessCertainty::Unsure))
+    (weight >= bar.ask?).then_some((best, Basis::Guess))
 }
 
 /// Returns the best column for a mapped field, such as the amount, among those not taken yet, if its score is high
@@ -95,7 +89,7 @@ pub fn best_scoring_column<'t>(
     role: &ColumnScoringRules,
     table: &'t Table,
     taken: &[&str],
-) -> Option<(&'t CatalogueColumn, MappingGuessCertainty)> {
+) -> Option<(&'t CatalogueColumn, Basis)> {
     let free = table
         .columns
         .iter()
@@ -293,10 +287,9 @@ mod tests {
     fn best_column_among(
         role: &ColumnScoringRules,
         columns: &[(&str, &str)],
-    ) -> Option<(String, MappingGuessCertainty)> {
+    ) -> Option<(String, Basis)> {
         let table = payments_table_with_columns(columns);
-        best_scoring_column(role, &table, &[])
-            .map(|(column, certainty)| (column.name.clone(), certainty))
+        best_scoring_column(role, &table, &[]).map(|(column, basis)| (column.name.clone(), basis))
     }
 
     #[test]
@@ -304,14 +297,14 @@ mod tests {
         let one = [("gateway_reference", "text"), ("customer_id", "text")];
         assert_eq!(
             best_column_among(&roles::PROVIDER_REF_COLUMN_RULES, &one),
-            Some(("gateway_reference".to_owned(), MappingGuessCertainty::Sure))
+            Some(("gateway_reference".to_owned(), Basis::Proven))
         );
         let two = [("gateway_reference", "text"), ("psp_reference", "text")];
         assert_eq!(
             best_column_among(&roles::PROVIDER_REF_COLUMN_RULES, &two)
                 .unwrap()
                 .1,
-            MappingGuessCertainty::Unsure
+            Basis::Guess
         );
     }
 

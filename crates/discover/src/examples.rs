@@ -14,10 +14,7 @@ use super::link::{self, LinkedTableMapping};
 use super::proposal::ProposedTableMapping;
 use super::request_link::{find_order_id_field_in_stored_requests, link_payments_by_order_id};
 use super::row::Row;
-use super::{
-    DiscoveredDatabase, MappingGuessCertainty, TABLE_SAMPLE_TIMEOUT, roles, sample,
-    sample_or_log_error,
-};
+use super::{Basis, DiscoveredDatabase, TABLE_SAMPLE_TIMEOUT, roles, sample, sample_or_log_error};
 use payments::evidence::ObservedCharge;
 use rehearsal::changes::InferredColumnChanges;
 use rehearsal::history::PaymentHistorySample;
@@ -55,7 +52,7 @@ impl DatabaseInspector<'_> {
             .field_mapping_for_role("record")
             .is_some_and(|entry| {
                 let by_name = |role| entry.composite_field_part(role).is_some();
-                entry.certainty == MappingGuessCertainty::Sure || by_name("key") || by_name("id")
+                entry.basis != Basis::Guess || by_name("key") || by_name("id")
             });
         if is_settled && does_match {
             return;
@@ -192,7 +189,7 @@ impl DatabaseInspector<'_> {
 
     /// Reads a sample of the newest rows of a table, which need not be one of the mapped tables.
     pub(super) async fn recent_rows(&self, table: &Table) -> Vec<Row> {
-        let mut relation = ProposedTableMapping::new(table, MappingGuessCertainty::Sure);
+        let mut relation = ProposedTableMapping::new(table, Basis::Proven);
         relation.guess_unmapped_fields(table, &[&roles::CREATED_AT_COLUMN_RULES]);
         self.read_rows((table, &relation), "true", &[], RECENT_ROW_SAMPLE_SIZE)
             .await

@@ -1,7 +1,7 @@
 //! Values that belong to a row and may stand in another table: its currency, e-mail address and provider account.
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -204,31 +204,26 @@ pub(super) fn find_text_column_by_name<'t>(
 pub(super) fn find_currency_field(
     table: &Table,
     tables: &[Table],
-) -> Option<(OwnOrParentTableColumn, MappingGuessCertainty)> {
-    if let Some((column, certainty)) =
-        best_scoring_column(&roles::CURRENCY_COLUMN_RULES, table, &[])
-    {
-        return Some((
-            resolve_currency_code_field(table, column, tables)?,
-            certainty,
-        ));
+) -> Option<(OwnOrParentTableColumn, Basis)> {
+    if let Some((column, basis)) = best_scoring_column(&roles::CURRENCY_COLUMN_RULES, table, &[]) {
+        return Some((resolve_currency_code_field(table, column, tables)?, basis));
     }
     let mut found = parent_tables(table, tables)
         .into_iter()
         .filter_map(|parent| {
-            let (column, certainty) =
+            let (column, basis) =
                 best_scoring_column(&roles::CURRENCY_COLUMN_RULES, parent.table, &[])?;
             // A customer's preferred currency need not be the one that was charged.
-            let certainty = if parent.table_or_foreign_key_name_means(S::Customer) {
-                Unsure
+            let basis = if parent.table_or_foreign_key_name_means(S::Customer) {
+                Guess
             } else {
-                certainty
+                basis
             };
-            is_text_or_enum(column).then(|| (parent.joined_column(column), certainty))
+            is_text_or_enum(column).then(|| (parent.joined_column(column), basis))
         });
-    let (field, certainty) = found.next()?;
+    let (field, basis) = found.next()?;
     let is_only_one = found.next().is_none();
-    Some((field, if is_only_one { certainty } else { Unsure }))
+    Some((field, if is_only_one { basis } else { Guess }))
 }
 
 /// Returns the column with the currency code, which is either `column` itself or a column of the table that `column`
@@ -286,9 +281,7 @@ pub(super) fn connected_account_candidates(
 
 /// Guesses which column holds a row's creation time when no column name makes that clear. It considers timestamp and
 /// date columns, and integer columns that hold a Unix time.
-pub(super) fn fallback_creation_time(
-    table: &Table,
-) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+pub(super) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource, Basis)> {
     let is_expiry =
         |column: &CatalogueColumn| name_meanings(&column.name).contains(&Some(S::Until));
     let time = table
@@ -316,8 +309,8 @@ pub(super) fn fallback_creation_time(
             ColumnRoleSource::Sql(format!(
                 "to_timestamp(CASE WHEN {written} > 1e11 THEN {written} / 1000 ELSE {written} END)"
             )),
-            Sure,
+            Proven,
         )),
-        (None, time) => Some((ColumnRoleSource::One(time?.name.clone()), Unsure)),
+        (None, time) => Some((ColumnRoleSource::One(time?.name.clone()), Guess)),
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
 use super::proposal::IDEMPOTENCY_KEY_SQL_FIELD;
 use super::values::SampledRowValues;
-use super::{DatabaseInspector, DiscoveredDatabase, MappingGuessCertainty};
+use super::{Basis, DatabaseInspector, DiscoveredDatabase};
 use mapping::ColumnRoleSource;
 
 /// The number of recent payments whose idempotency keys are compared with those of the idempotency records.
@@ -45,17 +45,13 @@ impl DatabaseInspector<'_> {
                 payments.set_field_mapping(
                     IDEMPOTENCY_KEY_SQL_FIELD,
                     ColumnRoleSource::Sql(sql),
-                    MappingGuessCertainty::Sure,
+                    Basis::Proven,
                 );
-                payments.mark_field_certain("record");
+                payments.prove("record");
             }
             IdempotencyKeyMatch::Nothing => {
                 if let Some(link) = payments.remove_field_mapping("record") {
-                    payments.set_field_mapping(
-                        "record",
-                        link.source,
-                        MappingGuessCertainty::Unsure,
-                    );
+                    payments.set_field_mapping("record", link.source, Basis::Guess);
                 }
                 return false;
             }

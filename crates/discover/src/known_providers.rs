@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::DatabaseInspector;
 use super::DiscoveredDatabase;
+use super::basis::Basis;
 use super::catalogue::quote_sql_literal;
-use super::evidence::MappingGuessCertainty;
 use super::proposal::ProposedDatabaseMapping;
 use super::provider_ids::is_provider_id;
 use mapping::ColumnRoleSource;
@@ -179,11 +179,7 @@ impl DiscoveredDatabase {
             "" => otherwise.to_owned(),
             branches => format!("CASE {branches} ELSE {otherwise} END"),
         };
-        payments.set_field_mapping(
-            "provider",
-            ColumnRoleSource::Sql(sql),
-            MappingGuessCertainty::Sure,
-        );
+        payments.set_field_mapping("provider", ColumnRoleSource::Sql(sql), Basis::Proven);
     }
 }
 

@@ -9,8 +9,8 @@ use payments::links::{ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, 
 use payments::money::Money;
 
 use super::DatabaseInspector;
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::CatalogueColumn;
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::field::{self, OwnOrParentTableColumn};
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
@@ -291,20 +291,20 @@ impl DiscoveredDatabase {
         );
         let currency = currency.filter(|_| self.currency_column_or_expression().is_none());
         if let Some(payments) = &mut self.proposal.payments {
-            payments.mark_field_certain("provider_ref");
+            payments.prove("provider_ref");
             if let Some(unit) = learned.amount_unit {
-                payments.mark_field_certain("amount");
+                payments.prove("amount");
                 payments.set_field_mapping(
                     "amount_unit",
                     ColumnRoleSource::One(unit.to_owned()),
-                    Sure,
+                    Proven,
                 );
             }
             if let Some(currency) = currency {
-                payments.set_field_mapping("currency", ColumnRoleSource::Value(currency), Unsure);
+                payments.set_field_mapping("currency", ColumnRoleSource::Value(currency), Guess);
             }
             if let Some(account) = find_connected_account_column(sample, &pairs) {
-                payments.set_field_mapping("provider_account", account, Sure);
+                payments.set_field_mapping("provider_account", account, Proven);
             }
         }
         learned
@@ -346,7 +346,7 @@ impl DiscoveredDatabase {
             links.link_for_id_kind(LinkedIdKind::Order),
             &mut self.proposal.payments,
         ) {
-            payments.mark_field_certain("order_id");
+            payments.prove("order_id");
         }
         links
     }
@@ -364,7 +364,7 @@ impl DiscoveredDatabase {
                 payments.set_field_mapping(
                     "reference",
                     ColumnRoleSource::One(column.name.clone()),
-                    Sure,
+                    Proven,
                 );
                 Some(ChargeLinkColumn::Reference)
             }

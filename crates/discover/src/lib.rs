@@ -4,6 +4,7 @@
 //! database is only read, and [`mod@write`] adds the result to the configuration file.
 
 mod assemble;
+mod basis;
 mod catalogue;
 pub mod commented;
 mod documents;
@@ -55,8 +56,8 @@ mod zone;
 
 use std::time::Duration;
 
+pub use basis::{Basis, Candidate};
 pub use catalogue::{CatalogueColumn, Table};
-pub use evidence::MappingGuessCertainty;
 pub use finish::{ColumnAssignments, FILL_IN_MARKER, ProposedResumeWrites, ResumeStepWrites};
 pub use known_providers::KNOWN_PROVIDERS;
 pub use learn::{FoundCharge, PaidPaymentSample, SampledPaidPayment, SettingsInferredFromCharges};
@@ -150,7 +151,7 @@ impl DiscoveredDatabase {
             && proposal
                 .records
                 .as_ref()
-                .is_some_and(|records| records.certainty == MappingGuessCertainty::Sure);
+                .is_some_and(|records| records.basis != Basis::Guess);
         if has_link || has_key {
             order::PaymentJoinPolicy::Avoided
         } else {
@@ -174,11 +175,7 @@ impl DiscoveredDatabase {
                 ColumnChangeOnCompletion::Moved { .. }
             )
         {
-            records.set_field_mapping(
-                "lease_until",
-                ColumnRoleSource::One(column),
-                MappingGuessCertainty::Sure,
-            );
+            records.set_field_mapping("lease_until", ColumnRoleSource::One(column), Basis::Proven);
         }
     }
 
@@ -219,7 +216,7 @@ impl DiscoveredDatabase {
                 relation.set_field_mapping(
                     "not_named",
                     ColumnRoleSource::Many(relation.unnamed.clone()),
-                    MappingGuessCertainty::Sure,
+                    Basis::Proven,
                 );
             }
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -41,11 +41,9 @@ pub(super) fn map_key_link_from_catalogue(
     let found = candidates
         .into_iter()
         .flatten()
-        .min_by_key(|(_, certainty)| std::cmp::Reverse(*certainty));
-    if let Some((link, certainty)) = found {
-        payments
-            .relation
-            .set_field_mapping("record", link, certainty);
+        .min_by_key(|(_, basis)| std::cmp::Reverse(*basis));
+    if let Some((link, basis)) = found {
+        payments.relation.set_field_mapping("record", link, basis);
     }
     let is_by_id = payments
         .relation
@@ -54,7 +52,7 @@ pub(super) fn map_key_link_from_catalogue(
     if let Some(id) = records.table.primary_key_column().filter(|_| is_by_id) {
         records
             .relation
-            .set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Sure);
+            .set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Proven);
     }
 }
 
@@ -79,7 +77,7 @@ fn map_charge_id_column_on_records(
     records.relation.unmap_column(&column.name);
     records
         .relation
-        .set_field_mapping("provider_ref", entry.source.clone(), entry.certainty);
+        .set_field_mapping("provider_ref", entry.source.clone(), entry.basis);
 }
 
 fn link_via_single_column(role: &str, column: &str) -> ColumnRoleSource {
@@ -90,7 +88,7 @@ fn link_via_single_column(role: &str, column: &str) -> ColumnRoleSource {
 fn find_link_by_idempotency_row_id(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+) -> Option<(ColumnRoleSource, Basis)> {
     let id = records.table.primary_key_column()?;
     if records.relation.column("key") == Some(&id.name) {
         return None;
@@ -104,17 +102,17 @@ fn find_link_by_idempotency_row_id(
             && column.kind() == id.kind()
             && !payments.table.is_foreign_key_column(column)
     });
-    let (column, certainty) = declared
-        .map(|column| (column, Sure))
-        .or(named.map(|column| (column, Unsure)))?;
-    Some((link_via_single_column("id", &column.name), certainty))
+    let (column, basis) = declared
+        .map(|column| (column, Proven))
+        .or(named.map(|column| (column, Guess)))?;
+    Some((link_via_single_column("id", &column.name), basis))
 }
 
 /// Finds a link in which the payment stores the idempotency record's key, and its scope if it has one.
 fn find_link_by_idempotency_key(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+) -> Option<(ColumnRoleSource, Basis)> {
     let key = records.relation.column("key")?;
     let columns = || payments.table.columns.iter();
     let declared = |name: &str| {
@@ -128,10 +126,10 @@ fn find_link_by_idempotency_key(
         .table
         .column(key)
         .filter(|column| payments.relation.column("id") != Some(&column.name));
-    let (key_column, mut certainty) = declared(key)
+    let (key_column, mut basis) = declared(key)
         .or_else(|| columns().find(is_client_key))
-        .map(|column| (column, Sure))
-        .or(same_name.map(|column| (column, Unsure)))?;
+        .map(|column| (column, Proven))
+        .or(same_name.map(|column| (column, Guess)))?;
     let mut parts = vec![("key".to_owned(), vec![key_column.name.clone()])];
 
     let scope = records.relation.mapped_values("scope");
@@ -139,7 +137,7 @@ fn find_link_by_idempotency_key(
     for name in scope {
         // Without the whole scope, two tenants' records with the same key would share a payment.
         let column = declared(name).or(payments.table.column(name)).or_else(|| {
-            certainty = Unsure;
+            basis = Guess;
             let (guess, _) =
                 best_scoring_column(&roles::KEY_SCOPE_COLUMN_RULES, payments.table, &[])?;
             (scope.len() == 1).then_some(guess)
@@ -149,10 +147,7 @@ fn find_link_by_idempotency_key(
     if !scope_columns.is_empty() {
         parts.push(("scope".to_owned(), scope_columns));
     }
-    Some((
-        ColumnRoleSource::Parts(parts.into_iter().collect()),
-        certainty,
-    ))
+    Some((ColumnRoleSource::Parts(parts.into_iter().collect()), basis))
 }
 
 /// Whether a column's name says that it holds the idempotency key that was sent to the provider.
@@ -169,34 +164,34 @@ pub(super) fn is_provider_idempotency_key(column: &CatalogueColumn) -> bool {
 fn find_link_by_payment_id(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+) -> Option<(ColumnRoleSource, Basis)> {
     let column = records
         .table
         .column(records.relation.column("payment_id")?)?;
     let id = payments.table.column(payments.relation.column("id")?)?;
-    let certainty = if records.table.referenced_column(column, payments.table) == Some(&id.name) {
-        Sure
+    let basis = if records.table.referenced_column(column, payments.table) == Some(&id.name) {
+        Proven
     } else if column.kind() == id.kind() && !records.table.is_foreign_key_column(column) {
-        Unsure
+        Guess
     } else {
         return None;
     };
-    Some((link_via_single_column("payment_id", &id.name), certainty))
+    Some((link_via_single_column("payment_id", &id.name), basis))
 }
 
 /// Finds a link in which both the idempotency record and the payment store the provider's id of the charge.
 fn find_link_by_provider_ref(
     records: &LinkedTableMapping<'_>,
     payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, MappingGuessCertainty)> {
+) -> Option<(ColumnRoleSource, Basis)> {
     let on_record = records
         .relation
         .field_mapping_for_role("provider_ref")?
-        .certainty;
+        .basis;
     let on_payment = payments
         .relation
         .field_mapping_for_role("provider_ref")?
-        .certainty;
+        .basis;
     let column = payments.relation.column("provider_ref")?;
     // Under different names they may be the ids of two providers. Only rows can show that they are the same.
     (records.relation.column("provider_ref") == Some(column)).then(|| {
@@ -303,17 +298,15 @@ pub(super) fn infer_idempotency_payment_link(
             continue;
         };
         for candidate in &candidates {
-            let certainty = pair_records_with_payments(candidate, column, finished, named)
-                .and_then(|pairs| {
-                    link_certainty(candidate, payment_role, payments.relation, &pairs)
-                });
-            found.extend(certainty.map(|certainty| (certainty, role, column, candidate)));
+            let basis = pair_records_with_payments(candidate, column, finished, named)
+                .and_then(|pairs| link_basis(candidate, payment_role, payments.relation, &pairs));
+            found.extend(basis.map(|basis| (basis, role, column, candidate)));
         }
     }
     let best = found
         .into_iter()
-        .min_by_key(|(certainty, ..)| std::cmp::Reverse(*certainty));
-    let Some((certainty, role, column, candidate)) = best else {
+        .min_by_key(|(basis, ..)| std::cmp::Reverse(*basis));
+    let Some((basis, role, column, candidate)) = best else {
         return;
     };
     let Some(source) = candidate.to_column_role_source(records.table) else {
@@ -323,10 +316,8 @@ pub(super) fn infer_idempotency_payment_link(
     if candidate.path.is_empty() {
         records.relation.unmap_column(&candidate.column);
     }
-    records.relation.set_field_mapping(role, source, certainty);
-    payments
-        .relation
-        .set_field_mapping("record", link, certainty);
+    records.relation.set_field_mapping(role, source, basis);
+    payments.relation.set_field_mapping("record", link, basis);
 }
 
 /// Pairs each idempotency record with the payment whose id it stores. Returns `None` unless the stored ids are distinct
@@ -357,12 +348,12 @@ fn pair_records_with_payments<'r>(
 
 /// Returns how certain a proposed link between idempotency records and payments is. Small numeric ids can match by
 /// chance, because every serial column counts from 1, so such a link needs a second value that agrees.
-fn link_certainty(
+fn link_basis(
     candidate: &PaymentIdCandidate,
     payment_role: &str,
     payments: &ProposedTableMapping,
     pairs: &[(&Row, &Row)],
-) -> Option<MappingGuessCertainty> {
+) -> Option<Basis> {
     let is_unmistakable = |(record, _): &(&Row, &Row)| {
         candidate
             .value_in_idempotency_record(record)
@@ -386,11 +377,11 @@ fn link_certainty(
         .iter()
         .all(|pair| is_unmistakable(pair) || has_second_value(pair))
     {
-        return Some(Sure);
+        return Some(Proven);
     }
     let name = name_meanings(candidate.name());
     let says_payment = name.contains(&Some(S::Payment)) || name.contains(&Some(S::Movement));
     let is_plain_id =
         candidate.path.len() == 1 && split_name_into_words(candidate.name()) == ["id"];
-    (says_payment || is_plain_id).then_some(Unsure)
+    (says_payment || is_plain_id).then_some(Guess)
 }

@@ -1,8 +1,8 @@
 //! Finds a table of Adyen's notifications. Adyen has no look-up, so they are the only evidence
 //! about its charges.
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::proposal::ProposedTableMapping;
 use mapping::ColumnRoleSource;
 
@@ -71,25 +71,25 @@ impl<'t> AdyenNotificationTable<'t> {
         };
         let one = |column: &CatalogueColumn| ColumnRoleSource::One(column.name.clone());
         let applied_at = find_column_by_names(table, &["processedat", "appliedat", "handledat"]);
-        let mut events = ProposedTableMapping::new(table, Sure);
-        events.set_field_mapping("id", one(self.id), Sure);
+        let mut events = ProposedTableMapping::new(table, Proven);
+        events.set_field_mapping("id", one(self.id), Proven);
         events.set_field_mapping(
             "event_id",
             ColumnRoleSource::Sql(format!("{psp} || ':' || {code}")),
-            Sure,
+            Proven,
         );
-        events.set_field_mapping("type", ColumnRoleSource::Sql(kind), Unsure);
-        events.set_field_mapping("provider_ref", charge, Sure);
+        events.set_field_mapping("type", ColumnRoleSource::Sql(kind), Guess);
+        events.set_field_mapping("provider_ref", charge, Proven);
         events.set_field_mapping(
             "verified",
             ColumnRoleSource::Where(self.verified.written.clone()),
-            Sure,
+            Proven,
         );
-        events.set_field_mapping("received_at", one(self.received_at), Sure);
+        events.set_field_mapping("received_at", one(self.received_at), Proven);
         events.set_field_mapping(
             "applied_at",
             one(applied_at.unwrap_or(self.received_at)),
-            Sure,
+            Proven,
         );
         let optional = [
             (
@@ -103,7 +103,7 @@ impl<'t> AdyenNotificationTable<'t> {
         ];
         for (role, column) in optional {
             if let Some(column) = column {
-                events.set_field_mapping(role, one(column), Sure);
+                events.set_field_mapping(role, one(column), Proven);
             }
         }
         events
@@ -128,7 +128,7 @@ impl<'t> AdyenNotificationTable<'t> {
             self.success.written,
             self.verified.written
         );
-        payments.set_field_mapping("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
+        payments.set_field_mapping("provider_ref", ColumnRoleSource::Sql(sql), Guess);
         Some(())
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::DatabaseInspector;
+use super::basis::Basis::{self, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{self, Sure};
 use super::evidence::{ColumnProperty, best_scoring_column, column_properties};
 use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn};
 use super::identity;
@@ -44,7 +44,7 @@ pub struct DiscoveredOrderTable {
     pub code: Option<CatalogueColumn>,
     /// The SQL expression for the order number that customers quote, if that number is stored inside a JSON column.
     code_in_document: Option<String>,
-    pub(super) currency: Option<(OwnOrParentTableColumn, MappingGuessCertainty)>,
+    pub(super) currency: Option<(OwnOrParentTableColumn, Basis)>,
     pub(super) email: Option<OwnOrParentTableColumn>,
     pub(super) status: Option<CatalogueColumn>,
     pub(super) paid: Option<ColumnRoleSource>,
@@ -225,28 +225,28 @@ impl DiscoveredOrderTable {
     /// Returns the `orders` section of the table mapping, or `None` if it would add nothing.
     pub(super) fn orders_table_mapping(&self) -> Option<ProposedTableMapping> {
         let one = |column: &CatalogueColumn| ColumnRoleSource::One(column.name.clone());
-        let mut relation = ProposedTableMapping::new(&self.table, Sure);
+        let mut relation = ProposedTableMapping::new(&self.table, Proven);
         if let Some(code) = self.code.as_ref().filter(|code| **code != self.key) {
-            relation.set_field_mapping("code", one(code), Sure);
+            relation.set_field_mapping("code", one(code), Proven);
         } else if let Some(sql) = &self.code_in_document {
-            relation.set_field_mapping("code", ColumnRoleSource::Sql(sql.clone()), Sure);
+            relation.set_field_mapping("code", ColumnRoleSource::Sql(sql.clone()), Proven);
         }
-        if let Some((currency, certainty)) = &self.currency {
-            relation.set_field_mapping("currency", currency.to_mapped_source(), *certainty);
+        if let Some((currency, basis)) = &self.currency {
+            relation.set_field_mapping("currency", currency.to_mapped_source(), *basis);
         }
         if let Some(email) = &self.email {
-            relation.set_field_mapping("email", email.to_mapped_source(), Sure);
+            relation.set_field_mapping("email", email.to_mapped_source(), Proven);
         }
         if let Some(paid) = &self.paid {
             if let (ColumnRoleSource::Many(_), Some(status)) = (paid, &self.status) {
-                relation.set_field_mapping("status", one(status), Sure);
+                relation.set_field_mapping("status", one(status), Proven);
             }
-            relation.set_field_mapping("paid", paid.clone(), Sure);
+            relation.set_field_mapping("paid", paid.clone(), Proven);
         }
         let adds_something = !relation.entries.is_empty() || self.total.is_some();
         let scoped = self.derived_ids().filter(|_| self.is_numbered_per_scope);
         let id = scoped.map_or_else(|| one(&self.key), |(_, id)| ColumnRoleSource::Sql(id));
-        relation.set_field_mapping("id", id, Sure);
+        relation.set_field_mapping("id", id, Proven);
         adds_something.then_some(relation)
     }
 }

@@ -1,8 +1,8 @@
 //! Finds the column by which a payment names its order, by values before names: the order is the row that costs what
 //! the payment paid, or that waits for a payment.
 
+use super::basis::Basis::Proven;
 use super::catalogue::{CatalogueColumn, CatalogueForeignKey, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::Sure;
 use super::evidence::best_scoring_column;
 use super::field::{self, ParentTable};
 use super::identity::{self, is_same_word_or_plural};
@@ -40,7 +40,7 @@ impl DatabaseInspector<'_> {
             return;
         };
         let guess = payments.field_mapping_for_role("order_id");
-        let sure = guess.filter(|entry| entry.certainty == Sure);
+        let sure = guess.filter(|entry| entry.basis != Guess);
         let only = sure.map(|_| payments.column("order_id").unwrap_or_default());
         let is_declared = only.is_some_and(|column| {
             field::parent_table_of_column(table, column, &found.tables).is_some()
@@ -84,7 +84,7 @@ impl DatabaseInspector<'_> {
             .filter(|_| fit > Fit::Named)
         {
             payments.unmap_column(&column);
-            payments.set_field_mapping("order_id", ColumnRoleSource::One(column), Sure);
+            payments.set_field_mapping("order_id", ColumnRoleSource::One(column), Proven);
         }
     }
 

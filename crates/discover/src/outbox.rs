@@ -1,7 +1,7 @@
 //! Finds the table of events that are waiting to be sent.
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
 use super::proposal::ProposedTableMapping;
@@ -18,12 +18,12 @@ pub fn find_outbox(tables: &[Table]) -> Option<ProposedTableMapping> {
         .collect();
     let several = found.len() > 1;
     let mut first = found.drain(..).next()?;
-    first.certainty = if several { Unsure } else { Sure };
+    first.basis = if several { Guess } else { Proven };
     Some(first)
 }
 
 fn map_outbox_table(table: &Table) -> Option<ProposedTableMapping> {
-    let mut relation = ProposedTableMapping::new(table, Sure);
+    let mut relation = ProposedTableMapping::new(table, Proven);
     let unsent = table.columns.iter().find_map(unsent_event_sql_condition)?;
     relation.guess_unmapped_fields(
         table,
@@ -35,7 +35,7 @@ fn map_outbox_table(table: &Table) -> Option<ProposedTableMapping> {
     );
     // Without a time nobody can say how long an event has waited.
     relation.field_mapping_for_role("created_at")?;
-    relation.set_field_mapping("unsent", ColumnRoleSource::Where(unsent), Sure);
+    relation.set_field_mapping("unsent", ColumnRoleSource::Where(unsent), Proven);
     Some(relation)
 }
 

@@ -1,7 +1,7 @@
 //! Chooses the table that holds the payments.
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::Table;
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::{ScoreThresholds, highest_scoring_guess};
 use super::lexicon::WordMeaning as S;
 use super::names::{
@@ -59,8 +59,8 @@ const PROVIDER_IDS_SCORE: i32 = 6;
 /// The minimum score that a candidate for the payments table needs for its rows to be sampled.
 const MIN_CANDIDATE_SCORE: i32 = 3;
 
-pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, MappingGuessCertainty)> {
-    let (best, certainty) = highest_scoring_guess(
+pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, Basis)> {
+    let (best, basis) = highest_scoring_guess(
         tables
             .iter()
             .map(|table| (score_payments_table(table), table)),
@@ -76,9 +76,9 @@ pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, Mapping
         ask: Some(0),
     };
     Some(match highest_scoring_guess(attempts, any_weight) {
-        Some((attempts, Sure)) if is_payment_intent_table(best) => (attempts, Sure),
-        Some((attempts, _)) => (attempts, Unsure),
-        None => (best, certainty),
+        Some((attempts, Proven)) if is_payment_intent_table(best) => (attempts, Proven),
+        Some((attempts, _)) => (attempts, Guess),
+        None => (best, basis),
     })
 }
 
@@ -125,9 +125,9 @@ fn holds_payment_attempts(table: &Table, parent: &Table) -> bool {
     if table.written == parent.written || !is_named || is_other_kind {
         return false;
     }
-    let own = payments::guess_payment_columns(table, Sure);
+    let own = payments::guess_payment_columns(table, Proven);
     let has_role = |role| own.field_mapping_for_role(role).is_some();
-    let parent_has_id = payments::guess_payment_columns(parent, Sure)
+    let parent_has_id = payments::guess_payment_columns(parent, Proven)
         .field_mapping_for_role("provider_ref")
         .is_some();
     // A table that has the provider's id itself only logs its calls in the other one.
@@ -146,7 +146,7 @@ fn score_payments_table(table: &Table) -> i32 {
     let comment = table.comment.as_deref().map_or(0, |comment| {
         score_name_by_word_meanings(TABLE_NAME_SCORES, &meanings_of_first_comment_words(comment))
     });
-    let found = payments::guess_payment_columns(table, Sure);
+    let found = payments::guess_payment_columns(table, Proven);
     let columns: i32 = PAYMENT_COLUMN_SCORES
         .iter()
         .filter(|(name, _)| found.field_mapping_for_role(name).is_some())

@@ -1,7 +1,7 @@
 //! Gives the columns of the payments their roles.
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -34,31 +34,28 @@ pub fn find_and_map_payments_table(
     tables: &[Table],
     chosen: Option<&str>,
 ) -> Option<ProposedTableMapping> {
-    let (table, certainty) = match chosen {
-        Some(chosen) => (tables.iter().find(|table| table.written == chosen)?, Sure),
+    let (table, basis) = match chosen {
+        Some(chosen) => (tables.iter().find(|table| table.written == chosen)?, Proven),
         None => payment_table::choose_payments_table(tables)?,
     };
-    Some(map_payments_table(table, certainty))
+    Some(map_payments_table(table, basis))
 }
 
-pub(super) fn guess_payment_columns(
-    table: &Table,
-    certainty: MappingGuessCertainty,
-) -> ProposedTableMapping {
-    let mut relation = ProposedTableMapping::new(table, certainty);
+pub(super) fn guess_payment_columns(table: &Table, basis: Basis) -> ProposedTableMapping {
+    let mut relation = ProposedTableMapping::new(table, basis);
     // The key is the client's: no other role may take it.
     if let Some(key) = table
         .columns
         .iter()
         .find(|column| mentions_idempotency(column))
     {
-        relation.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), certainty);
+        relation.set_field_mapping("key", ColumnRoleSource::One(key.name.clone()), basis);
     }
     relation.guess_unmapped_fields(table, &[&roles::ID_COLUMN_RULES]);
     if let Some(code) =
         identity::find_order_code_column(table).filter(|_| identity::is_order_table(table))
     {
-        relation.set_field_mapping("order_id", ColumnRoleSource::One(code.name.clone()), Sure);
+        relation.set_field_mapping("order_id", ColumnRoleSource::One(code.name.clone()), Proven);
     }
     let is_own_id = |place: &&ProviderIdLocation| {
         let column = table
@@ -75,7 +72,7 @@ pub(super) fn guess_payment_columns(
         table.ids.iter().collect()
     };
     if let Some(source) = provider_ids::provider_id_mapping_with_fallbacks(table, &by_value) {
-        relation.set_field_mapping("provider_ref", source, Sure);
+        relation.set_field_mapping("provider_ref", source, Proven);
     }
     relation.guess_unmapped_fields(
         table,
@@ -95,11 +92,11 @@ pub(super) fn guess_payment_columns(
     // A service may give its own rows ids that look like the provider's, so these count only if nothing else does.
     let has_sure_id = relation
         .field_mapping_for_role("provider_ref")
-        .is_some_and(|entry| entry.certainty == Sure);
+        .is_some_and(|entry| entry.basis != Guess);
     if let Some(source) =
         provider_ids::provider_id_mapping_with_fallbacks(table, &own_ids).filter(|_| !has_sure_id)
     {
-        relation.set_field_mapping("provider_ref", source, Unsure);
+        relation.set_field_mapping("provider_ref", source, Guess);
     }
     relation.remove_field_mapping("key");
     relation
@@ -126,13 +123,13 @@ fn prefer_explicit_provider_ref_column(payments: &mut ProposedTableMapping, tabl
     };
     let ruled_out = table.columns.iter().filter(is_ruled_out);
     let taken: Vec<&str> = ruled_out.map(|column| column.name.as_str()).collect();
-    if let Some((column, certainty)) =
+    if let Some((column, basis)) =
         best_scoring_column(&roles::PROVIDER_REF_COLUMN_RULES, table, &taken)
     {
         payments.set_field_mapping(
             "provider_ref",
             ColumnRoleSource::One(column.name.clone()),
-            certainty,
+            basis,
         );
     }
 }
@@ -153,7 +150,7 @@ pub(super) fn map_public_payment_id(payments: &mut ProposedTableMapping, table: 
         return;
     }
     payments.unmap_column(&id.name);
-    payments.set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Sure);
+    payments.set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Proven);
     payments.guess_unmapped_fields(table, &[&roles::PROVIDER_REF_COLUMN_RULES]);
 }
 
@@ -191,19 +188,23 @@ fn correct_order_id_guess(payments: &mut ProposedTableMapping, table: &Table) {
     });
     if let Some(intent) = intent {
         payments.unmap_column(&intent.name);
-        payments.set_field_mapping("order_id", ColumnRoleSource::One(intent.name.clone()), Sure);
+        payments.set_field_mapping(
+            "order_id",
+            ColumnRoleSource::One(intent.name.clone()),
+            Proven,
+        );
         payments.guess_unmapped_fields(table, &[&roles::PROVIDER_REF_COLUMN_RULES]);
     }
 }
 
-fn map_payments_table(table: &Table, certainty: MappingGuessCertainty) -> ProposedTableMapping {
-    let mut relation = guess_payment_columns(table, certainty);
+fn map_payments_table(table: &Table, basis: Basis) -> ProposedTableMapping {
+    let mut relation = guess_payment_columns(table, basis);
     relation.guess_provider_key_column(table);
     correct_order_id_guess(&mut relation, table);
-    if let Some((source, certainty)) = field::fallback_creation_time(table)
+    if let Some((source, basis)) = field::fallback_creation_time(table)
         .filter(|_| relation.field_mapping_for_role("created_at").is_none())
     {
-        relation.set_field_mapping("created_at", source, certainty);
+        relation.set_field_mapping("created_at", source, basis);
     }
     let column = |name: Option<&str>| table.column(name?);
     if let Some(amount) = column(relation.column("amount")) {
@@ -228,7 +229,7 @@ pub(super) fn propose_one_payment_per_order_rule(
     // A guessed column that most payments share is a product or an account, and would make them all double payments.
     let is_guess = payments
         .field_mapping_for_role("order_id")
-        .is_some_and(|entry| entry.certainty == Unsure);
+        .is_some_and(|entry| entry.basis == Guess);
     if is_guess
         && orders.several >= MIN_ORDERS_WITH_SEVERAL_PAYMENTS
         && orders.several.saturating_mul(2) > orders.paid
@@ -238,32 +239,28 @@ pub(super) fn propose_one_payment_per_order_rule(
         payments.set_field_mapping(
             "order_paid",
             ColumnRoleSource::One("once".to_owned()),
-            Unsure,
+            Guess,
         );
     }
 }
 
 pub(super) fn set_amount_unit(payments: &mut ProposedTableMapping, amount: &CatalogueColumn) {
-    let (unit, certainty) = guess_amount_unit(amount);
-    payments.set_field_mapping(
-        "amount_unit",
-        ColumnRoleSource::One(unit.to_owned()),
-        certainty,
-    );
+    let (unit, basis) = guess_amount_unit(amount);
+    payments.set_field_mapping("amount_unit", ColumnRoleSource::One(unit.to_owned()), basis);
 }
 
 /// Guesses whether an amount column is in minor or major units. An integer column is certainly in minor units if its
 /// name or comment says so.
-fn guess_amount_unit(amount: &CatalogueColumn) -> (&'static str, MappingGuessCertainty) {
+fn guess_amount_unit(amount: &CatalogueColumn) -> (&'static str, Basis) {
     let says_minor = name_meanings(&amount.name).contains(&Some(S::Minor))
         || amount
             .comment
             .as_deref()
             .is_some_and(|comment| name_meanings(comment).contains(&Some(S::Minor)));
     match (amount.kind(), says_minor) {
-        (ColumnTypeKind::Whole, certain) => ("minor", if certain { Sure } else { Unsure }),
-        (_, false) => ("major", Sure),
-        (_, true) => ("minor", Unsure),
+        (ColumnTypeKind::Whole, certain) => ("minor", if certain { Proven } else { Guess }),
+        (_, false) => ("major", Proven),
+        (_, true) => ("minor", Guess),
     }
 }
 
@@ -274,7 +271,7 @@ fn map_payment_statuses(relation: &mut ProposedTableMapping, status: &CatalogueC
     for (state, name) in MAPPED_STATE_NAMES {
         let mine = words.values_mapped_to_states(&[*state]);
         if !mine.is_empty() {
-            relation.set_field_mapping(name, ColumnRoleSource::Many(mine), words.certainty);
+            relation.set_field_mapping(name, ColumnRoleSource::Many(mine), words.basis);
         }
     }
 }
@@ -293,9 +290,9 @@ fn keep_authorisations_open(relation: &mut ProposedTableMapping) {
         relation.set_status_values(
             "open",
             [relation.mapped_values("open"), &held].concat(),
-            Unsure,
+            Guess,
         );
-        relation.set_status_values("succeeded", paid, Unsure);
+        relation.set_status_values("succeeded", paid, Guess);
     }
 }
 
@@ -317,18 +314,18 @@ fn map_states_as_conditions(relation: &mut ProposedTableMapping, table: &Table) 
             .iter()
             .filter(|column| state_implied_by_name(&column.name) == Some(*state));
         if let Some((is_set, is_not_set)) = marks.find_map(set_and_unset_conditions) {
-            relation.set_field_mapping(name, ColumnRoleSource::Where(is_set), Unsure);
+            relation.set_field_mapping(name, ColumnRoleSource::Where(is_set), Guess);
             open.push(is_not_set);
         }
     }
     if relation.field_mapping_for_role("succeeded").is_some() {
-        relation.set_field_mapping("open", ColumnRoleSource::Where(open.join(" AND ")), Unsure);
+        relation.set_field_mapping("open", ColumnRoleSource::Where(open.join(" AND ")), Guess);
     } else {
         // A row is written when the money has moved, or the state is elsewhere.
         relation.set_field_mapping(
             "succeeded",
             ColumnRoleSource::Where("true".to_owned()),
-            Unsure,
+            Guess,
         );
     }
 }

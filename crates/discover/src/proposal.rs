@@ -1,7 +1,8 @@
-//! A proposed mapping: relations, their columns and their states, each with a confidence.
+//! A proposed mapping: relations, their columns and their states, each with its basis.
 
+use super::basis::Basis;
 use super::catalogue::Table;
-use super::evidence::{ColumnScoringRules, MappingGuessCertainty, best_scoring_column};
+use super::evidence::{ColumnScoringRules, best_scoring_column};
 use super::link::{LinkedTableMapping, is_provider_idempotency_key};
 use mapping::ColumnRoleSource;
 
@@ -37,7 +38,7 @@ const NON_COLUMN_MAPPING_FIELDS: &[&str] = &[
 pub struct ProposedFieldMapping {
     pub role: &'static str,
     pub source: ColumnRoleSource,
-    pub certainty: MappingGuessCertainty,
+    pub basis: Basis,
 }
 
 impl ProposedFieldMapping {
@@ -58,7 +59,7 @@ pub struct ProposedTableMapping {
     pub from: String,
     /// PostgreSQL's planner estimate of the number of rows in this table.
     pub rows: f64,
-    pub certainty: MappingGuessCertainty,
+    pub basis: Basis,
     pub entries: Vec<ProposedFieldMapping>,
     /// The status values whose meaning is unclear, and which are mapped to no state.
     pub unnamed: Vec<String>,
@@ -138,7 +139,7 @@ impl ProposedDatabaseMapping {
         records.set_field_mapping(
             "lease",
             ColumnRoleSource::One(ASSUMED_LEASE_DURATION.to_owned()),
-            MappingGuessCertainty::Sure,
+            Basis::Proven,
         );
         Some(ASSUMED_LEASE_DURATION)
     }
@@ -189,11 +190,11 @@ impl ProposedDatabaseMapping {
 }
 
 impl ProposedTableMapping {
-    pub fn new(table: &Table, certainty: MappingGuessCertainty) -> Self {
+    pub fn new(table: &Table, basis: Basis) -> Self {
         Self {
             from: table.written.clone(),
             rows: table.rows,
-            certainty,
+            basis,
             entries: Vec::new(),
             unnamed: Vec::new(),
         }
@@ -237,11 +238,16 @@ impl ProposedTableMapping {
         self.from.starts_with("SELECT ")
     }
 
-    /// Marks the proposed mapping of a field as certain.
-    pub fn mark_field_certain(&mut self, role: &str) {
+    /// Records that the rows or the provider have confirmed a guess.
+    pub fn prove(&mut self, role: &str) {
         if let Some(entry) = self.entries.iter_mut().find(|entry| entry.role == role) {
-            entry.certainty = MappingGuessCertainty::Sure;
+            entry.basis = entry.basis.max(Basis::Proven);
         }
+    }
+
+    pub fn is_guess(&self, role: &str) -> bool {
+        self.field_mapping_for_role(role)
+            .is_some_and(|entry| entry.basis == Basis::Guess)
     }
 
     pub(super) fn field_mapped_to_column(&self, column: &str) -> Option<&'static str> {
@@ -287,28 +293,23 @@ impl ProposedTableMapping {
         &mut self,
         role: &'static str,
         source: ColumnRoleSource,
-        certainty: MappingGuessCertainty,
+        basis: Basis,
     ) {
         self.remove_field_mapping(role);
         self.entries.push(ProposedFieldMapping {
             role,
             source,
-            certainty,
+            basis,
         });
     }
 
     /// Proposes the values of the status column that stand for `state`. If `words` is empty, the state is removed from
     /// the table mapping.
-    pub fn set_status_values(
-        &mut self,
-        state: &'static str,
-        words: Vec<String>,
-        certainty: MappingGuessCertainty,
-    ) {
+    pub fn set_status_values(&mut self, state: &'static str, words: Vec<String>, basis: Basis) {
         if words.is_empty() {
             self.remove_field_mapping(state);
         } else {
-            self.set_field_mapping(state, ColumnRoleSource::Many(words), certainty);
+            self.set_field_mapping(state, ColumnRoleSource::Many(words), basis);
         }
     }
 
@@ -332,15 +333,15 @@ impl ProposedTableMapping {
         });
         if let Some(column) = column {
             // `gateway_key` may just as well name the gateway.
-            let certainty = if super::records::mentions_idempotency(column) {
-                MappingGuessCertainty::Sure
+            let basis = if super::records::mentions_idempotency(column) {
+                Basis::Proven
             } else {
-                MappingGuessCertainty::Unsure
+                Basis::Guess
             };
             self.set_field_mapping(
                 "provider_key",
                 ColumnRoleSource::One(column.name.clone()),
-                certainty,
+                basis,
             );
         }
     }
@@ -360,11 +361,11 @@ impl ProposedTableMapping {
             if ["order_id", "provider"].contains(&role.name) {
                 taken.extend(table.ids.iter().map(|place| place.column.as_str()));
             }
-            if let Some((column, certainty)) = best_scoring_column(role, table, &taken) {
+            if let Some((column, basis)) = best_scoring_column(role, table, &taken) {
                 self.set_field_mapping(
                     role.name,
                     ColumnRoleSource::One(column.name.clone()),
-                    certainty,
+                    basis,
                 );
             }
         }

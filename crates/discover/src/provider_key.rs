@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use payments::evidence::ObservedCharge;
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation};
 
-use super::evidence::MappingGuessCertainty::Sure;
+use super::basis::Basis::Proven;
 use super::{DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping, row};
 use mapping::ColumnRoleSource;
 
@@ -51,7 +51,11 @@ impl ProposedDatabaseMapping {
     /// there is no such table.
     pub fn set_provider_key_template(&mut self, template: String) {
         if let Some(relation) = self.reset_provider_key_mapping(PaymentOperationRowKind::Record) {
-            relation.set_field_mapping("provider_key", ColumnRoleSource::Template(template), Sure);
+            relation.set_field_mapping(
+                "provider_key",
+                ColumnRoleSource::Template(template),
+                Proven,
+            );
         }
     }
 
@@ -132,7 +136,11 @@ impl DiscoveredDatabase {
             })
         })?;
         let relation = self.proposal.reset_provider_key_mapping(part)?;
-        relation.set_field_mapping("provider_key", ColumnRoleSource::One(column.clone()), Sure);
+        relation.set_field_mapping(
+            "provider_key",
+            ColumnRoleSource::One(column.clone()),
+            Proven,
+        );
         Some(format!("column {column}"))
     }
 }

@@ -6,8 +6,8 @@ use rehearsal::changes::is_expiry_or_deadline_column_name;
 use rehearsal::value::{StoredTime, StoredTimestampFormat, decode_if_json_document};
 use serde_json::Value;
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::proposal::{IDEMPOTENCY_KEY_SQL_FIELD, ProposedTableMapping};
 use super::row::{self, Row};
 use super::{DatabaseInspector, DiscoveredDatabase, field, link, records};
@@ -38,7 +38,7 @@ impl DatabaseInspector<'_> {
         let payments = found.proposal.payments.as_ref();
         let known = found.proposal.idempotency_table_if_separate();
         if known
-            .is_some_and(|known| known.certainty == Sure && known.column("response_code").is_some())
+            .is_some_and(|known| known.basis != Guess && known.column("response_code").is_some())
         {
             return;
         }
@@ -50,7 +50,7 @@ impl DatabaseInspector<'_> {
                     .any(|one| one.kind() == kind && !one.required)
             };
             payments.is_none_or(|payments| payments.from != table.written)
-                && known.is_none_or(|known| known.certainty != Sure || known.from == table.written)
+                && known.is_none_or(|known| known.basis == Guess || known.from == table.written)
                 && table.columns.len() <= MAX_COLUMNS
                 && unique_key(table).is_some()
                 && is_optional(ColumnTypeKind::Whole)
@@ -91,7 +91,7 @@ impl DatabaseInspector<'_> {
         let link = payments.field_mapping_for_role("record");
         let Some(key) = records
             .column("key")
-            .filter(|_| link.is_none_or(|link| link.certainty == Unsure))
+            .filter(|_| link.is_none_or(|link| link.basis == Guess))
         else {
             return;
         };
@@ -129,14 +129,14 @@ impl DatabaseInspector<'_> {
         if let Some(payments) = &mut found.proposal.payments {
             let role = payments.field_mapped_to_column(&name);
             if let Some(guess) = role.and_then(|role| payments.field_mapping_for_role(role))
-                && guess.certainty == Unsure
+                && guess.basis == Guess
             {
                 payments.unmap_column(&name);
             }
             payments.set_field_mapping(
                 "record",
                 ColumnRoleSource::Parts(parts.into_iter().collect()),
-                Sure,
+                Proven,
             );
         }
     }
@@ -154,12 +154,12 @@ impl DatabaseInspector<'_> {
             learned.extend(
                 expiry
                     .clone()
-                    .map(|sql| ("expires_at", ColumnRoleSource::Sql(sql), Sure)),
+                    .map(|sql| ("expires_at", ColumnRoleSource::Sql(sql), Proven)),
             );
         }
         if !has("created_at") {
-            if let Some((source, certainty)) = field::fallback_creation_time(table) {
-                learned.push(("created_at", source, certainty));
+            if let Some((source, basis)) = field::fallback_creation_time(table) {
+                learned.push(("created_at", source, basis));
             } else if let Some(expiry) = expiry {
                 let measured = self.measure_retention(found, &expiry).await;
                 let sql = format!(
@@ -169,13 +169,13 @@ impl DatabaseInspector<'_> {
                 learned.push((
                     "created_at",
                     ColumnRoleSource::Sql(sql),
-                    measured.map_or(Unsure, |_| Sure),
+                    measured.map_or(Guess, |_| Proven),
                 ));
             }
         }
         if let Some(records) = &mut found.proposal.records {
-            for (role, source, certainty) in learned {
-                records.set_field_mapping(role, source, certainty);
+            for (role, source, basis) in learned {
+                records.set_field_mapping(role, source, basis);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Finds the table of idempotency keys, which may be the payments table itself.
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::{CatalogueColumn, Table};
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::evidence::{
     ColumnProperty, ColumnScoringRules, ScoreThresholds, best_scoring_column, column_properties,
     highest_scoring_guess,
@@ -48,14 +48,14 @@ pub fn find_idempotency_records(
     let weighed = tables
         .iter()
         .filter_map(|table| Some((score_idempotency_table(table)?, table)));
-    let Some((best, certainty)) = highest_scoring_guess(weighed, TABLE_SCORE_THRESHOLDS) else {
+    let Some((best, basis)) = highest_scoring_guess(weighed, TABLE_SCORE_THRESHOLDS) else {
         return use_unique_order_id_as_key(tables, payments?);
     };
     match payments.filter(|payments| payments.from == best.written) {
         Some(payments) => Some(map_idempotency_keys_in_payments_table(
-            best, payments, certainty,
+            best, payments, basis,
         )),
-        None => Some(map_separate_idempotency_table(best, certainty)),
+        None => Some(map_separate_idempotency_table(best, basis)),
     }
 }
 
@@ -74,8 +74,8 @@ fn use_unique_order_id_as_key(
     unique
         .any(|index| index.columns.len() == 1 && index.has_column(order))
         .then(|| {
-            let mut relation = ProposedTableMapping::new(table, Unsure);
-            relation.set_field_mapping("key", ColumnRoleSource::One(order.to_owned()), Unsure);
+            let mut relation = ProposedTableMapping::new(table, Guess);
+            relation.set_field_mapping("key", ColumnRoleSource::One(order.to_owned()), Guess);
             copy_status_and_time_mappings(&mut relation, table, payments);
             relation
         })
@@ -101,7 +101,7 @@ fn score_idempotency_table(table: &Table) -> Option<i32> {
     let beside: i32 = IDEMPOTENCY_COLUMN_SCORES
         .iter()
         .filter(|(role, _)| {
-            best_scoring_column(role, table, &[]).is_some_and(|(_, certainty)| certainty == Sure)
+            best_scoring_column(role, table, &[]).is_some_and(|(_, basis)| basis != Guess)
         })
         .map(|(_, weight)| *weight)
         .sum();
@@ -130,9 +130,9 @@ fn is_in_unique_index(table: &Table, column: &CatalogueColumn) -> bool {
 fn map_idempotency_keys_in_payments_table(
     table: &Table,
     payments: &ProposedTableMapping,
-    certainty: MappingGuessCertainty,
+    basis: Basis,
 ) -> ProposedTableMapping {
-    let mut relation = ProposedTableMapping::new(table, certainty);
+    let mut relation = ProposedTableMapping::new(table, basis);
     relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
     map_idempotency_key_scope(&mut relation, table);
     copy_status_and_time_mappings(&mut relation, table, payments);
@@ -157,11 +157,8 @@ fn copy_status_and_time_mappings(
     }
 }
 
-fn map_separate_idempotency_table(
-    table: &Table,
-    certainty: MappingGuessCertainty,
-) -> ProposedTableMapping {
-    let mut relation = ProposedTableMapping::new(table, certainty);
+fn map_separate_idempotency_table(table: &Table, basis: Basis) -> ProposedTableMapping {
+    let mut relation = ProposedTableMapping::new(table, basis);
     relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
     map_record_columns(relation, table)
 }
@@ -176,13 +173,13 @@ pub(super) fn map_stored_responses(
     table: &Table,
     columns: &ResponseColumns<'_>,
 ) -> ProposedTableMapping {
-    let mut relation = ProposedTableMapping::new(table, Sure);
+    let mut relation = ProposedTableMapping::new(table, Proven);
     for (role, column) in [
         ("key", columns.key),
         ("response_code", columns.code),
         ("response_body", columns.body),
     ] {
-        relation.set_field_mapping(role, ColumnRoleSource::One(column.name.clone()), Sure);
+        relation.set_field_mapping(role, ColumnRoleSource::One(column.name.clone()), Proven);
     }
     map_record_columns(relation, table)
 }
@@ -255,12 +252,12 @@ pub(super) fn map_record_states(relation: &mut ProposedTableMapping, table: &Tab
         relation.set_field_mapping(
             "in_progress",
             ColumnRoleSource::Where([&answer.written, " IS NULL"].concat()),
-            Unsure,
+            Guess,
         );
         relation.set_field_mapping(
             "done",
             ColumnRoleSource::Where([&answer.written, " IS NOT NULL"].concat()),
-            Sure,
+            Proven,
         );
     }
 }
@@ -285,7 +282,7 @@ fn map_idempotency_key_scope(relation: &mut ProposedTableMapping, table: &Table)
         .cloned()
         .collect();
     if !scope.is_empty() {
-        relation.set_field_mapping("scope", ColumnRoleSource::Many(scope), Sure);
+        relation.set_field_mapping("scope", ColumnRoleSource::Many(scope), Proven);
     }
 }
 
@@ -326,7 +323,7 @@ fn map_idempotency_statuses(
         ("failed", failed),
     ] {
         if !mine.is_empty() {
-            relation.set_field_mapping(name, ColumnRoleSource::Many(mine), words.certainty);
+            relation.set_field_mapping(name, ColumnRoleSource::Many(mine), words.basis);
         }
     }
 }

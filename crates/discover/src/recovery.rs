@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, StoredResponsePresence, Table};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::names::split_name_into_words;
 use super::proposal::ProposedTableMapping;
 use mapping::ColumnRoleSource;
@@ -50,7 +50,7 @@ pub(super) fn map_recovery_points(records: &mut ProposedTableMapping, table: &Ta
     let marks_the_call = named
         .iter()
         .any(|(_, stage)| *stage == Some(RecoveryPointStage::MaybeSent));
-    let mut certainty = Sure;
+    let mut basis = Proven;
     let mut points: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (point, stage) in named {
         let name = match stage {
@@ -59,14 +59,14 @@ pub(super) fn map_recovery_points(records: &mut ProposedTableMapping, table: &Ta
             Some(RecoveryPointStage::Charged) => "charged",
             Some(RecoveryPointStage::MaybeSent) => "maybe_sent",
             Some(RecoveryPointStage::NotSent) | None => {
-                certainty = Unsure;
+                basis = Guess;
                 "maybe_sent"
             }
         };
         points.entry(name.to_owned()).or_default().push(point);
     }
     if !points.is_empty() {
-        records.set_field_mapping("points", ColumnRoleSource::Parts(points), certainty);
+        records.set_field_mapping("points", ColumnRoleSource::Parts(points), basis);
     }
 }
 
@@ -104,13 +104,13 @@ pub(super) fn map_unknown_outcome_state(records: &mut ProposedTableMapping, tabl
         .partition(|word| status.is_some_and(|status| status_never_stores_response(status, word)));
     if !unanswered.is_empty() {
         // A decline leaves a response to replay. A failure without one may be a timeout, after which money may have moved.
-        records.set_status_values("failed", answered, Sure);
-        records.set_field_mapping("unknown", ColumnRoleSource::Many(unanswered), Unsure);
+        records.set_status_values("failed", answered, Proven);
+        records.set_field_mapping("unknown", ColumnRoleSource::Many(unanswered), Guess);
     } else if let Some(condition) = provider_call_maybe_sent_sql(records, table) {
-        let certainty = records
+        let basis = records
             .field_mapping_for_role("points")
-            .map_or(Unsure, |entry| entry.certainty);
-        records.set_field_mapping("unknown", ColumnRoleSource::Where(condition), certainty);
+            .map_or(Guess, |entry| entry.basis);
+        records.set_field_mapping("unknown", ColumnRoleSource::Where(condition), basis);
     }
 }
 

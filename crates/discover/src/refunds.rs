@@ -1,7 +1,7 @@
 //! Finds a plain table of refunds: one row for each refund, which refers to its payment.
 
+use super::basis::Basis::Proven;
 use super::catalogue::Table;
-use super::evidence::MappingGuessCertainty::Sure;
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
 use super::names::{name_meanings, split_name_into_words};
@@ -61,8 +61,8 @@ fn map_refunds(
     payment: ColumnRoleSource,
     payments: &ProposedTableMapping,
 ) -> Option<ProposedTableMapping> {
-    let mut relation = ProposedTableMapping::new(table, Sure);
-    relation.set_field_mapping("payment_id", payment, Sure);
+    let mut relation = ProposedTableMapping::new(table, Proven);
+    relation.set_field_mapping("payment_id", payment, Proven);
     relation.guess_unmapped_fields(
         table,
         &[
@@ -74,12 +74,12 @@ fn map_refunds(
             &roles::PROVIDER_REF_COLUMN_RULES,
         ],
     );
-    relation.entries.retain(|entry| entry.certainty == Sure);
+    relation.entries.retain(|entry| entry.basis != Guess);
     let amount = table.column(relation.column("amount")?)?;
     payments::set_amount_unit(&mut relation, amount);
     // A service keeps its amounts in one unit, and that of the payments can be checked against their charges.
     if let Some(unit) = payments.field_mapping_for_role("amount_unit") {
-        relation.set_field_mapping("amount_unit", unit.source.clone(), Sure);
+        relation.set_field_mapping("amount_unit", unit.source.clone(), Proven);
     }
     let is_complete = ["id", "created_at"]
         .iter()

@@ -1,8 +1,8 @@
 //! Reads what the rows and the neighbouring tables add to the payments: provider ids, methods and orders.
 
 use super::DatabaseInspector;
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::Table;
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::evidence::best_scoring_column;
 use super::field::{self, OwnOrParentTableColumn};
 use super::lexicon::WordMeaning as S;
@@ -80,7 +80,7 @@ impl DatabaseInspector<'_> {
         }
         let has_sure_id = payments
             .field_mapping_for_role("provider_ref")
-            .is_some_and(|entry| entry.certainty == Sure);
+            .is_some_and(|entry| entry.basis != Guess);
         if let Some(id) = payments
             .mapped_field_sql(table, "provider_ref")
             .filter(|_| has_sure_id)
@@ -120,7 +120,7 @@ impl DatabaseInspector<'_> {
             }
         }
         if let Some((sql, payments)) = source.zip(found.proposal.payments.as_mut()) {
-            payments.set_field_mapping("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
+            payments.set_field_mapping("provider_ref", ColumnRoleSource::Sql(sql), Guess);
             found.related.has_stripe_ids = true;
         }
     }
@@ -143,7 +143,7 @@ impl DatabaseInspector<'_> {
                     payments.set_field_mapping(
                         "provider",
                         ColumnRoleSource::One(methods.column.clone()),
-                        Sure,
+                        Proven,
                     );
                 }
                 Some(_) => {}

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, quote_sql_literal};
-use super::evidence::MappingGuessCertainty::{Sure, Unsure};
 use super::lexicon::WordMeaning as S;
 use super::link::LinkedTableMapping;
 use super::names::name_meanings;
@@ -126,10 +126,10 @@ pub(super) fn link_payments_by_order_id(
     if matched == 0 || matched * 10 < field.values.len() * 9 {
         return None;
     }
-    let certainty = if confirmed * 2 > matched {
-        Sure
+    let basis = if confirmed * 2 > matched {
+        Proven
     } else {
-        Unsure
+        Guess
     };
     let pattern = format!(
         "\"{}\": *\"?([[:alnum:]{ORDER_ID_PUNCTUATION}]+)",
@@ -150,9 +150,7 @@ pub(super) fn link_payments_by_order_id(
     let link = ColumnRoleSource::Parts([("payment_id".to_owned(), vec![id.name.clone()])].into());
     records
         .relation
-        .set_field_mapping("payment_id", ColumnRoleSource::Sql(sql), certainty);
-    payments
-        .relation
-        .set_field_mapping("record", link, certainty);
+        .set_field_mapping("payment_id", ColumnRoleSource::Sql(sql), basis);
+    payments.relation.set_field_mapping("record", link, basis);
     Some(())
 }

@@ -1,7 +1,7 @@
 //! Maps status values to payment states.
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, StoredResponsePresence};
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::names::split_name_into_words;
 
 /// The payment states to which a service's status values are mapped.
@@ -97,7 +97,7 @@ const IN_PROGRESS_STATUS_WORDS: &[&str] = &[
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusValues {
     states: Vec<(String, Option<MappedPaymentState>)>,
-    pub certainty: MappingGuessCertainty,
+    pub basis: Basis,
 }
 
 impl StatusValues {
@@ -109,7 +109,7 @@ impl StatusValues {
             ];
             return Self {
                 states,
-                certainty: Sure,
+                basis: Proven,
             };
         }
         let explained = column.values_explained_in_comment();
@@ -123,7 +123,7 @@ impl StatusValues {
                     .default_string_literal()
                     .map(|word| guess_statuses_from_column_default(&word))
                     .unwrap_or_default(),
-                certainty: Unsure,
+                basis: Guess,
             };
         }
         if explained.is_empty() {
@@ -151,7 +151,11 @@ impl StatusValues {
             *state = proven.map(|(_, state)| *state).or(*state);
         }
         // A word that could be anything may belong to any of the states.
-        let certainty = if states.contains(&None) { Unsure } else { Sure };
+        let basis = if states.contains(&None) {
+            Guess
+        } else {
+            Proven
+        };
         let passing = |word: &String| {
             column
                 .seen
@@ -163,7 +167,7 @@ impl StatusValues {
             (word, state)
         };
         let states = reported.into_iter().zip(states).map(or_open).collect();
-        Self { states, certainty }
+        Self { states, basis }
     }
 
     /// Returns the status values that could not be mapped to a state.

@@ -5,8 +5,8 @@
 
 use std::cmp::Reverse;
 
+use super::basis::Basis::Proven;
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::Sure;
 use super::evidence::score_candidate_column;
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
@@ -80,7 +80,7 @@ impl DatabaseInspector<'_> {
             (Some(first), _) => ColumnRoleSource::One(first.name.clone()),
         };
         if let Some(payments) = &mut found.proposal.payments {
-            payments.set_field_mapping("provider_ref", source, Sure);
+            payments.set_field_mapping("provider_ref", source, Proven);
         }
     }
 

@@ -1,8 +1,8 @@
 //! Finds what an order costs, by comparing its columns with the amounts that were paid.
 
 use super::DatabaseInspector;
+use super::basis::Basis::Proven;
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::Sure;
 use super::field::OwnOrParentTableColumn;
 use super::names::split_name_into_words;
 use super::order::DiscoveredOrderTable;
@@ -91,8 +91,12 @@ impl OrderTotal {
             Scale::MajorToMinor => "major",
             Scale::MinorToMajor => "minor",
         };
-        orders.set_field_mapping("total", source, Sure);
-        orders.set_field_mapping("amount_unit", ColumnRoleSource::One(unit.to_owned()), Sure);
+        orders.set_field_mapping("total", source, Proven);
+        orders.set_field_mapping(
+            "amount_unit",
+            ColumnRoleSource::One(unit.to_owned()),
+            Proven,
+        );
     }
 
     fn sum_sql(&self, alias: &str) -> String {

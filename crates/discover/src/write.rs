@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
-use crate::{MappingGuessCertainty, ProposedDatabaseMapping, ProposedTableMapping};
+use crate::{Basis, ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
@@ -284,8 +284,7 @@ fn table_mappings_to_write(
         .map(|relation| ("payments", relation));
     // Only the user can confirm that an order id serves as the idempotency key.
     let sure = |records: &&ProposedTableMapping| {
-        !proposal.is_idempotency_key_on_payment_row()
-            || records.certainty == MappingGuessCertainty::Sure
+        !proposal.is_idempotency_key_on_payment_row() || records.basis != Basis::Guess
     };
     let records = proposal
         .records
@@ -330,7 +329,7 @@ fn table_mapping_to_toml(
 ) -> (Table, Vec<String>) {
     let mut table = Table::new();
     let mut unsure = Vec::new();
-    if relation.certainty == MappingGuessCertainty::Unsure {
+    if relation.basis == Basis::Guess {
         unsure.push(format!("{name}.from"));
     }
     let on_payment = name == "idempotency_keys" && proposal.is_idempotency_key_on_payment_row();
@@ -353,7 +352,7 @@ fn table_mapping_to_toml(
         .filter(written_here)
         .filter_map(|role| relation.field_mapping_for_role(role))
     {
-        if entry.certainty == MappingGuessCertainty::Unsure {
+        if entry.basis == Basis::Guess {
             unsure.push(format!("{name}.{}", entry.role));
         }
         let mut text = field_mapping_to_toml(entry.role, &entry.source);
@@ -419,21 +418,21 @@ mod tests {
     use crate::ProposedFieldMapping;
 
     fn sample_mapping_proposal() -> ProposedDatabaseMapping {
-        let entry = |role, text: &str, certainty| ProposedFieldMapping {
+        let entry = |role, text: &str, basis| ProposedFieldMapping {
             role,
             source: ColumnRoleSource::One(text.to_owned()),
-            certainty,
+            basis,
         };
         let entries = vec![
-            entry("created_at", "made", MappingGuessCertainty::Sure),
-            entry("id", "id", MappingGuessCertainty::Sure),
-            entry("provider_ref", "ref", MappingGuessCertainty::Unsure),
+            entry("created_at", "made", Basis::Proven),
+            entry("id", "id", Basis::Proven),
+            entry("provider_ref", "ref", Basis::Guess),
         ];
         let from = "public.\"Payment\"".to_owned();
         let payments = ProposedTableMapping {
             from,
             rows: 1.0,
-            certainty: MappingGuessCertainty::Sure,
+            basis: Basis::Proven,
             entries,
             unnamed: Vec::new(),
         };

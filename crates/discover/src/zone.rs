@@ -1,7 +1,7 @@
 //! Proposes the zone of timestamps that have none, from the server's zone and the newest rows.
 
+use super::basis::Basis::{self, Guess, Proven};
 use super::catalogue::{ColumnTypeKind, Table};
-use super::evidence::MappingGuessCertainty::{self, Sure, Unsure};
 use super::proposal::ProposedTableMapping;
 use super::sample::{large_table_limit_clause, sampling_statement};
 use mapping::ColumnRoleSource;
@@ -37,15 +37,15 @@ pub(super) async fn propose_time_zone(
         .await?
         .pop();
     let facts = document.and_then(|document| serde_json::from_value(document).ok());
-    if let Some((zone, certainty)) = facts.and_then(choose_time_zone) {
-        relation.set_field_mapping("time_zone", ColumnRoleSource::One(zone), certainty);
+    if let Some((zone, basis)) = facts.and_then(choose_time_zone) {
+        relation.set_field_mapping("time_zone", ColumnRoleSource::One(zone), basis);
     }
     Ok(())
 }
 
 /// Chooses the time zone of timestamps that are stored without one. If the rows fit more than one zone, it chooses the
 /// more westerly one, in which a lease ends later.
-fn choose_time_zone(facts: TableTimeZoneOffsets) -> Option<(String, MappingGuessCertainty)> {
+fn choose_time_zone(facts: TableTimeZoneOffsets) -> Option<(String, Basis)> {
     let utc = "UTC".to_owned();
     let in_servers = TableTimeZoneOffsets {
         own_offset: facts.server_offset,
@@ -55,19 +55,19 @@ fn choose_time_zone(facts: TableTimeZoneOffsets) -> Option<(String, MappingGuess
         TimeZoneCheckResult::Contradicted
             if in_servers.check_assumed_time_zone() == TimeZoneCheckResult::Fits =>
         {
-            Some((facts.server_zone, Unsure))
+            Some((facts.server_zone, Guess))
         }
         TimeZoneCheckResult::Contradicted => {
             let hours = facts.newest_ahead?.saturating_add(3_599) / 3_600;
             // POSIX counts westwards.
-            Some((format!("Etc/GMT-{hours}"), Unsure))
+            Some((format!("Etc/GMT-{hours}"), Guess))
         }
-        TimeZoneCheckResult::Fits => (facts.server_offset != 0).then_some((utc, Sure)),
-        TimeZoneCheckResult::LooksLikeServers => Some((facts.server_zone, Sure)),
+        TimeZoneCheckResult::Fits => (facts.server_offset != 0).then_some((utc, Proven)),
+        TimeZoneCheckResult::LooksLikeServers => Some((facts.server_zone, Proven)),
         TimeZoneCheckResult::MayBeServers if facts.server_offset < 0 => {
-            Some((facts.server_zone, Unsure))
+            Some((facts.server_zone, Guess))
         }
-        TimeZoneCheckResult::MayBeServers => Some((utc, Unsure)),
+        TimeZoneCheckResult::MayBeServers => Some((utc, Guess)),
     }
 }
 
@@ -80,12 +80,12 @@ mod tests {
         const HOUR: i64 = 3_600;
         for (server, newest, expected) in [
             (0, -HOUR, None),
-            (0, 2 * HOUR - 60, Some(("Etc/GMT-2", Unsure))),
-            (-8, -8 * HOUR - 5, Some(("server", Sure))),
-            (-8, -20 * HOUR, Some(("server", Unsure))),
-            (-8, -HOUR, Some(("UTC", Sure))),
-            (2, HOUR, Some(("server", Unsure))),
-            (2, -HOUR, Some(("UTC", Unsure))),
+            (0, 2 * HOUR - 60, Some(("Etc/GMT-2", Guess))),
+            (-8, -8 * HOUR - 5, Some(("server", Proven))),
+            (-8, -20 * HOUR, Some(("server", Guess))),
+            (-8, -HOUR, Some(("UTC", Proven))),
+            (2, HOUR, Some(("server", Guess))),
+            (2, -HOUR, Some(("UTC", Guess))),
         ] {
             let facts = TableTimeZoneOffsets {
                 server_zone: "server".to_owned(),
@@ -93,7 +93,7 @@ mod tests {
                 own_offset: 0,
                 newest_ahead: Some(newest),
             };
-            let expected = expected.map(|(zone, certainty)| (zone.to_owned(), certainty));
+            let expected = expected.map(|(zone, basis)| (zone.to_owned(), basis));
             assert_eq!(choose_time_zone(facts), expected, "{server} {newest}");
         }
     }

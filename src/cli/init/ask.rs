@@ -12,8 +12,7 @@ pub use recovery::ask_for_provider_key;
 use std::io::BufRead;
 
 use discover::{
-    DiscoveredDatabase, MappingGuessCertainty, ProposedFieldMapping, ProposedTableMapping, STRIPE,
-    Table,
+    Basis, DiscoveredDatabase, ProposedFieldMapping, ProposedTableMapping, STRIPE, Table,
 };
 use mapping::ColumnRoleSource;
 
@@ -141,7 +140,7 @@ pub fn ask_about_uncertain_guesses(
         ask_for_status_meanings(payments, answers, out);
     }
     if let Some(records) = &mut found.proposal.records
-        && records.certainty == MappingGuessCertainty::Unsure
+        && records.basis == Basis::Guess
     {
         let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
         let question = format!(
@@ -149,7 +148,7 @@ pub fn ask_about_uncertain_guesses(
             records.from
         );
         match answers.prompt_user(&question, "yes", out).as_deref() {
-            Some("yes" | "y") => records.certainty = MappingGuessCertainty::Sure,
+            Some("yes" | "y") => records.basis = Basis::Answered,
             Some(_) => {
                 found.proposal.remove_idempotency_link();
                 found.proposal.records = None;
@@ -174,7 +173,7 @@ pub fn ask_for_payments_table(
         .proposal
         .payments
         .as_ref()
-        .filter(|found| found.certainty == MappingGuessCertainty::Unsure)?;
+        .filter(|found| found.basis == Basis::Guess)?;
     let known: Vec<&str> = found
         .tables
         .iter()
@@ -214,7 +213,7 @@ fn ask_for_uncertain_columns(
         else {
             continue;
         };
-        if entry.certainty == MappingGuessCertainty::Sure {
+        if entry.basis != Basis::Guess {
             continue;
         }
         let known = match *role {
@@ -232,12 +231,12 @@ fn ask_for_uncertain_columns(
                 relation.entries.retain(|entry| entry.role != *role);
             }
             Some(same) if same == format_mapped_field_source(&entry.source) => {
-                entry.certainty = MappingGuessCertainty::Sure;
+                entry.basis = Basis::Answered;
             }
             Some(column) => {
                 *entry = ProposedFieldMapping {
                     source: ColumnRoleSource::One(column),
-                    certainty: MappingGuessCertainty::Sure,
+                    basis: Basis::Answered,
                     ..entry.clone()
                 }
             }
@@ -268,7 +267,7 @@ fn ask_for_currency(
         payments.entries.push(ProposedFieldMapping {
             role: "currency",
             source: ColumnRoleSource::Value(code),
-            certainty: MappingGuessCertainty::Sure,
+            basis: Basis::Answered,
         });
     }
 }
@@ -304,7 +303,7 @@ fn ask_for_status_meanings(
             _ => payments.entries.push(ProposedFieldMapping {
                 role: state,
                 source: ColumnRoleSource::Many(vec![word]),
-                certainty: MappingGuessCertainty::Sure,
+                basis: Basis::Answered,
             }),
         }
     }

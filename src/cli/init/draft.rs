@@ -4,9 +4,7 @@ use super::setup::InitCommandContext;
 use crate::cli::out::Failure;
 use crate::cli::rehearse;
 use discover::write::{self, MergedConfig, ResumeConfigText};
-use discover::{
-    DiscoveredDatabase, MappingGuessCertainty, ProposedDatabaseMapping, STRIPE, provider_section,
-};
+use discover::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, STRIPE, provider_section};
 use engine::session::OperatorSession;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
@@ -47,7 +45,7 @@ impl ConfigDraft<'_> {
             payments.set_field_mapping(
                 "provider",
                 ColumnRoleSource::Value(provider.clone()),
-                MappingGuessCertainty::Unsure,
+                Basis::Guess,
             );
         }
         mapping

@@ -2,9 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use discover::{
-    MappingGuessCertainty, ProposedDatabaseMapping, ProposedFieldMapping, ProposedTableMapping,
-};
+use discover::{Basis, ProposedDatabaseMapping, ProposedFieldMapping, ProposedTableMapping};
 use mapping::ColumnRoleSource;
 
 /// The fields of the JSON output of `init`, each paired with the column roles of the table mapping that it reports.
@@ -68,7 +66,7 @@ fn mapped_table_json(
     unsure: &mut Vec<String>,
 ) -> Value {
     let mut fields = Map::from_iter([("table".to_owned(), json!(relation.from))]);
-    if relation.certainty == MappingGuessCertainty::Unsure {
+    if relation.basis == Basis::Guess {
         unsure.push(format!("{name}.table"));
     }
     for (field, roles) in names {
@@ -79,7 +77,7 @@ fn mapped_table_json(
         // A column is uncertain whenever its table is.
         if found
             .iter()
-            .any(|entry| entry.certainty.min(relation.certainty) == MappingGuessCertainty::Unsure)
+            .any(|entry| entry.basis.min(relation.basis) == Basis::Guess)
         {
             unsure.push(format!("{name}.{field}"));
         }

@@ -1,8 +1,8 @@
 //! Formats the proposal as a table for the user.
 
 use discover::{
-    DiscoveredDatabase, MappingGuessCertainty, PaidOrderCounts, ProposedDatabaseMapping,
-    ProposedTableMapping, STRIPE,
+    Basis, DiscoveredDatabase, PaidOrderCounts, ProposedDatabaseMapping, ProposedTableMapping,
+    STRIPE,
 };
 use mapping::ColumnRoleSource;
 
@@ -36,7 +36,7 @@ pub fn format_proposed_mapping_table(found: &DiscoveredDatabase) -> Vec<String> 
             "payments",
             &payments.from,
             &describe_row_count(payments),
-            certainty_label(payments.certainty),
+            basis_label(payments.basis),
         ));
         for (role, called) in PAYMENT_FIELD_LABELS {
             lines.extend(format_payment_field_line(found, payments, role, called));
@@ -50,7 +50,7 @@ pub fn format_proposed_mapping_table(found: &DiscoveredDatabase) -> Vec<String> 
                 "idempotency key",
                 &key,
                 "",
-                certainty_label(records.certainty),
+                basis_label(records.basis),
             ));
         }
         Some(records) => {
@@ -62,7 +62,7 @@ pub fn format_proposed_mapping_table(found: &DiscoveredDatabase) -> Vec<String> 
                 "idempotency keys",
                 &records.from,
                 &key,
-                certainty_label(records.certainty),
+                basis_label(records.basis),
             ));
             lines.extend(recovery_column_lines(proposal, records));
         }
@@ -88,7 +88,7 @@ pub fn format_proposed_mapping_table(found: &DiscoveredDatabase) -> Vec<String> 
             "outbox",
             &outbox.from,
             &unsent,
-            certainty_label(outbox.certainty),
+            basis_label(outbox.basis),
         ));
     }
     lines
@@ -153,21 +153,21 @@ fn recovery_column_lines(
                 label,
                 &format_mapped_field_source(&entry.source),
                 "",
-                certainty_label(entry.certainty),
+                basis_label(entry.basis),
             ))
         })
         .collect();
     if let Some(payments) = &proposal.payments {
-        let certainty = payments
+        let basis = payments
             .field_mapping_for_role("record")
-            .map(|entry| certainty_label(entry.certainty));
+            .map(|entry| basis_label(entry.basis));
         let link = describe_record_payment_join(proposal)
             .unwrap_or_else(|| "no link was found".to_owned());
         lines.push(format_table_row(
             "  its payment",
             &link,
             "",
-            certainty.unwrap_or_default(),
+            basis.unwrap_or_default(),
         ));
     }
     lines
@@ -238,7 +238,7 @@ fn format_payment_field_line(
         &called,
         &format_mapped_field_source(&entry.source),
         &more,
-        certainty_label(entry.certainty),
+        basis_label(entry.basis),
     ))
 }
 
@@ -313,10 +313,10 @@ fn format_with_thousands_commas(number: f64) -> String {
     groups.join(",")
 }
 
-fn certainty_label(certainty: MappingGuessCertainty) -> &'static str {
-    match certainty {
-        MappingGuessCertainty::Sure => "",
-        MappingGuessCertainty::Unsure => "not sure",
+fn basis_label(basis: Basis) -> &'static str {
+    match basis {
+        Basis::Proven => "",
+        Basis::Guess => "not sure",
     }
 }
 

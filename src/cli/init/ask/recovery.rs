@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use discover::{
-    ASSUMED_LEASE_DURATION, MappingGuessCertainty, ProposedDatabaseMapping, ProposedTableMapping,
-};
+use discover::{ASSUMED_LEASE_DURATION, Basis, ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::ColumnRoleSource;
 
 use super::{PromptInputReader, USER_INPUT_FOR_NONE};
@@ -36,7 +34,7 @@ fn column_mapping_if_uncertain(
     role: &str,
 ) -> Option<ColumnRoleSource> {
     let entry = relation.field_mapping_for_role(role)?;
-    (entry.certainty == MappingGuessCertainty::Unsure).then(|| entry.source.clone())
+    (entry.basis == Basis::Guess).then(|| entry.source.clone())
 }
 
 fn confirm_payment_record_link(
@@ -53,7 +51,7 @@ fn confirm_payment_record_link(
     };
     let question = format!("Is a payment linked to its idempotency record by {description}?");
     match answers.confirm(&question, out) {
-        Some(true) => payments.set_field_mapping("record", source, MappingGuessCertainty::Sure),
+        Some(true) => payments.set_field_mapping("record", source, Basis::Answered),
         Some(false) => proposal.remove_idempotency_link(),
         None => {}
     }
@@ -75,14 +73,14 @@ fn confirm_unknown_outcome_status(
         format_mapped_field_source(&source)
     );
     match answers.confirm(&question, out) {
-        Some(true) => records.set_field_mapping("unknown", source, MappingGuessCertainty::Sure),
+        Some(true) => records.set_field_mapping("unknown", source, Basis::Answered),
         Some(false) => {
             let failed = [
                 records.mapped_values("failed"),
                 source.column_names_or_status_values(),
             ]
             .concat();
-            records.set_status_values("failed", failed, MappingGuessCertainty::Sure);
+            records.set_status_values("failed", failed, Basis::Answered);
             records.remove_field_mapping("unknown");
         }
         None => {}
@@ -116,11 +114,7 @@ fn ask_about_recovery_points(
     if points.is_empty() {
         records.remove_field_mapping("points");
     } else {
-        records.set_field_mapping(
-            "points",
-            ColumnRoleSource::Parts(points),
-            MappingGuessCertainty::Sure,
-        );
+        records.set_field_mapping("points", ColumnRoleSource::Parts(points), Basis::Answered);
     }
 }
 
@@ -141,7 +135,7 @@ fn ask_for_lease_duration(
             return records.set_field_mapping(
                 "lease",
                 ColumnRoleSource::One(answer),
-                MappingGuessCertainty::Sure,
+                Basis::Answered,
             );
         }
         out.print_line(
