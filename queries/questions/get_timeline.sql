@@ -141,7 +141,8 @@ seen AS (
 -- end
 -- if refunds
   UNION ALL
-  SELECT r.created_at, 'record', concat_ws(' ', 'refund', r.id, r.status), 'provider id ' || r.provider_ref, r.payment_id, r.amount,
+  SELECT r.created_at, 'record', concat_ws(' ', 'refund', r.id, r.status), 'provider id ' || r.provider_ref, r.payment_id,
+    {refund of r.amount_raw in coalesce(r.currency, p.currency)},
     coalesce(r.currency, p.currency), 7, row_number() OVER (ORDER BY r.id_raw)
   FROM of_order p JOIN refunds r ON r.payment_id_raw = {p.id as refunds.payment_id}
 -- end

@@ -733,6 +733,17 @@ impl<'s> MappedRelation<'s> {
         )
     }
 
+    /// Returns the SQL of a stored amount in minor units of a currency that its own table does not have.
+    pub(super) fn minor_units_sql(&self, stored: &str, currency: &str) -> String {
+        if !self.uses_major_units() {
+            return sql::exact_bigint_sql(stored);
+        }
+        sql::exact_bigint_sql(&format!(
+            "{stored} * {}",
+            sql::minor_units_per_major_sql(currency)
+        ))
+    }
+
     fn stored_amount_sql(&self) -> String {
         let amount = self.amount_source().and_then(column_or_expression_sql);
         amount.map_or_else(

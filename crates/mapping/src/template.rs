@@ -175,6 +175,14 @@ impl<'s> QueryTemplates<'s> {
                     .total_sql(alias, currency),
             );
         }
+        if let Some(rest) = place.strip_prefix("refund of ") {
+            let (stored, currency) = rest.split_once(" in ")?;
+            return Some(
+                self.schema
+                    .mapped_relation(Relation::Refunds)
+                    .minor_units_sql(stored, currency),
+            );
+        }
         if let Some(condition) = place.strip_prefix("has ") {
             return Some(self.check_template_condition(condition).is_ok().to_string());
         }
@@ -273,6 +281,10 @@ impl Schema {
             .table(Relation::Payments)
             .is_some_and(|payments| payments.has_column_role(PAYMENT_IDEMPOTENCY_KEY_ROLE));
         let Some(table) = self.table(relation) else {
+            // Without records, it is the payments' own state that shows what is stuck.
+            if role == "in_progress" && self.table(Relation::Payments).is_some() {
+                self.require_mapped("payments.unfinished")?;
+            }
             if relation == Relation::IdempotencyKeys && has_own_key {
                 return Err(
                     "no table of idempotency records is mapped, so a stuck payment is listed \

@@ -34,10 +34,10 @@ const DEADLINE_COLUMN_NAME_HINTS: &[&str] = &["expir", "until", "ttl", "valid", 
 const MAX_COMPARED_JSON_DEPTH: usize = 8;
 
 /// Two times of a row that are closer than this come from one INSERT.
-const SAME_WRITE: TimeDelta = TimeDelta::milliseconds(20);
+pub(crate) const SAME_WRITE: TimeDelta = TimeDelta::milliseconds(20);
 
 /// A change that comes this long after a payment's finish is not part of it.
-const LATER_CHANGE: TimeDelta = TimeDelta::minutes(1);
+pub(crate) const LATER_CHANGE: TimeDelta = TimeDelta::minutes(1);
 
 /// How one column, or one key of a JSON document, changes when the service completes a payment.
 #[derive(Debug, Clone, PartialEq)]
@@ -187,9 +187,22 @@ impl InferredColumnChanges {
         history: &PaymentHistorySample,
         operation: &SampledPaymentOperation,
     ) -> Vec<Instant> {
+        self.finish_moments_in(&PaymentOperationRowKind::ALL, history, operation)
+    }
+
+    pub(crate) fn finish_moments_in(
+        &self,
+        parts: &[PaymentOperationRowKind],
+        history: &PaymentHistorySample,
+        operation: &SampledPaymentOperation,
+    ) -> Vec<Instant> {
         let started = operation.detail.record.created_at;
         let mut moments = Vec::new();
-        for (part, table) in &history.tables {
+        for (part, table) in history
+            .tables
+            .iter()
+            .filter(|(part, _)| parts.contains(part))
+        {
             let time = |column: &TableColumn| time_in_row(operation, *part, &column.name);
             let has_role = |column: &TableColumn, role| column.role.as_deref() == Some(role);
             let created = table.columns.iter().find(|one| has_role(one, "created_at"));
@@ -219,7 +232,7 @@ impl InferredColumnChanges {
     }
 }
 
-fn time_in_row(
+pub(crate) fn time_in_row(
     operation: &SampledPaymentOperation,
     part: PaymentOperationRowKind,
     column: &str,
@@ -277,35 +290,6 @@ impl PaymentHistorySample {
             .filter_map(is_late)
             .collect();
         all.iter().filter(|late| **late).count() * 2 > all.len()
-    }
-
-    /// Marks the paid orders that have changed since their payment was finished, so that a shipment is not taken for a
-    /// part of the finish. Nothing is marked if no order is left to compare with.
-    pub fn set_aside_orders_that_moved_on(&mut self) {
-        let paid = SampledOperationOutcome::Paid;
-        let changes = InferredColumnChanges::infer_from_past_payments(self, paid);
-        let part = PaymentOperationRowKind::Order;
-        let mut columns = self
-            .tables
-            .get(&part)
-            .into_iter()
-            .flat_map(|table| &table.columns);
-        let Some(changed) = columns.find(|column| is_last_change_name(&column.name)) else {
-            return;
-        };
-        let has_moved_on = |operation: &SampledPaymentOperation| {
-            let finished = changes.finish_moments(self, operation).into_iter().min()?;
-            Some(time_in_row(operation, part, &changed.name)? - finished > LATER_CHANGE)
-        };
-        let all = self.operations.iter();
-        let moved: Vec<Option<bool>> = all
-            .map(|one| has_moved_on(one).filter(|_| one.outcome == paid))
-            .collect();
-        if moved.iter().filter(|one| **one == Some(false)).count() >= 2 {
-            for (operation, moved) in self.operations.iter_mut().zip(moved) {
-                operation.has_order_moved_on = moved == Some(true);
-            }
-        }
     }
 }
 
@@ -397,6 +381,13 @@ fn infer_table_column_changes(
             .collect();
         let change = if after.is_empty() {
             ColumnChangeOnCompletion::Kept
+        } else if column.is_state_flag
+            && enough_values_pass_test(&after, 9, |value| *value == true)
+            && before.iter().all(|(value, _)| *value != true)
+        {
+            ColumnChangeOnCompletion::Set {
+                before: Value::Bool(false),
+            }
         } else if before.is_empty() {
             infer_change_from_column_default(column, &after)
         } else {

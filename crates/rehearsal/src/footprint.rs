@@ -5,6 +5,7 @@
 
 mod delivery;
 mod names;
+mod next_statement;
 mod search;
 pub mod table;
 mod witness;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::crash::{CrashModel, KeptOrLostInCrash};
+use crate::paid_orders::OrderSincePayment;
 
 /// The values of a row by column name.
 pub type SampledRow = Map<String, Value>;
@@ -52,8 +53,7 @@ pub struct SampledPaymentOperation {
     pub utc_offset: i64,
     /// The transaction that last wrote each row, where the server tells it.
     pub xmins: BTreeMap<PaymentOperationRowKind, String>,
-    /// Whether the order has changed since it was paid, as when it was shipped.
-    pub has_order_moved_on: bool,
+    pub order_since: OrderSincePayment,
 }
 
 /// A payment or an idempotency record that the service has not finished.
@@ -69,6 +69,8 @@ pub struct UnfinishedOperation {
 #[derive(Debug, Clone)]
 pub struct UnfinishedRow {
     pub values: SampledRow,
+    /// The transaction that last wrote the row, where the server tells it.
+    pub xmin: Option<String>,
     pub created_at: Instant,
 }
 
@@ -95,6 +97,9 @@ pub struct TableColumn {
     /// The role in the table mapping, such as `updated_at`, that is mapped to exactly this column, if any.
     #[serde(skip)]
     pub role: Option<String>,
+    /// Whether the mapping tells a final state by this column alone, as in `succeeded = { where = "success" }`.
+    #[serde(skip)]
+    pub is_state_flag: bool,
     /// The SQL expression of the column's default value.
     pub default: Option<String>,
     pub is_nullable: bool,
@@ -168,7 +173,8 @@ impl SampledPaymentOperation {
     pub fn row_as_written_for_outcome(&self, part: PaymentOperationRowKind) -> Option<&SampledRow> {
         let mut others = self.detail.siblings.iter();
         let is_own = part != PaymentOperationRowKind::Order
-            || (!self.has_order_moved_on && others.all(|one| one.status == PaymentStatus::Failed));
+            || (self.order_since != OrderSincePayment::SetAside
+                && others.all(|one| one.status == PaymentStatus::Failed));
         self.rows.get(&part).filter(|_| is_own)
     }
 

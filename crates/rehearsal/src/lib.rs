@@ -14,6 +14,7 @@ mod example;
 pub mod footprint;
 pub mod history;
 pub mod look_up;
+pub mod paid_orders;
 pub mod report;
 pub mod resend;
 pub mod summary;

@@ -3,6 +3,7 @@
 mod left_alone;
 mod other_tables;
 mod planned;
+mod states;
 
 use payments::evidence::ObservedCharge;
 use payments::time::Instant;
@@ -161,6 +162,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
         for (part, table) in &self.history.tables {
             self.compare_unwritten_columns(planned, *part, table, tally);
         }
+        self.check_payment_state(planned, tally);
     }
 
     /// Notes that `[finish]` configures no writes for this recovery step, so that only its provider look-ups were
@@ -196,6 +198,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 continue;
             };
             let role = table.and_then(|table| table.role_of_column(&column.name));
+            if self.is_status_of_paid_order(part, &column.name, role)
+                && let Some(status) = values.first()
+            {
+                self.check_order_status_is_shown(row, &column.name, status, tally);
+            }
             let mismatches = self.cases.iter().zip(values).filter_map(|(case, ours)| {
                 let theirs = case
                     .operation
@@ -241,6 +248,17 @@ impl<'h> RecoveryStepRehearsal<'h> {
         None
     }
 
+    fn is_status_of_paid_order(
+        &self,
+        part: PaymentOperationRowKind,
+        column: &str,
+        role: Option<&str>,
+    ) -> bool {
+        self.step == RehearsedRecoveryStep::Adopt
+            && part == PaymentOperationRowKind::Order
+            && (role == Some("status") || is_status_column_name(column))
+    }
+
     /// Whether a mismatch is explained by a later change of the row: it was updated again, or its order was shipped.
     fn is_mismatch_from_later_update(
         &self,
@@ -255,6 +273,9 @@ impl<'h> RecoveryStepRehearsal<'h> {
             let is_last_change = role == Some("updated_at") || is_last_change_name(column);
             let offset = ours.utc_instant(case.operation.utc_offset) - case.finished_at;
             return is_last_change && offset.num_seconds().abs() <= 1 && theirs.form == ours.form;
+        }
+        if self.is_status_of_paid_order(part, column, role) {
+            return self.may_follow_payment(column, &mismatch.ours);
         }
         let Some(table) = self.history.tables.get(&part) else {
             return false;
@@ -276,7 +297,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
             .unfinished
             .iter()
             .any(|row| row.values.get(column) == Some(&mismatch.ours));
-        // An order's status goes on changing, and several statuses of a payment may mean the same.
+        // A declined order's status goes on changing, and several statuses of a payment may mean the same.
         let names_status = role == Some("status")
             || (part == PaymentOperationRowKind::Order && is_status_column_name(column));
         names_status

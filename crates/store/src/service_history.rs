@@ -24,6 +24,7 @@ use rehearsal::history::{
     MappedTable, PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome,
     SampledPaymentOperation, SampledRow, TableColumn, UnfinishedOperation, UnfinishedRow,
 };
+use rehearsal::paid_orders::OrderSincePayment;
 
 /// The number of finished payment operations that a rehearsal samples.
 const FINISHED_OPERATION_SAMPLE_SIZE: usize = 48;
@@ -281,7 +282,9 @@ impl PgStore {
             return Ok(());
         };
         table.columns = self.fetch_json_document(&query, &[]).await?;
+        let flags = schema.state_flags(relation);
         for column in &mut table.columns {
+            column.is_state_flag = flags.contains(&column.name.as_str());
             column.role = mapped_role_of_column(schema, relation, column);
         }
         let own: Vec<&UnfinishedRowSample> =
@@ -291,6 +294,7 @@ impl PgStore {
         let with_time = |(one, stored): (&UnfinishedRowSample, SampledTableRow)| {
             Some(UnfinishedRow {
                 values: stored.row?,
+                xmin: stored.xmin,
                 created_at: one.created_at,
             })
         };
@@ -378,7 +382,7 @@ fn operation_from_sample(
         rows: BTreeMap::new(),
         utc_offset: 0,
         xmins: BTreeMap::new(),
-        has_order_moved_on: false,
+        order_since: OrderSincePayment::NotKnown,
     })
 }
 

@@ -28,13 +28,15 @@ shared_payment_ids AS MATERIALIZED (
 ),
 booked_refunds AS MATERIALIZED (
 -- if refunds
-  SELECT r.payment_id, sum(abs(r.amount))::bigint AS amount, (sum(abs(r.amount)) FILTER (WHERE r.provider_ref IS NOT NULL))::bigint AS with_id,
+  -- The sums are in the table's own unit, because only the payment may know the currency.
+  SELECT r.payment_id, sum(abs(r.amount_raw)) AS stored, sum(abs(r.amount_raw)) FILTER (WHERE r.provider_ref IS NOT NULL) AS stored_with_id,
+    min(r.currency) AS currency,
     max(r.created_at) AS at
   FROM refunds r
   WHERE r.payment_id_raw IN (SELECT {b.id as refunds.payment_id} FROM booked_rows b) AND r.is_booked
   GROUP BY r.payment_id
 -- else
-  SELECT NULL::text AS payment_id, NULL::bigint AS amount, NULL::bigint AS with_id, NULL::timestamptz AS at WHERE false
+  SELECT NULL::text AS payment_id, NULL::numeric AS stored, NULL::numeric AS stored_with_id, NULL::text AS currency, NULL::timestamptz AS at WHERE false
 -- end
 ),
 {shared_order_ids}
@@ -80,8 +82,8 @@ stored_rows AS MATERIALIZED (
     END,
     'books', jsonb_strip_nulls(jsonb_build_object(
       'refund_booking', CASE WHEN {has refunds} THEN 'any' WHEN {has payments.refunded} THEN 'whole' ELSE 'none' END,
-      'refunded', CASE WHEN r.payment_id IS NOT NULL THEN coalesce(r.amount, p.amount) END,
-      'refunded_with_id', r.with_id,
+      'refunded', CASE WHEN r.payment_id IS NOT NULL THEN coalesce({refund of r.stored in coalesce(r.currency, p.currency)}, p.amount) END,
+      'refunded_with_id', {refund of r.stored_with_id in coalesce(r.currency, p.currency)},
       'refunded_at', coalesce(r.at, CASE WHEN p.status = 'refunded' THEN p.changed_at END),
       'buyer', CASE WHEN s.order_id IS NOT NULL AND p.buyer IS NOT NULL THEN dense_rank() OVER (PARTITION BY p.order_id ORDER BY p.buyer) END,
 -- if orders.total

@@ -111,6 +111,27 @@ impl Schema {
         Some(Checked::from_generated_sql(DRY_RUN_QUERY_NAME, select, ""))
     }
 
+    /// Returns the columns that each decide a final state alone, through a condition such as `success`.
+    pub fn state_flags(&self, relation: Relation) -> Vec<&str> {
+        let Some(table) = self.catalog_entry_for_relation(relation) else {
+            return Vec::new();
+        };
+        let mapped = self.mapped_relation(relation);
+        let conditions = ["succeeded", "failed", "paid", "done"]
+            .into_iter()
+            .filter_map(|state| mapped.column_role_source(state));
+        conditions
+            .filter_map(|condition| {
+                let mut read = table
+                    .columns
+                    .iter()
+                    .filter(|column| condition.reads_column(&column.name));
+                let first = read.next()?;
+                read.next().is_none().then_some(first.name.as_str())
+            })
+            .collect()
+    }
+
     pub fn has_triggers(&self, relation: Relation) -> bool {
         self.catalog_entry_for_relation(relation)
             .is_some_and(|table| table.has_triggers)

@@ -225,7 +225,11 @@ impl<'a> LookupWithCharges<'a> {
 
     /// Whether the look-up would show the last possible charge attempt, as far as its time is known.
     fn has_last_attempt_settled(&self) -> bool {
-        let settled = self.last_attempt_visible_at();
+        let sent = self
+            .case
+            .detail
+            .latest_request_after_decline(self.case.policy);
+        let settled = sent.and_then(|_| self.last_attempt_visible_at());
         settled.is_none_or(|settled| self.latest.started_at > settled)
     }
 
@@ -246,7 +250,9 @@ impl<'a> LookupWithCharges<'a> {
     /// known.
     fn last_attempt_visible_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
-        let mut last_attempt = detail.latest_request_after_decline(self.case.policy)?;
+        let mut last_attempt = detail
+            .latest_request_after_decline(self.case.policy)
+            .or_else(|| self.latest_request_for_ended_charge())?;
         if detail.is_lease_held_by_operator() {
             // An operator sends no charges, and the previous lease had expired when the hold began.
             last_attempt = last_attempt.min(
@@ -261,6 +267,22 @@ impl<'a> LookupWithCharges<'a> {
                 .skew
                 .after(self.case.terms.settle.after(last_attempt)),
         )
+    }
+
+    /// Returns the end of `last_send_after` if the charge that the row stores has failed for good. A late call about
+    /// that charge takes no money, so no provider key is needed to make it harmless.
+    fn latest_request_for_ended_charge(&self) -> Option<Instant> {
+        let detail = self.case.detail;
+        let stored = detail.record.provider_ref.as_ref()?;
+        let has_ended = self.hits.iter().any(|hit| {
+            hit.charge.class == ChargeStatusClass::Failed && hit.charge.is_known_by_id(stored)
+        });
+        let sent_by = self
+            .case
+            .policy
+            .last_send_after?
+            .after(detail.record.created_at);
+        has_ended.then(|| sent_by.max(detail.last_attempt_at.unwrap_or(sent_by)))
     }
 
     /// Returns a decision to wait or to refuse if no conclusion is safe, because a provider request failed or a charge
@@ -385,8 +407,8 @@ impl<'a> LookupWithCharges<'a> {
                 "{name} was declined, but our database does not show the latest time at \
                  which the payment may have been sent again."
             );
-            let way_out = "Escalate the record, or map `provider_key`, set last_send_after in [policy] \
-                 and look up again.";
+            let way_out = "Escalate the record, or set last_send_after in [policy] and look up again. If the row does not \
+                 store that charge's id, map `provider_key` too.";
             return Decision::refuse(13, why, way_out);
         };
         if self.latest.started_at <= settled {

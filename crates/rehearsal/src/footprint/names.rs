@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use super::table::{Column, Kind, Table};
 use crate::history::{
-    PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation, UnfinishedOperation,
+    PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation, SampledRow,
+    UnfinishedOperation,
 };
 
 /// A number with fewer digits may be any table's row number.
@@ -65,6 +66,13 @@ impl Name {
         } else {
             true
         }
+    }
+
+    /// Whether a column is the key of the named row, or a foreign key to it.
+    pub fn is_held_by(&self, table: &Table, column: &Column) -> bool {
+        self.table.as_ref().is_some_and(|own| {
+            column.parents.contains(own) || (column.is_key && *own == table.name)
+        })
     }
 
     /// Whether the value in this cell means this payment even if nothing else, such as a time, agrees.
@@ -162,6 +170,27 @@ pub(super) fn names_of_finished(
     names
 }
 
+/// Returns the rows that a row's foreign keys refer to.
+pub(super) fn names_in_row(
+    history: &PaymentHistorySample,
+    part: PaymentOperationRowKind,
+    row: &SampledRow,
+    tables: &[Table],
+) -> Vec<Name> {
+    let Some(table) = mapped_table(history, part, tables) else {
+        return Vec::new();
+    };
+    table
+        .columns
+        .iter()
+        .filter(|column| !column.parents.is_empty())
+        .filter_map(|column| {
+            let value = scalar_text(row.get(column.name())?)?;
+            Some(name_in_column(part, table, column, None, value))
+        })
+        .collect()
+}
+
 /// A row's primary key names it even if another column is mapped as its id.
 fn name_in_column(
     part: PaymentOperationRowKind,
@@ -215,7 +244,7 @@ fn own_names(
     ids.into_iter().filter_map(name).collect()
 }
 
-fn scalar_text(value: &Value) -> Option<String> {
+pub(super) fn scalar_text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),

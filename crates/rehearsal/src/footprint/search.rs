@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::delivery::{WrittenRow, undo_delivery};
 use super::names::{Name, Subject, for_each_token};
+use super::next_statement::NextStatementSearch;
 use super::table::{Access, Kind, Row, Rows, Table};
 use super::witness::{Role, Witness, witnesses};
 use super::{Change, Footprint, Part, UnjudgedTable};
@@ -16,7 +17,7 @@ use crate::history::{PaymentHistorySample, PaymentOperationRowKind, RehearsedRec
 use crate::value::{StoredTime, StoredTimestampFormat};
 
 /// How many payments have to show the same trace before it is no coincidence.
-const SEVERAL: usize = 3;
+pub(super) const SEVERAL: usize = 3;
 
 /// How close to a finish the time of a row has to be if the row names nothing.
 const SAME_MOMENT: TimeDelta = TimeDelta::milliseconds(150);
@@ -25,7 +26,7 @@ const SAME_MOMENT: TimeDelta = TimeDelta::milliseconds(150);
 const PROBE_SECONDS: [i64; 4] = [2, 4, 6, 8];
 
 /// The positions of a table's rows, by the position of the witness that they belong to.
-type Matches = BTreeMap<usize, BTreeSet<usize>>;
+pub(super) type Matches = BTreeMap<usize, BTreeSet<usize>>;
 
 /// A column, and what its values name.
 type Place = (String, Subject);
@@ -38,6 +39,7 @@ pub struct FootprintSearch {
     offsets: BTreeSet<i64>,
     /// The tables whose rows are compared column by column.
     compared: Vec<String>,
+    next_statement: NextStatementSearch,
     found: Footprint,
 }
 
@@ -58,6 +60,7 @@ impl FootprintSearch {
         let compared = history.tables.iter().filter(|(part, _)| has_rows(part));
         let offsets = history.operations.iter().map(|one| one.utc_offset);
         Self {
+            next_statement: NextStatementSearch::new(history, &witnesses, &tables),
             witnesses,
             by_value,
             offsets: offsets.chain([0]).collect(),
@@ -90,9 +93,14 @@ impl FootprintSearch {
             .collect()
     }
 
-    pub fn transactions(&self) -> Vec<String> {
-        let all = self.witnesses.iter();
-        all.filter_map(|one| one.xmin.clone()).collect()
+    /// The transactions whose rows are of interest in a table.
+    pub fn transactions(&self, table: &Table) -> Vec<String> {
+        let own = self
+            .witnesses
+            .iter()
+            .filter_map(|witness| witness.xmin.clone());
+        let near = self.next_statement.transactions(table);
+        own.chain(near.iter().map(ToString::to_string)).collect()
     }
 
     pub fn ids(&self) -> Vec<String> {
@@ -282,10 +290,16 @@ impl<'s> Traces<'s> {
             matches = self.at_same_moment(step);
             "at the same moment".clone_into(&mut sign);
         }
+        let mut change = self.change(&matches);
+        if matches.is_empty() && step == RehearsedRecoveryStep::Adopt {
+            matches = self.search.next_statement.find(self.table, self.rows);
+            change = Change::Updated;
+            "it seems, in a transaction next to the payment's".clone_into(&mut sign);
+        }
         Ok((!matches.is_empty()).then(|| Part {
             table: self.table.clone(),
             step,
-            change: self.change(&matches),
+            change,
             rows: undo_delivery(self.table, self.written_rows(&matches)),
             sign,
         }))

@@ -27,8 +27,13 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 .iter()
                 .filter(|row| row.target == PlannedWriteTarget::Insert);
             let inserts: Vec<&PlannedRow> = inserts.copied().collect();
+            let alternatives: Vec<&PlannedRow> = planned
+                .from_other_states
+                .iter()
+                .filter(|row| part.table.is_named(&row.table))
+                .collect();
             for row in &inserts {
-                self.compare_inserted_row(row, part, tally);
+                self.compare_inserted_row(row, &alternatives, part, tally);
             }
             let is_updated = own.len() > inserts.len()
                 || planned
@@ -40,6 +45,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 && !is_written_by_trigger(&part.table, planned, footprint)
             {
                 self.report_missing_rows(planned.line, part, inserts.len(), tally);
+            }
+        }
+        for row in &planned.from_other_states {
+            for column in &row.columns {
+                self.comparable_column_values(row, column, tally);
             }
         }
         let inserts = planned.rows.iter();
@@ -115,9 +125,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
         tally.add_omitted_table(part.rows.keys().copied(), difference);
     }
 
+    /// A payment whose row equals one of the `alternatives` was finished from another state, and is not compared.
     fn compare_inserted_row(
         &self,
         row: &PlannedRow,
+        alternatives: &[&PlannedRow],
         part: &Part,
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
@@ -133,6 +145,12 @@ impl<'h> RecoveryStepRehearsal<'h> {
             vec![Vec::new(); written.len() + left_out.len()];
         let mut compared = 0;
         for (position, case) in self.cases.iter().enumerate() {
+            if alternatives
+                .iter()
+                .any(|other| case.has_row_like(other, position, part))
+            {
+                continue;
+            }
             let compare = |theirs: &SampledRow| -> Vec<Option<ValueMismatch>> {
                 let of_written = written.iter().map(|(column, values)| {
                     case.compare_new_value(&part.table, column, values.get(position)?, theirs)
@@ -168,6 +186,24 @@ impl<'h> RecoveryStepRehearsal<'h> {
 }
 
 impl RehearsedOperation<'_> {
+    fn has_row_like(&self, planned: &PlannedRow, position: usize, part: &Part) -> bool {
+        let mut rows = part.rows.get(&self.nth).into_iter().flatten();
+        rows.any(|theirs| {
+            planned.columns.iter().all(|column| {
+                let ours = column
+                    .values
+                    .as_ref()
+                    .ok()
+                    .and_then(|values| values.get(position));
+                column.nature == PlannedValueKind::AboutResume
+                    || ours.is_some_and(|ours| {
+                        self.compare_new_value(&part.table, column, ours, theirs)
+                            .is_none()
+                    })
+            })
+        })
+    }
+
     fn compare_new_value(
         &self,
         table: &Table,

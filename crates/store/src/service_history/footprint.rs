@@ -11,7 +11,7 @@ use crate::reading::{
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use rehearsal::footprint::FootprintSearch;
-use rehearsal::footprint::table::{Column, Kind, Rows, Storage, Table};
+use rehearsal::footprint::table::{Access, Column, Kind, Rows, Storage, Table};
 
 const TABLES_SQL: &str = include_str!("tables.sql");
 
@@ -38,7 +38,37 @@ impl PgStore {
         let tables = self
             .run_interactive_read(self.options.audit_within, "listing the tables", work)
             .await?;
-        parse_sampled_json(Value::Array(tables))
+        let mut tables: Vec<Table> = parse_sampled_json(Value::Array(tables))?;
+        let mut secured: Vec<&mut Table> = tables
+            .iter_mut()
+            .filter(|table| table.access == Access::RowSecurity)
+            .collect();
+        let hidden = self
+            .tables_with_hidden_rows(secured.iter().map(|table| table.name.clone()).collect())
+            .await?;
+        secured.retain(|table| !hidden.contains(&table.name));
+        for table in secured {
+            table.access = Access::Readable;
+        }
+        Ok(tables)
+    }
+
+    /// Returns those of the tables and views whose policies may hide rows from this login.
+    pub async fn tables_with_hidden_rows(
+        &self,
+        names: Vec<String>,
+    ) -> Result<Vec<String>, StoreError> {
+        if names.is_empty() {
+            return Ok(names);
+        }
+        let sql = format!(
+            "SELECT asked.name FROM pg_catalog.unnest($1::text[]) AS asked (name) WHERE ({}) IS NOT NULL",
+            mapping::readiness::row_security_tables_sql("ARRAY[asked.name]", "'{}'")
+        );
+        #[expect(clippy::disallowed_methods, reason = "the query is made of literals")]
+        let query = Checked::sampling("row security", sql, 1);
+        self.fetch_rehearsal_rows(&query, &[SqlParameter::Texts(names)])
+            .await
     }
 
     /// Reads the rows that have the transaction or the time of a sampled payment, or the newest rows of a table that
@@ -54,7 +84,7 @@ impl PgStore {
             .collect();
         let given = [
             SqlParameter::Text(format!("{{{}}}", periods.join(","))),
-            SqlParameter::Texts(search.transactions()),
+            SqlParameter::Texts(search.transactions(table)),
             SqlParameter::Texts(search.ids()),
             SqlParameter::Text(table.name.clone()),
         ];
@@ -177,7 +207,7 @@ fn filter_sql(table: &Table) -> String {
     let times = table.columns.iter().filter(|column| column.is_time());
     let in_period = times.map(|column| format!(" OR {} <@ given.periods", instant_sql(column)));
     format!(
-        "t.unstuck_xmin = ANY (given.transactions){}",
+        "t.unstuck_xmin IN (SELECT unnest(transactions) FROM given){}",
         in_period.collect::<String>()
     )
 }

@@ -1,13 +1,13 @@
 //! Computes what a step of `[finish]` would write, in read-only queries.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::postgres::PgStore;
 use crate::reading::SqlParameter;
-use mapping::Relation;
 use mapping::finish::{self, DryRunColumnQuery, DryRunStatementQueries};
+use mapping::{Relation, Schema};
 use monitor::store_error::StoreError;
-use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
+use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep, SampledRow};
 use rehearsal::writes::{
     ColumnValuesToWrite, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
 };
@@ -54,12 +54,63 @@ impl PgStore {
             .map(|statement| statement.table)
             .filter(|table| statements.iter().all(|rehearsed| rehearsed.table != *table))
             .collect();
+        // History does not say which state a payment was in before its finish, so the usual one is rehearsed.
+        let usual = ["open", "unknown", "created"].into_iter().find(|state| {
+            bound
+                .schema
+                .meets_mapping_condition(&format!("payments.{state}"))
+        });
         for statement in statements {
-            planned
-                .rows
-                .push(self.dry_run_write_statement(statement, &given).await?);
+            let is_for_other_states = matches!(
+                &statement.target,
+                finish::WriteTarget::Insert(states) if !states.is_empty() && states.iter().all(|state| Some(state.as_str()) != usual)
+            );
+            let row = self.dry_run_write_statement(statement, &given).await?;
+            if is_for_other_states {
+                planned.from_other_states.push(row);
+            } else {
+                planned.rows.push(row);
+            }
         }
+        planned.payment_states = self
+            .states_after_step(&bound.schema, &planned, inputs)
+            .await?;
         Ok(Some(planned))
+    }
+
+    /// Runs the mapping over the payments as the step would leave them.
+    async fn states_after_step(
+        &self,
+        schema: &Schema,
+        planned: &PlannedRecoveryWrites,
+        inputs: &[Value],
+    ) -> Result<Vec<String>, StoreError> {
+        let target = PlannedWriteTarget::Update(PaymentOperationRowKind::Payment);
+        let update = planned.rows.iter().find(|row| row.target == target);
+        let Some((update, query)) = update.zip(schema.render_query_over_stand_ins("written").ok())
+        else {
+            return Ok(Vec::new());
+        };
+        let rows: Vec<SampledRow> = inputs
+            .iter()
+            .enumerate()
+            .filter_map(|(nth, input)| {
+                let mut row = input.pointer("/p_values/payment_row")?.as_object()?.clone();
+                for column in &update.columns {
+                    row.insert(
+                        column.name.clone(),
+                        column.values.as_ref().ok()?.get(nth)?.clone(),
+                    );
+                }
+                Some(row)
+            })
+            .collect();
+        let given = [SqlParameter::json(&json!({ &update.table: rows }))];
+        match self.fetch_json_document(&query, &given).await {
+            // A value that does not fit its column is reported with that column.
+            Err(StoreError::Database { .. }) => Ok(Vec::new()),
+            states => states,
+        }
     }
 
     pub async fn rehearsed_settings(&self) -> Result<RehearsedSettings, StoreError> {

@@ -1,0 +1,105 @@
+//! Checks the states in which a step leaves the payment and its order.
+
+use serde_json::Value;
+
+use super::{PlannedRecoveryWrites, PlannedRow, RecoveryStepRehearsal};
+use crate::history::PaymentOperationRowKind::{Order, Payment};
+use crate::history::RehearsedRecoveryStep;
+use crate::paid_orders::{OrderSincePayment, SEVERAL_ORDERS, names_fulfilment};
+use crate::report::{RehearsalDifference, RehearsalReportBuilder};
+
+impl RecoveryStepRehearsal<'_> {
+    /// Reports a step that the installed function would undo, because its payment is not in the final state afterwards.
+    pub(super) fn check_payment_state(
+        &self,
+        planned: &PlannedRecoveryWrites,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
+        let wanted = match self.step {
+            RehearsedRecoveryStep::Adopt => "succeeded",
+            RehearsedRecoveryStep::Fail => "failed",
+        };
+        let states = &planned.payment_states;
+        let Some(table) = self.history.tables.get(&Payment) else {
+            return;
+        };
+        if states.is_empty() || states.iter().any(|state| state == wanted) {
+            return;
+        }
+        let difference = RehearsalDifference {
+            detail: format!(
+                "After a resume, the payment would not be in the state `{wanted}`, so the change would be undone."
+            ),
+            fix: format!(
+                "{}: set the columns that `{wanted}` reads.",
+                self.history.config_location(planned.line)
+            ),
+            ..self.new_difference_for_table(&table.name, Some("*"))
+        };
+        tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
+    }
+
+    /// Whether `status` may be what paying gives an order. Orders that have not changed since decide that, and without
+    /// them any status does that is not one of unpaid orders.
+    pub(super) fn may_follow_payment(&self, column: &str, status: &Value) -> bool {
+        let unchanged = self.statuses_of_unchanged_orders(column);
+        if unchanged.len() >= SEVERAL_ORDERS {
+            return unchanged.contains(&status);
+        }
+        self.history.tables.get(&Order).is_some_and(|table| {
+            let is_listed =
+                table.role_of_column(column) == Some("status") && !table.paid_statuses.is_empty();
+            let text = status
+                .as_str()
+                .map_or_else(|| status.to_string(), str::to_owned);
+            (!is_listed || table.paid_statuses.contains(&text))
+                && table
+                    .unfinished
+                    .iter()
+                    .all(|row| row.values.get(column) != Some(status))
+        })
+    }
+
+    /// Says so if no order shows its status right after the payment. A status such as `shipped` is then a difference.
+    pub(super) fn check_order_status_is_shown(
+        &self,
+        row: &PlannedRow,
+        column: &str,
+        status: &Value,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
+        if self.statuses_of_unchanged_orders(column).len() >= SEVERAL_ORDERS {
+            return;
+        }
+        if !status.as_str().is_some_and(names_fulfilment) {
+            let what = format!(
+                "whether paying sets {column} of {} to {status}, because too few orders are known to be unchanged since their payment",
+                row.table
+            );
+            return self.add_inconclusive_note(&what, tally);
+        }
+        let difference = RehearsalDifference {
+            detail: format!(
+                "A resume would write {status} to {column}, but no orders show that they get it when they are paid. The goods might never leave."
+            ),
+            fix: format!(
+                "{}: write the status that an order has right after its payment.",
+                self.history.config_location(row.line)
+            ),
+            ..self.new_difference_for_table(&row.table, Some(column))
+        };
+        tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
+    }
+
+    fn statuses_of_unchanged_orders(&self, column: &str) -> Vec<&Value> {
+        self.cases
+            .iter()
+            .filter(|case| case.operation.order_since == OrderSincePayment::Unchanged)
+            .filter_map(|case| {
+                case.operation
+                    .row_as_written_for_outcome(Order)?
+                    .get(column)
+            })
+            .collect()
+    }
+}
