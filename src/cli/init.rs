@@ -1,7 +1,7 @@
 //! `unstuck init`: finds the payment tables in a database, rehearses a set-up on them, and writes it to
 //! the configuration.
 //!
-//! It only reads the database, and keeps whatever is already in the configuration.
+//! It only reads the database, and of an existing configuration it changes only its own guesses.
 
 mod ask;
 mod choice;
@@ -9,9 +9,11 @@ mod draft;
 mod json;
 mod next_steps;
 mod presets;
+mod row_security;
 mod search;
 mod setup;
 mod show;
+mod summary;
 
 use super::args::{CommonArgs, InitArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
@@ -23,7 +25,7 @@ use config::settings::Settings;
 use discover::commented;
 use discover::write::{self, MergedConfig, ResumeConfigText};
 use discover::{
-    DatabaseInspector, DiscoveredDatabase, SettingsInferredFromCharges, environment,
+    DatabaseInspector, DiscoveredDatabase, EarlierRun, SettingsInferredFromCharges, environment,
     provider_check, provider_section,
 };
 use draft::ConfigDraft;
@@ -55,16 +57,22 @@ pub async fn run(
         return Ok(ExitCode::Ok);
     }
     let inspector = DatabaseInspector::new(&store);
-    let found = Box::pin(inspector.discover()).await?;
+    let mut found = Box::pin(inspector.discover()).await?;
     if args.json {
         out.print_json(&json::proposed_mapping_json(&found.proposal));
         return Ok(ExitCode::Ok);
+    }
+    let earlier = EarlierRun::read(&setup.base_config_text(), settings.mapping.as_ref());
+    if let Some(table) = earlier.other_payments_table(&found) {
+        Box::pin(inspector.propose_mapping(&mut found, Some(&table))).await;
     }
     if found.proposal.payments.is_none() && found.proposal.records.is_none() {
         return Err(Failure::problem_or_refusal(no_payment_table_message(
             &found,
         )));
     }
+    follow_file(&inspector, &mut found, &earlier).await;
+    row_security::require_visible_rows(&inspector, &found, settings, out).await?;
     for line in show::format_proposed_mapping_table(&found) {
         out.print_line(&line);
     }
@@ -77,6 +85,7 @@ pub async fn run(
         settings,
         &inspector,
         found,
+        &earlier,
         answers.as_mut(),
         out,
     ))
@@ -113,10 +122,10 @@ pub async fn run(
     let chosen = if has_finish {
         let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
         show_rehearsal(&draft, &report, out)?;
-        ChosenFinish::off(report, Vec::new())
+        ChosenFinish::unchanged(report, None)
     } else {
         Box::pin(choose_resume_write_config(
-            &draft,
+            &mut draft,
             &finish,
             &look_ups,
             answers.as_mut(),
@@ -129,7 +138,7 @@ pub async fn run(
             &draft.schema,
             &draft.proposed_mapping(),
             &finish,
-            &chosen.left_out,
+            chosen.left_out(),
         ),
         active: chosen.active.as_deref(),
         accepted: &chosen.accepted,
@@ -156,22 +165,35 @@ pub async fn run(
         if !draft.providers.is_empty() {
             last_result::save_rehearsal_result(&chosen.report, &written, variable, out);
         }
-        Box::pin(next_steps::print_next_steps(&written, Some(history), out)).await;
+        let install = match chosen.off {
+            None => Box::pin(next_steps::print_next_steps(&written, Some(history), out)).await,
+            Some(_) => None,
+        };
+        summary::print_summary(&written, chosen.off.as_ref(), install.as_deref(), out);
     }
-    if args.finish && chosen.active.is_none() && !has_finish {
-        return Err(Failure::problem_or_refusal(
-            match chosen.left_out.as_slice() {
-                [] => {
-                    "[finish] was not turned on, because no step passed the rehearsal.".to_owned()
-                }
-                tables => format!(
-                    "[finish] was not turned on, because your service also writes {} when it finishes a payment.",
-                    tables.join(", ")
-                ),
-            },
-        ));
+    if args.finish
+        && let Some(off) = chosen.off
+    {
+        return Err(Failure::problem_or_refusal(format!(
+            "[finish] was not turned on, because {}.",
+            off.reason()
+        )));
     }
     Ok(ExitCode::Ok)
+}
+
+/// Lays the file's settings over the proposal, and finds the orders again if they depend on a changed one.
+async fn follow_file(
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
+    earlier: &EarlierRun<'_>,
+) {
+    let before = found.payment_fields_used_for_links();
+    earlier.apply_to(found);
+    if found.payment_fields_used_for_links() != before {
+        Box::pin(inspector.discover_linked_orders(found)).await;
+        earlier.apply_to(found);
+    }
 }
 
 /// Builds the first draft of the configuration by determining the tables, the provider and the environment.
@@ -180,14 +202,19 @@ async fn build_first_config_draft<'a>(
     settings: &Settings,
     inspector: &DatabaseInspector<'_>,
     mut found: DiscoveredDatabase,
+    earlier: &EarlierRun<'_>,
     mut answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<ConfigDraft<'a>, Failure> {
     let mut base = setup.base_config_text();
     let mut providers = settings.providers.clone();
     if let Some(answers) = &mut answers {
-        if let Some(table) = ask::ask_for_payments_table(&mut found, answers, out) {
-            Box::pin(inspector.propose_mapping(&mut found, Some(&table))).await;
+        Box::pin(ask::ask_for_payments_table(
+            inspector, &mut found, answers, out,
+        ))
+        .await;
+        if !inspector.find_hidden_rows(&found).await?.needed.is_empty() {
+            row_security::require_visible_rows(inspector, &found, settings, out).await?;
         }
         if setup.parse_config(&base)?.providers.is_empty()
             && provider_section::uses_stripe(&found)
@@ -198,14 +225,15 @@ async fn build_first_config_draft<'a>(
         }
     }
     let provider = provider_section::choose_configured_provider(&providers, &found);
-    let learned = confirm_proposed_mapping(
+    let learned = Box::pin(confirm_proposed_mapping(
         inspector,
         &mut found,
+        earlier,
         provider,
         answers.as_deref_mut(),
         setup.variable,
         out,
-    )
+    ))
     .await;
     found.list_unmapped_statuses();
     if let Some(lease) = found.proposal.set_assumed_lease_if_missing() {
@@ -232,6 +260,7 @@ async fn build_first_config_draft<'a>(
         providers,
         links: learned.links,
         reference: None,
+        ignored_tables: Vec::new(),
     };
     if draft
         .proposed_mapping()
@@ -239,14 +268,16 @@ async fn build_first_config_draft<'a>(
         .is_some_and(|payments| payments.field_mapping_for_role("succeeded").is_none())
     {
         out.print_line(
-            "No status value that means \"paid\" was found. Add yours to the payments \
-             section, for example: succeeded = [\"paid\"]",
+            "Nothing shows which payments are paid. Add that to the payments section, for example \
+             as succeeded = [\"paid\"] or succeeded = { where = \"…\" }.",
         );
     }
-    if draft.found.proposal.payments.is_some() && draft.found.related.order.is_none() {
+    if draft.found.related.order.is_none()
+        && draft.found.lacks_order_table()
+        && !earlier.has_orders()
+    {
         out.print_line(
-            "No table of orders was found. Without one, a resume cannot mark an order as paid, and a paid payment whose order \
-             is unpaid goes unnoticed. If you have one, map it as `orders`, with `order_id` in the payments section.",
+            "No table of orders was found. If you have one, run unstuck init without --yes.",
         );
     }
     let text = draft.merged_config_text(ResumeConfigText::default())?.text;
@@ -331,23 +362,8 @@ async fn save_configuration(
     }
     write::save_config_atomically(&setup.place, text)
         .map_err(|why| setup.config_left_unchanged_failure(&why))?;
-    if draft.providers.is_empty() {
-        out.print_line(
-            "Payments cannot be looked up or rehearsed until you uncomment the provider section in the \
-             configuration file and run unstuck init again.",
-        );
-    }
-    if settings
-        .mapping
-        .as_ref()
-        .is_some_and(|mapping| mapping.finish.is_none())
-        && draft.proposed_mapping().has_writable_payments()
-    {
-        out.print_line("[finish] is off, so unstuck resume writes nothing to your tables.");
-    }
-    out.print_line(&format!(
-        "The configuration was written to {place}. To open the console, run unstuck."
-    ));
+
+    out.print_line(&format!("The configuration was written to {place}."));
     Ok(settings)
 }
 
@@ -355,6 +371,7 @@ async fn save_configuration(
 async fn confirm_proposed_mapping(
     inspector: &DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
+    earlier: &EarlierRun<'_>,
     provider: Option<&Adapter>,
     answers: Option<&mut PromptInputReader<'_>>,
     variable: EnvVarReader<'_>,
@@ -366,12 +383,23 @@ async fn confirm_proposed_mapping(
             provider_check::check_mapping_with_provider(inspector, found, adapter, variable).await;
         report.lines.iter().for_each(|line| out.print_line(line));
     }
+    follow_file(inspector, found, earlier).await;
     let Some(answers) = answers else {
         return report.learned;
     };
     let before = found.payment_fields_used_for_links();
-    ask::ask_about_uncertain_guesses(found, answers, out);
-    if found.payment_fields_used_for_links() != before {
+    if found.lacks_paid_mark() {
+        ask::ask_for_paid_mark(found, answers, out);
+    }
+    let had_orders = found.related.order.is_some();
+    if found.lacks_order_table() && !earlier.has_orders() {
+        Box::pin(ask::ask_for_order_table(inspector, found, answers, out)).await;
+        Box::pin(inspector.discover_linked_orders(found)).await;
+    }
+    Box::pin(ask::ask_about_guesses(inspector, found, answers, out)).await;
+    if found.payment_fields_used_for_links() != before
+        || found.related.order.is_some() != had_orders
+    {
         inspector.discover_linked_orders(found).await;
         if let Some(adapter) = provider {
             report =
@@ -380,6 +408,7 @@ async fn confirm_proposed_mapping(
             report.lines.iter().for_each(|line| out.print_line(line));
         }
     }
+    earlier.apply_to(found);
     report.learned
 }
 

@@ -31,9 +31,20 @@ impl DiscoveredDatabase {
         if let Some(reason) = find_failure_reason(table, &payments) {
             payments.set_field_mapping("failure_reason", reason, Proven);
         }
-        proposal.refunds = refunds::find_refunds(&self.tables, (table, &payments));
+        match &mut proposal.refunds {
+            Some(negative_rows) => negative_rows
+                .entries
+                .extend(payments.field_mapping_for_role("amount_unit").cloned()),
+            none => *none = refunds::find_refunds(&self.tables, (table, &payments)),
+        }
         if let Some(order) = &self.related.order {
             proposal.orders = order.orders_table_mapping();
+            if let (Some(orders), Some(link)) = (
+                &mut proposal.orders,
+                payments.field_mapping_for_role("order_id"),
+            ) {
+                orders.basis = link.basis;
+            }
             if let (Some(orders), Some(total)) = (&mut proposal.orders, &order.total) {
                 total.add_to(orders, &payments);
             }

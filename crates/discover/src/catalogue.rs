@@ -21,6 +21,9 @@ pub struct Table {
     /// The columns and JSON fields in which the table's recent rows hold provider ids, with the best candidate first.
     #[serde(skip)]
     pub ids: Vec<ProviderIdLocation>,
+    /// Whether the rows have shown that its idempotency keys are not those of the payments.
+    #[serde(skip)]
+    pub holds_no_records: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
@@ -52,6 +55,7 @@ pub struct CatalogueColumn {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObservedValue {
     pub word: String,
+    pub rows: i64,
     /// Whether the value is transient, which means that rows have it only for a short time.
     pub passes: bool,
     pub responses: StoredResponsePresence,

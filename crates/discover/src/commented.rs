@@ -4,7 +4,7 @@
 //! leaves valid TOML.
 
 use crate::{
-    ColumnAssignments, FILL_IN_MARKER, ProposedDatabaseMapping, ProposedResumeWrites,
+    Basis, ColumnAssignments, FILL_IN_MARKER, ProposedDatabaseMapping, ProposedResumeWrites,
     ResumeStepWrites,
 };
 use rehearsal::history::RehearsedRecoveryStep;
@@ -118,7 +118,7 @@ pub fn commented_out_resume_config(
         block.extend([
             "## Replace each ",
             FILL_IN_MARKER,
-            ": that value differs between rows or may be a customer's data, so it was not copied.\n",
+            ": your rows do not prove that value, or it may be a customer's data.\n",
         ]);
     }
     if !left_out.is_empty() {
@@ -147,8 +147,23 @@ fn commented_out_resume_step(
     if !step.has_example {
         lines.push_str(NO_EXAMPLE_ROW_COMMENT);
     }
+    for role in &step.guessed_roles {
+        lines.extend([
+            "## Is ",
+            role,
+            " right? It is a guess, and this step depends on it.\n",
+        ]);
+    }
     lines.extend(commented_out_assignment("idempotency_keys", &step.record));
     lines.extend(commented_out_assignment("payments", &step.payment));
+    for (column, candidates) in &step.order_statuses {
+        let answers = candidates
+            .iter()
+            .map(|candidate| format!("  {}: {}", candidate.answer, candidate.evidence));
+        for line in std::iter::once(order_status_question(column)).chain(answers) {
+            lines.extend(["## ", &line.replace(char::is_control, " "), "\n"]);
+        }
+    }
     lines.extend(commented_out_assignment("orders", &step.order));
     lines.extend(insert_lines(step).iter().map(|line| comment_out(line)));
     if proposal.outbox.is_some() && step.events.is_empty() {
@@ -198,7 +213,7 @@ pub enum LateWorkerBehaviour {
     LivesFor(String),
 }
 
-/// Returns the TOML of the `[finish]` sections that enable these resume steps.
+/// Returns the TOML of the `[finish]` sections that enable these resume steps. A step that is a guess is left out.
 pub fn enabled_resume_steps_toml(
     schema: &str,
     finish: &ProposedResumeWrites,
@@ -215,7 +230,10 @@ pub fn enabled_resume_steps_toml(
         },
         format!("#{CORRECTIONS_HELP}\n{CORRECTIONS_LINE}"),
     ];
-    for step in steps {
+    for step in steps
+        .iter()
+        .filter(|step| finish.writes_for_step(**step).basis() != Basis::Guess)
+    {
         let ResumeStepWrites {
             record,
             payment,
@@ -237,17 +255,8 @@ pub fn enabled_resume_steps_toml(
     lines.join("\n") + "\n"
 }
 
-/// Returns the TOML section of one resume step, such as marking a payment as paid, as it would appear in the
-/// configuration if that step were enabled.
-pub fn single_resume_step_toml(
-    schema: &str,
-    finish: &ProposedResumeWrites,
-    step: RehearsedRecoveryStep,
-) -> String {
-    let sections =
-        enabled_resume_steps_toml(schema, finish, &[step], &LateWorkerBehaviour::Guarded);
-    let own = sections.split_once("\n\n").map(|(_, own)| own);
-    own.unwrap_or_default().to_owned()
+pub fn order_status_question(column: &str) -> String {
+    format!("Which {column} does an order have right after it is paid?")
 }
 
 fn inline_table<'j>(fields: impl Iterator<Item = (&'j String, &'j Json)>) -> InlineTable {

@@ -3,6 +3,7 @@
 //! Pure. No value of a row is copied unless it is a status word, a response code, or fixed wording (see `template`).
 
 mod events;
+mod order;
 mod sql;
 mod template;
 
@@ -15,13 +16,15 @@ use rehearsal::changes::{
 };
 use rehearsal::footprint::Footprint;
 use rehearsal::history::{self, PaymentOperationRowKind};
+use rehearsal::paid_orders::OrderSincePayment;
 use rehearsal::value::decode_if_json_document;
 use serde_json::{Value, json};
 
 use super::DiscoveredDatabase;
+use super::basis::{Basis, Candidate};
 use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::lexicon::WordMeaning as S;
-use super::names::{name_meanings, split_name_into_words};
+use super::names::name_meanings;
 use super::proposal::ProposedTableMapping;
 use super::row::{self, Row};
 use super::states::{MappedPaymentState, state_implied_by_name};
@@ -46,6 +49,12 @@ pub struct ResumeStepWrites {
     pub order: ColumnAssignments,
     /// The events that this step inserts, each with the name that `insert` has for its table.
     pub events: Vec<(String, ColumnAssignments)>,
+    /// The candidates for each status column of the order whose value is not proven.
+    pub order_statuses: BTreeMap<String, Vec<Candidate>>,
+    /// The guessed roles of the mapping, such as `payments.order_id`, that decide where or what this step writes, and that
+    /// no rehearsal can test.
+    pub guessed_roles: Vec<String>,
+    has_answer: bool,
 }
 
 impl ProposedResumeWrites {
@@ -86,6 +95,8 @@ impl ResumeStepWrites {
     /// Sets the value of a column that [`Self::unknown_columns`] lists. With `None` the resume step does not write the
     /// column.
     pub fn set_undetermined_column_value(&mut self, column: &str, value: Option<&Value>) {
+        self.has_answer = true;
+        self.order_statuses.remove(column);
         let events = self.events.iter_mut().map(|(_, event)| event);
         for row in [&mut self.record, &mut self.payment, &mut self.order]
             .into_iter()
@@ -100,10 +111,19 @@ impl ResumeStepWrites {
         }
     }
 
-    /// Whether the proposed resume step needs no manual completion: it was derived from a row that the service
-    /// finished, and every column that it writes has a value.
-    pub fn has_example_and_all_column_values(&self) -> bool {
-        self.has_example && self.assignments().next().is_some() && self.unknown_columns().is_empty()
+    /// A step is a guess if any part of it is. Such a step is written only as a comment.
+    pub fn basis(&self) -> Basis {
+        let is_complete = self.has_example
+            && self.assignments().next().is_some()
+            && self.unknown_columns().is_empty();
+        if !is_complete || !self.guessed_roles.is_empty() {
+            return Basis::Guess;
+        }
+        if self.has_answer {
+            Basis::Answered
+        } else {
+            Basis::Proven
+        }
     }
 }
 
@@ -151,6 +171,7 @@ pub(super) struct CompletedPaymentExample {
     pub(super) record: Option<Row>,
     pub(super) payment: Option<Row>,
     order: Option<Row>,
+    order_since: OrderSincePayment,
     /// The values of the example's provider charge that a resume could use, keyed by placeholder name.
     charge: Option<Row>,
     /// The time at which the service finished this payment, and the UTC offset of its local timestamps in seconds.
@@ -184,6 +205,7 @@ impl CompletedPaymentExample {
         let money = operation.detail.record.money.as_ref();
         Self {
             nth: Some(nth),
+            order_since: operation.order_since,
             amount_minor: money
                 .map(|money| money.minor)
                 .or(charge.map(|charge| charge.money.amount)),
@@ -331,9 +353,34 @@ fn propose_resume_step_writes(
             roles: &roles,
             rows,
         };
-        step.order = finished.order_assignments();
+        finished.propose_order_writes(&mut step);
     }
+    step.guessed_roles = guessed_roles(found, &step);
     step
+}
+
+fn guessed_roles(found: &DiscoveredDatabase, step: &ResumeStepWrites) -> Vec<String> {
+    let payments = found.proposal.payments.as_ref();
+    let roles = [
+        ("payments", payments, "order_id", &step.order),
+        ("payments", payments, "time_zone", &step.payment),
+        (
+            "idempotency_keys",
+            found.proposal.idempotency_table_if_separate(),
+            "time_zone",
+            &step.record,
+        ),
+    ];
+    let mut guessed = Vec::new();
+    for (name, relation, role, written) in roles {
+        if !written.is_empty() && relation.is_some_and(|relation| relation.is_guess(role)) {
+            guessed.push(format!("{name}.{role}"));
+        }
+    }
+    if found.lacks_paid_mark() && !found.proposal.inserts_payment_on_completion() {
+        guessed.push("payments.succeeded".to_owned());
+    }
+    guessed
 }
 
 /// One table's rows of completed payments, limited to those with the most common status, response code and JSON keys.
@@ -454,61 +501,6 @@ impl<'a> CompletedExampleRows<'a> {
                 self.value_written_on_completion(PaymentOperationRowKind::Payment, column)
             }
         })
-    }
-
-    fn order_assignments(&self) -> ColumnAssignments {
-        if self.rows.is_empty() {
-            return Vec::new();
-        }
-        self.build_column_assignments(|column, role| {
-            let is_changed = self
-                .templater
-                .changes
-                .for_column(PaymentOperationRowKind::Order, &column.name)
-                .is_known_to_be_written();
-            let name = name_meanings(&column.name);
-            if role == Some("status") || (is_changed && name.last() == Some(&Some(S::Status))) {
-                self.paid_order_status(column)
-            } else if name.contains(&Some(S::Updated))
-                && matches!(
-                    column.kind(),
-                    ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
-                )
-            {
-                Some("{now}".into())
-            } else {
-                self.value_written_on_completion(PaymentOperationRowKind::Order, column)
-            }
-        })
-    }
-
-    /// Returns the status that an order gets when it is paid. Paid orders later change status, for example to
-    /// `shipped`, so a status whose name means paid is preferred, and the status of the newest order is the fallback.
-    fn paid_order_status(&self, column: &CatalogueColumn) -> Option<Value> {
-        let mapped = self.roles.mapped_values("paid");
-        let is_mapped = |word: &&str| {
-            self.roles.column("status") != Some(&column.name)
-                || mapped.iter().any(|paid| paid == word)
-        };
-        let seen = self
-            .rows
-            .iter()
-            .filter_map(|(_, row)| row.get(&column.name)?.as_str());
-        let seen: Vec<&str> = seen.filter(is_mapped).collect();
-        let mut known = seen.iter().copied().chain(
-            mapped
-                .iter()
-                .map(String::as_str)
-                .filter(|_| self.roles.column("status") == Some(&column.name)),
-        );
-        let says_paid = known.find(|word| {
-            split_name_into_words(word)
-                .iter()
-                .any(|part| part == "paid")
-                && state_implied_by_name(word) == Some(MappedPaymentState::Succeeded)
-        });
-        let word = says_paid.or(seen.first().copied()).map(Value::from);
-        word.or_else(|| self.first_row_value(column).cloned())
     }
 
     /// Returns the values of a new payment row, except for the order, amount, currency, link and creation time, which

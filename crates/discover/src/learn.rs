@@ -10,12 +10,13 @@ use payments::money::Money;
 
 use super::DatabaseInspector;
 use super::basis::Basis::{Guess, Proven};
-use super::catalogue::CatalogueColumn;
+use super::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use super::field::{self, OwnOrParentTableColumn};
 use super::lexicon::WordMeaning as S;
 use super::names::name_meanings;
 use super::order::PaymentJoinPolicy;
 use super::provider_ids::is_provider_id;
+use super::row::{self, Row};
 use super::values::SampledRowValues;
 use super::{DiscoveredDatabase, identity};
 use mapping::ColumnRoleSource;
@@ -132,8 +133,15 @@ impl DatabaseInspector<'_> {
                     .unwrap_or_else(|| "NULL".to_owned())
             })
             .into();
-        let (candidates, their_sql): (Vec<_>, Vec<_>) =
-            found.charge_link_candidates().into_iter().unzip();
+        let mut candidates = found.charge_link_candidates();
+        let accounts = accounts_in_documents(table, &self.recent_rows(table).await);
+        candidates.extend(accounts.into_iter().map(|sql| {
+            (
+                ChargeLinkCandidate::Account(ColumnRoleSource::Sql(sql.clone())),
+                sql,
+            )
+        }));
+        let (candidates, their_sql): (Vec<_>, Vec<_>) = candidates.into_iter().unzip();
         expressions.extend(their_sql);
         let condition = format!("({is_paid}) AND ({provider_ref})::text <> ''");
         let mut rows = self
@@ -172,6 +180,28 @@ impl DatabaseInspector<'_> {
         }
         PaidPaymentSample { candidates, rows }
     }
+}
+
+/// Returns the SQL of each JSON field that holds the id of a connected account.
+fn accounts_in_documents(table: &Table, rows: &[Row]) -> BTreeSet<String> {
+    let mut fields = BTreeSet::new();
+    for column in table
+        .columns
+        .iter()
+        .filter(|column| column.kind() == ColumnTypeKind::Json)
+    {
+        let documents = rows
+            .iter()
+            .filter_map(|values| values.get(&column.name)?.as_object());
+        for (key, value) in documents.flatten() {
+            if row::is_field_name(key)
+                && value.as_str().is_some_and(|text| text.starts_with("acct_"))
+            {
+                fields.insert(format!("{} ->> '{key}'", column.written));
+            }
+        }
+    }
+    fields
 }
 
 type RowWithCharge<'a> = (&'a SampledRowValues, &'a FoundCharge);
@@ -291,6 +321,8 @@ impl DiscoveredDatabase {
         );
         let currency = currency.filter(|_| self.currency_column_or_expression().is_none());
         if let Some(payments) = &mut self.proposal.payments {
+            self.is_checked_with_provider = true;
+            payments.basis = payments.basis.max(Proven);
             payments.prove("provider_ref");
             if let Some(unit) = learned.amount_unit {
                 payments.prove("amount");

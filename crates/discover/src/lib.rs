@@ -1,13 +1,15 @@
 //! Reads a team's catalogue and proposes a mapping of its payments, idempotency keys and outbox.
 //!
-//! `propose` is pure. A proposal is certain only where names, types and constraints agree. The
+//! Each line of the proposal has a [`Basis`]: it is proven, answered or a guess. The
 //! database is only read, and [`mod@write`] adds the result to the configuration file.
 
 mod assemble;
 mod basis;
 mod catalogue;
+mod column_candidates;
 pub mod commented;
 mod documents;
+mod earlier_run;
 mod empty_keys;
 pub mod environment;
 mod evidence;
@@ -26,7 +28,10 @@ mod names;
 mod notifications;
 mod order;
 mod order_reference;
+mod order_table;
+mod other_rows;
 mod outbox;
+mod paid_mark;
 mod payment_table;
 mod payments;
 pub mod presets;
@@ -36,6 +41,7 @@ mod provider_ids;
 mod provider_key;
 pub mod provider_section;
 mod read;
+mod record_tables;
 mod record_values;
 mod records;
 mod recovery;
@@ -44,6 +50,7 @@ mod related;
 mod request_link;
 mod roles;
 mod row;
+mod row_security;
 mod sample;
 mod shards;
 mod states;
@@ -54,21 +61,26 @@ mod values;
 pub mod write;
 mod zone;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use basis::{Basis, Candidate};
 pub use catalogue::{CatalogueColumn, Table};
+pub use earlier_run::EarlierRun;
 pub use finish::{ColumnAssignments, FILL_IN_MARKER, ProposedResumeWrites, ResumeStepWrites};
 pub use known_providers::KNOWN_PROVIDERS;
 pub use learn::{FoundCharge, PaidPaymentSample, SampledPaidPayment, SettingsInferredFromCharges};
 pub use methods::{PaymentMethodColumn, STRIPE};
 pub use order::DiscoveredOrderTable;
+pub use order_table::OrderCandidate;
+pub use paid_mark::{PaidMark, PaidMarks};
 pub use proposal::{
     ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, ProposedDatabaseMapping,
     ProposedFieldMapping, ProposedTableMapping,
 };
 pub use read::MAX_DETAILED_TABLES;
 pub use related::{DiscoveredPaymentRelations, UnpaidOrders};
+pub use row_security::HiddenRows;
 pub use sample::PaidOrderCounts;
 
 use ::payments::evidence::ObservedCharge;
@@ -91,6 +103,8 @@ const DISCOVERY_QUERY_LABEL: &str = "looking for payments";
 #[derive(Debug, Clone)]
 pub struct DiscoveredDatabase {
     pub database: String,
+    /// The database user that read it.
+    pub user: String,
     /// The number of tables and views that the database user may read.
     pub all: usize,
     /// The tables that were inspected in detail.
@@ -99,6 +113,12 @@ pub struct DiscoveredDatabase {
     /// The number of orders with a paid payment, and with more than one, in a sample of paid payments.
     pub orders: PaidOrderCounts,
     pub related: DiscoveredPaymentRelations,
+    pub paid_marks: PaidMarks,
+    /// The roles, such as `payments.currency`, that a person has answered with "none" or has removed from the file.
+    /// `orders.from` stands for the whole table.
+    pub declined: BTreeSet<String>,
+    /// Whether the provider has shown charges of these payments.
+    pub is_checked_with_provider: bool,
 }
 
 impl DiscoveredDatabase {
@@ -254,6 +274,9 @@ impl<'s> DatabaseInspector<'s> {
     /// person chose it.
     pub async fn propose_mapping(&self, found: &mut DiscoveredDatabase, payments: Option<&str>) {
         self.find_provider_ids(&mut found.tables, payments).await;
+        if let Some(payments) = payments::find_and_map_payments_table(&found.tables, payments) {
+            Box::pin(self.rule_out_record_tables(&mut found.tables, &payments)).await;
+        }
         // The first proposal says which columns to sample. Their words then decide which state is which.
         let first = propose_mapping_from_tables(&found.tables, payments);
         for relation in first.payments.iter().chain(&first.records) {
@@ -291,6 +314,21 @@ impl<'s> DatabaseInspector<'s> {
         self.find_record_times(found).await;
         self.find_order_reference(found).await;
         self.map_card_last4_and_json_order_id(found).await;
+        self.find_provider_ids_in_child_tables(found).await;
+        self.map_payment_method_column(found).await;
+        Box::pin(self.set_aside_other_rows(found)).await;
+        found.paid_marks = Box::pin(self.find_paid_marks(found)).await;
+        // A service whose records have the state may write its payment only after the charge.
+        if found.lacks_paid_mark()
+            && found.proposal.idempotency_table_if_separate().is_some()
+            && let Some(payments) = &mut found.proposal.payments
+        {
+            PaidMark::every_row().map(payments, Basis::Guess);
+        }
+        self.discover_linked_orders(found).await;
+    }
+
+    async fn count_orders_paid_twice(&self, found: &mut DiscoveredDatabase) {
         if let Some((table, payments)) = found.mapped_payments_table() {
             let asked = self.store.run_interactive_read(
                 TABLE_SAMPLE_TIMEOUT,
@@ -305,9 +343,6 @@ impl<'s> DatabaseInspector<'s> {
                 found.orders = PaidOrderCounts::default();
             }
         }
-        self.find_provider_ids_in_child_tables(found).await;
-        self.map_payment_method_column(found).await;
-        self.discover_linked_orders(found).await;
     }
 
     async fn sample_status_values(&self, table: &mut Table, relation: &ProposedTableMapping) {

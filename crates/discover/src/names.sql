@@ -1,5 +1,5 @@
 -- The names of every table and view this role may read, with their columns. Partitions count as their parent.
-SELECT pg_catalog.current_database()::text AS database, c.oid::int8 AS id, n.nspname::text AS schema, c.relname::text AS name,
+SELECT pg_catalog.current_database()::text AS database, current_user::text AS login, c.oid::int8 AS id, n.nspname::text AS schema, c.relname::text AS name,
   pg_catalog.quote_ident(n.nspname) || '.' || pg_catalog.quote_ident(c.relname) AS written, o.description AS comment,
   pg_catalog.array_agg(a.attname::text) AS columns
 FROM pg_catalog.pg_class c

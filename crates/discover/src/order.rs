@@ -48,6 +48,7 @@ pub struct DiscoveredOrderTable {
     pub(super) email: Option<OwnOrParentTableColumn>,
     pub(super) status: Option<CatalogueColumn>,
     pub(super) paid: Option<ColumnRoleSource>,
+    pub(super) paid_basis: Basis,
     /// The order's total, if the paid orders prove it.
     pub(super) total: Option<OrderTotal>,
     /// The statuses of orders that were cancelled or have expired.
@@ -182,6 +183,7 @@ impl DiscoveredOrderTable {
             email: None,
             status: None,
             paid: None,
+            paid_basis: Proven,
             total: None,
             ended: Vec::new(),
             without_payment: 0,
@@ -218,6 +220,18 @@ impl DiscoveredOrderTable {
         ))
     }
 
+    /// Counts a status as paid, because a person has said that paying sets it.
+    pub fn add_paid_status(&mut self, column: &str, status: String) {
+        if self.status.as_ref().is_some_and(|own| own.name == column)
+            && let ColumnRoleSource::Many(paid) =
+                self.paid.get_or_insert(ColumnRoleSource::Many(Vec::new()))
+            && !paid.contains(&status)
+        {
+            paid.push(status);
+            self.paid_basis = Basis::Answered;
+        }
+    }
+
     pub(super) fn is_numbered_per_scope(&self) -> bool {
         self.is_numbered_per_scope
     }
@@ -241,7 +255,7 @@ impl DiscoveredOrderTable {
             if let (ColumnRoleSource::Many(_), Some(status)) = (paid, &self.status) {
                 relation.set_field_mapping("status", one(status), Proven);
             }
-            relation.set_field_mapping("paid", paid.clone(), Proven);
+            relation.set_field_mapping("paid", paid.clone(), self.paid_basis);
         }
         let adds_something = !relation.entries.is_empty() || self.total.is_some();
         let scoped = self.derived_ids().filter(|_| self.is_numbered_per_scope);
@@ -321,7 +335,7 @@ pub(super) fn is_unpaid_order_status(status: &str) -> bool {
 }
 
 /// Returns the SQL condition that an order is paid, from a column such as `paid` or `paid_at`.
-fn order_is_paid_condition(table: &Table) -> Option<ColumnRoleSource> {
+pub(super) fn order_is_paid_condition(table: &Table) -> Option<ColumnRoleSource> {
     let says_paid = |column: &&CatalogueColumn| {
         let mut name = split_name_into_words(&column.name);
         name.retain(|word| word != "is" && name_meanings(word) != [Some(S::At)]);

@@ -1,7 +1,7 @@
 //! Finds the column by which a payment names its order, by values before names: the order is the row that costs what
 //! the payment paid, or that waits for a payment.
 
-use super::basis::Basis::Proven;
+use super::basis::Basis::{self, Guess};
 use super::catalogue::{CatalogueColumn, CatalogueForeignKey, ColumnTypeKind, Table};
 use super::evidence::best_scoring_column;
 use super::field::{self, ParentTable};
@@ -18,7 +18,7 @@ use mapping::ColumnRoleSource;
 const COMPARED_PAYMENT_COUNT: usize = 50;
 
 /// The maximum number of references that are tested.
-const MAX_CANDIDATES: usize = 24;
+pub(super) const MAX_CANDIDATES: usize = 24;
 
 /// The characters that may stand between a kind and an id, as in `sale,28`.
 const SEPARATORS: &str = ",:/-_#. ";
@@ -67,25 +67,13 @@ impl DatabaseInspector<'_> {
         let Some((fit, parent)) = best else {
             return;
         };
-        let (column, link, from) = (
-            parent.column.name.clone(),
-            parent.as_foreign_key(),
-            table.written.clone(),
-        );
-        if let Some(table) = found.tables.iter_mut().find(|table| table.written == from)
-            && !table.links.contains(&link)
-        {
-            table.links.push(link);
-        }
-        if let Some(payments) = found
-            .proposal
-            .payments
-            .as_mut()
-            .filter(|_| fit > Fit::Named)
-        {
-            payments.unmap_column(&column);
-            payments.set_field_mapping("order_id", ColumnRoleSource::One(column), Proven);
-        }
+        let basis = guess.map_or(Guess, |entry| entry.basis);
+        let basis = if fit > Fit::Named {
+            basis.max(Basis::Proven)
+        } else {
+            basis
+        };
+        found.map_order_reference(&parent.as_foreign_key(), basis);
     }
 
     async fn test_reference(
@@ -151,7 +139,7 @@ impl DatabaseInspector<'_> {
     }
 }
 
-fn amount_columns(table: &Table) -> impl Iterator<Item = &CatalogueColumn> {
+pub(super) fn amount_columns(table: &Table) -> impl Iterator<Item = &CatalogueColumn> {
     table.columns.iter().filter(|column| {
         matches!(
             column.kind(),
@@ -163,7 +151,7 @@ fn amount_columns(table: &Table) -> impl Iterator<Item = &CatalogueColumn> {
 
 /// Returns the references that may lead to an order, each with whether a constraint or a name suggests it. Those come
 /// first.
-fn candidates<'t>(
+pub(super) fn candidates<'t>(
     found: &'t DiscoveredDatabase,
     table: &'t Table,
     payments: &ProposedTableMapping,
@@ -242,7 +230,7 @@ fn candidates<'t>(
 }
 
 /// The ways in which a column may refer to a table: to its key or its code, as it is or after a prefix.
-fn references<'t>(
+pub(super) fn references<'t>(
     table: &'t Table,
     column: &'t CatalogueColumn,
     prefix: Option<&str>,
@@ -273,7 +261,7 @@ fn references<'t>(
 }
 
 /// Returns the letters and the separator with which most values of a text column begin, such as `sale,`.
-fn common_prefix(column: &CatalogueColumn, rows: &[Row]) -> Option<String> {
+pub(super) fn common_prefix(column: &CatalogueColumn, rows: &[Row]) -> Option<String> {
     let prefix = |text: &str| {
         let is_letter = |c: char| c.is_ascii_alphabetic() || SEPARATORS.contains(c);
         let head = text.get(..text.find(|c| !is_letter(c)).unwrap_or(text.len()))?;
@@ -291,8 +279,30 @@ fn common_prefix(column: &CatalogueColumn, rows: &[Row]) -> Option<String> {
     (column.kind() == ColumnTypeKind::Text && count(usual) * 2 > all.len()).then(|| usual.clone())
 }
 
+impl DiscoveredDatabase {
+    /// Makes a reference of the payments the one to their order.
+    pub(super) fn map_order_reference(&mut self, link: &CatalogueForeignKey, basis: Basis) {
+        let Some((payments, column)) = self.proposal.payments.as_mut().zip(link.columns.last())
+        else {
+            return;
+        };
+        for table in self
+            .tables
+            .iter_mut()
+            .filter(|table| table.written == payments.from)
+        {
+            table.links.retain(|known| known != link);
+            table.links.insert(0, link.clone());
+        }
+        if payments.column("id") != Some(column) {
+            payments.unmap_column(column);
+        }
+        payments.set_field_mapping("order_id", ColumnRoleSource::One(column.clone()), basis);
+    }
+}
+
 impl ParentTable<'_> {
-    fn as_foreign_key(&self) -> CatalogueForeignKey {
+    pub(super) fn as_foreign_key(&self) -> CatalogueForeignKey {
         let pairs = self
             .scope
             .iter()

@@ -235,7 +235,7 @@ pub(super) fn propose_one_payment_per_order_rule(
         && orders.several.saturating_mul(2) > orders.paid
     {
         payments.remove_field_mapping("order_id");
-    } else if orders.several > 0 {
+    } else if orders.several > 0 && payments.is_unsettled("order_paid") {
         payments.set_field_mapping(
             "order_paid",
             ColumnRoleSource::One("once".to_owned()),
@@ -320,13 +320,6 @@ fn map_states_as_conditions(relation: &mut ProposedTableMapping, table: &Table) 
     }
     if relation.field_mapping_for_role("succeeded").is_some() {
         relation.set_field_mapping("open", ColumnRoleSource::Where(open.join(" AND ")), Guess);
-    } else {
-        // A row is written when the money has moved, or the state is elsewhere.
-        relation.set_field_mapping(
-            "succeeded",
-            ColumnRoleSource::Where("true".to_owned()),
-            Guess,
-        );
     }
 }
 

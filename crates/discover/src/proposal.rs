@@ -245,6 +245,20 @@ impl ProposedTableMapping {
         }
     }
 
+    /// Whether a role is not mapped, or only guessed.
+    pub fn is_unsettled(&self, role: &str) -> bool {
+        self.field_mapping_for_role(role).is_none() || self.is_guess(role)
+    }
+
+    /// The condition of `only`.
+    pub(super) fn row_filter(&self) -> Option<&str> {
+        let ColumnRoleSource::Where(condition) = &self.field_mapping_for_role("only")?.source
+        else {
+            return None;
+        };
+        Some(condition)
+    }
+
     pub fn is_guess(&self, role: &str) -> bool {
         self.field_mapping_for_role(role)
             .is_some_and(|entry| entry.basis == Basis::Guess)
@@ -285,7 +299,14 @@ impl ProposedTableMapping {
         {
             conditions.push(status.in_list_sql(&words));
         }
-        (!conditions.is_empty()).then(|| conditions.join(" OR "))
+        if conditions.is_empty() {
+            return None;
+        }
+        let any = conditions.join(" OR ");
+        Some(match self.row_filter() {
+            Some(only) => format!("({any}) AND ({only})"),
+            None => any,
+        })
     }
 
     /// Proposes the mapping of a field, replacing any earlier proposal for it.

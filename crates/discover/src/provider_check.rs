@@ -39,18 +39,16 @@ pub async fn check_mapping_with_provider(
     inspector
         .find_id_columns_via_provider(found, &provider)
         .await;
-    let sample = inspector.sample_paid_payments(found).await;
+    let mark = Box::pin(inspector.prove_paid_mark(found, &provider)).await;
+    let mut sample = inspector.sample_paid_payments(found).await;
     let payments = sample.payments_to_look_up();
     if payments.is_empty() {
         return not_asked("no paid payment has a provider id yet".to_owned());
     }
-    let mut charges = Vec::new();
-    for payment in &payments {
-        match find_charge(&provider, payment).await {
-            Ok(charge) => charges.push(charge),
-            Err(why) => return not_asked(why.trim_end_matches('.').to_owned()),
-        }
-    }
+    let mut charges = match find_charges(&provider, &payments).await {
+        Ok(charges) => charges,
+        Err(why) => return not_asked(why),
+    };
     let (asked, known) = (charges.len(), charges.iter().flatten().count());
     if known == 0 {
         let mut reasons = payments
@@ -64,13 +62,45 @@ pub async fn check_mapping_with_provider(
              is for the right account and mode"
         ));
     }
+    let fields = payments
+        .iter()
+        .zip(&charges)
+        .filter_map(|(payment, charge)| {
+            Some((payment.provider_ref.as_str(), &charge.as_ref()?.fields))
+        })
+        .collect();
+    let orders = Box::pin(inspector.choose_orders_by_charges(found, &fields)).await;
+    if orders.is_some() {
+        sample = inspector.sample_paid_payments(found).await;
+        charges = match find_charges(&provider, &sample.payments_to_look_up()).await {
+            Ok(charges) => charges,
+            Err(why) => return not_asked(why),
+        };
+    }
     let learned = found.compare_payments_with_charges(&sample, &charges);
     let mut lines = vec![format!(
         "{name} found {known} of {asked} recent paid payments."
     )];
-    lines.extend(statuses.map(|line| format!("  {line}")));
+    lines.extend(
+        [statuses, mark, orders]
+            .into_iter()
+            .flatten()
+            .map(|line| format!("  {line}")),
+    );
     lines.extend(describe_charge_comparison(&learned));
     ProviderCheckReport { learned, lines }
+}
+
+async fn find_charges(
+    provider: &HttpProvider,
+    payments: &[SampledPaidPayment],
+) -> Result<Vec<Option<FoundCharge>>, String> {
+    let mut charges = Vec::new();
+    for payment in payments {
+        let charge = find_charge(provider, payment).await;
+        charges.push(charge.map_err(|why| why.trim_end_matches('.').to_owned())?);
+    }
+    Ok(charges)
 }
 
 /// Looks a payment's charge up on the API key's own account, and then on each connected account that the row names.

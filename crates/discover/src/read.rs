@@ -1,6 +1,6 @@
 //! Reads the catalogue: every name first, then everything about the tables that may matter.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use super::DiscoveredDatabase;
 use super::catalogue::Table;
@@ -47,6 +47,7 @@ const NAME_RELEVANCE_SCORES: &[(S, i32)] = &[
 
 struct TableSummary {
     database: String,
+    login: String,
     id: i64,
     name: String,
     written: String,
@@ -54,7 +55,7 @@ struct TableSummary {
     columns: Vec<String>,
 }
 
-rows! { TableSummary { database, id, name, written, comment, columns } }
+rows! { TableSummary { database, login, id, name, written, comment, columns } }
 
 impl Field for Table {
     fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
@@ -114,11 +115,18 @@ pub(super) async fn read_catalogue(
     super::shards::sum_shard_row_estimates(&mut tables, reading).await?;
     Ok(DiscoveredDatabase {
         database,
+        user: outlines
+            .first()
+            .map(|outline| outline.login.clone())
+            .unwrap_or_default(),
         all,
         tables,
         proposal: ProposedDatabaseMapping::default(),
         orders: super::PaidOrderCounts::default(),
         related: super::DiscoveredPaymentRelations::default(),
+        paid_marks: super::PaidMarks::default(),
+        declined: BTreeSet::new(),
+        is_checked_with_provider: false,
     })
 }
 

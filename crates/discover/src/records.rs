@@ -47,6 +47,7 @@ pub fn find_idempotency_records(
 ) -> Option<ProposedTableMapping> {
     let weighed = tables
         .iter()
+        .filter(|table| !table.holds_no_records)
         .filter_map(|table| Some((score_idempotency_table(table)?, table)));
     let Some((best, basis)) = highest_scoring_guess(weighed, TABLE_SCORE_THRESHOLDS) else {
         return use_unique_order_id_as_key(tables, payments?);
@@ -165,7 +166,8 @@ fn map_separate_idempotency_table(table: &Table, basis: Basis) -> ProposedTableM
 
 /// Whether nothing in a table's name says that it holds something else, such as webhooks.
 pub(super) fn may_hold_records(table: &Table) -> bool {
-    score_name_by_word_meanings(TABLE_NAME_SCORES, &name_meanings(&table.name)) >= 0
+    !table.holds_no_records
+        && score_name_by_word_meanings(TABLE_NAME_SCORES, &name_meanings(&table.name)) >= 0
 }
 
 /// Maps a table whose rows have shown its key and its response.

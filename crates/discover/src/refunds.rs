@@ -1,6 +1,6 @@
 //! Finds a plain table of refunds: one row for each refund, which refers to its payment.
 
-use super::basis::Basis::Proven;
+use super::basis::Basis::{Guess, Proven};
 use super::catalogue::Table;
 use super::evidence::best_scoring_column;
 use super::lexicon::WordMeaning as S;
@@ -23,7 +23,7 @@ pub(super) fn find_refunds(
     };
     let mut mapped = tables.iter().filter(is_called_so).filter_map(|table| {
         let payment = payment_reference(table, tables, payment_table, payments)?;
-        map_refunds(table, payment, payments)
+        map_refunds(table, payment, payment_table, payments)
     });
     // With two such tables either would be incomplete.
     mapped.next().filter(|_| mapped.next().is_none())
@@ -59,6 +59,7 @@ fn payment_reference(
 fn map_refunds(
     table: &Table,
     payment: ColumnRoleSource,
+    payment_table: &Table,
     payments: &ProposedTableMapping,
 ) -> Option<ProposedTableMapping> {
     let mut relation = ProposedTableMapping::new(table, Proven);
@@ -77,8 +78,13 @@ fn map_refunds(
     relation.entries.retain(|entry| entry.basis != Guess);
     let amount = table.column(relation.column("amount")?)?;
     payments::set_amount_unit(&mut relation, amount);
-    // A service keeps its amounts in one unit, and that of the payments can be checked against their charges.
-    if let Some(unit) = payments.field_mapping_for_role("amount_unit") {
+    // Amounts of one type are in one unit, and that of the payments can be checked against their charges.
+    let paid = payments
+        .column("amount")
+        .and_then(|name| payment_table.column(name));
+    if let Some(unit) = payments.field_mapping_for_role("amount_unit")
+        && paid.is_none_or(|paid| paid.kind() == amount.kind())
+    {
         relation.set_field_mapping("amount_unit", unit.source.clone(), Proven);
     }
     let is_complete = ["id", "created_at"]

@@ -165,6 +165,7 @@ impl DatabaseInspector<'_> {
         if payments.is_some_and(|payments| payments.column("order_id").is_some()) {
             self.find_order_reference(found).await;
         }
+        self.count_orders_paid_twice(found).await;
         let Some(payments) = found.mapped_payments_table() else {
             found.related = DiscoveredPaymentRelations::default();
             return;
@@ -176,6 +177,7 @@ impl DatabaseInspector<'_> {
             .as_ref()
             .filter(|_| joins == PaymentJoinPolicy::Allowed)
             && order.without_payment > 0
+            && payments.1.field_mapping_for_role("succeeded").is_some()
             && best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[]).is_some()
             && self
                 .is_payment_row_inserted_after_charge(found, payments)

@@ -13,7 +13,7 @@ use store::reading::ReadOnlyConnection;
 use store::rows;
 
 /// The query for each value of a status column, the most frequent first, with the times of its oldest and newest rows.
-const STATUS_VALUES_SQL: &str = "SELECT s.word, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \
+const STATUS_VALUES_SQL: &str = "SELECT s.word, count(*) AS total, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \
     NOT bool_or(NOT s.answered) AS all_answered, bool_or(s.answered) AS any_answered \
     FROM (SELECT {status}::text AS word, {made} AS made, {answered} AS answered FROM {from}{part}) AS s \
     WHERE s.word IS NOT NULL GROUP BY s.word ORDER BY count(*) DESC LIMIT 41";
@@ -33,6 +33,7 @@ const MAX_STATUS_VALUES: usize = 40;
 #[derive(Debug)]
 struct StatusValueStats {
     word: String,
+    total: i64,
     oldest: Option<Instant>,
     newest: Option<Instant>,
     all_answered: Option<bool>,
@@ -47,7 +48,7 @@ pub struct PaidOrderCounts {
     pub several: i64,
 }
 
-rows! { StatusValueStats { word, oldest, newest, all_answered, any_answered } PaidOrderCounts { paid, several } }
+rows! { StatusValueStats { word, total, oldest, newest, all_answered, any_answered } PaidOrderCounts { paid, several } }
 
 /// Samples the values of a mapped column, such as the status, and stores them in the table's description.
 pub(super) async fn sample_mapped_column_values(
@@ -183,6 +184,7 @@ fn observed_status_values(words: &[StatusValueStats]) -> Vec<ObservedValue> {
         .iter()
         .map(|word| ObservedValue {
             word: word.word.clone(),
+            rows: word.total,
             passes: passes(word),
             responses: match (word.all_answered, word.any_answered) {
                 (Some(true), _) => StoredResponsePresence::Always,

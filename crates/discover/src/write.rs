@@ -1,5 +1,9 @@
 //! Adds the mapping to the text of the configuration. Existing text is kept as the user wrote it.
 
+pub(crate) mod offered;
+mod revision;
+
+use std::collections::BTreeSet;
 use std::fs::Permissions;
 use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
@@ -11,6 +15,8 @@ use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::{commented, provider_section};
+use offered::Offered;
+use revision::{Origin, Revision};
 
 /// The first line of a new configuration file.
 pub const NEW_FILE_HEADER: &str =
@@ -46,6 +52,11 @@ const FIELDS_INFERRED_FROM_PROVIDER: &[&str] = &["reference", "provider_account"
 pub struct ProposedConfigSections<'a> {
     pub schema: &'a str,
     pub mapping: &'a ProposedDatabaseMapping,
+    /// See [`crate::DiscoveredDatabase::declined`].
+    pub declined: &'a BTreeSet<String>,
+    pub is_checked_with_provider: bool,
+    /// The tables that, as a person has said, a resume need not write.
+    pub ignored_tables: &'a [String],
     pub finish: ResumeConfigText<'a>,
     /// A provider's name, and which field of its charges holds which of our id columns, as learned from its charges.
     pub links: Option<(&'a str, &'a ChargeFieldLinks)>,
@@ -76,7 +87,7 @@ pub struct MergedConfig {
     pub suggestions: String,
 }
 
-/// Adds the tables that a configuration's text does not have yet.
+/// Adds what a configuration's text does not have yet, and revises its guesses.
 ///
 /// # Errors
 /// Fails if the text is not TOML, or if the schema is not written as sections.
@@ -90,6 +101,7 @@ pub fn merge_into_config(
         finish,
         ..
     } = *addition;
+    let (offered, text) = Offered::split_off(text, schema);
     let mut document: DocumentMut = text
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
@@ -99,56 +111,14 @@ pub fn merge_into_config(
     )?;
     let has_finish = described.contains_key("finish");
     let has_commented_finish = text.contains(&commented::resume_config_heading(schema));
-    let tables = get_or_create_section(described, "tables")?;
-    let is_new = !tables.contains_key("payments") && !tables.contains_key("idempotency_keys");
-    let mut unsure = Vec::new();
-    let mut suggestions = String::new();
-    let mut same_tables = true;
-    let links_fit = is_new || charge_links_fit_existing_mapping(tables, proposal);
-    for (name, relation) in table_mappings_to_write(proposal) {
-        let (mut table, mut unconfirmed) = table_mapping_to_toml(name, relation, proposal);
-        // The orders' id has to be what the payments' `order_id` holds, and a person may have left them out on purpose.
-        if ["orders", "refunds"].contains(&name) && !is_new {
-            continue;
-        }
-        if let Some(existing) = tables.get_mut(name) {
-            if links_fit {
-                add_fields_inferred_from_provider(existing, &table);
-            }
-            if is_same_table(existing, &table) {
-                suggestions.push_str(&missing_resume_field_lines(schema, name, existing, &table));
-            } else {
-                same_tables = false;
-            }
-            continue;
-        }
-        // The link names roles of the other table, which a person may have mapped differently.
-        if !is_new && table.remove("record").is_some() {
-            unconfirmed.retain(|role| role != "payments.record");
-        }
-        let mut comments = commented::commented_provider_key_lines(name, proposal);
-        if !(name == "idempotency_keys" && proposal.is_idempotency_key_on_payment_row()) {
-            comments.insert_str(0, &commented::missing_role_lines(name, relation));
-        }
-        append_comments(&mut table, &comments);
-        tables.insert(name, Item::Table(table));
-        unsure.extend(unconfirmed);
-    }
-    if !unsure.is_empty() {
-        let list = described
-            .entry("not_confirmed")
-            .or_insert(value(Array::new()));
-        list.as_array_mut()
-            .ok_or("not_confirmed must be a list")?
-            .extend(unsure);
-    }
-    if !finish.accepted.is_empty() && !has_finish {
-        let list = described
-            .entry("accepted_differences")
-            .or_insert(value(Array::new()));
-        list.as_array_mut()
-            .ok_or("accepted_differences must be a list")?
-            .extend(finish.accepted);
+    let revision = Revision::apply(described, offered, addition)?;
+    let is_new = revision.origin == Origin::New;
+    let mut suggestions = revision.suggestions;
+    let links_fit = is_new
+        || charge_links_fit_existing_mapping(get_or_create_section(described, "tables")?, proposal);
+    extend_list(described, "ignored_tables", addition.ignored_tables)?;
+    if !has_finish {
+        extend_list(described, "accepted_differences", finish.accepted)?;
     }
     if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
         provider_section::add_charge_links_setting(&mut document, provider, links);
@@ -157,11 +127,14 @@ pub fn merge_into_config(
         }
     }
     let mut text = document.to_string();
+    if revision.origin != Origin::Foreign {
+        revision.offered.insert_into(&mut text, schema);
+    }
     if let Some(comment) = addition.provider_comment.filter(|_| is_new) {
         append_section(&mut text, comment);
     }
     let is_writable = proposal.has_writable_payments();
-    if !same_tables {
+    if !revision.has_same_tables {
         suggestions.clear();
     } else if let Some(active) = finish.active.filter(|_| !has_finish && is_writable) {
         text = text.replace(finish.commented, "");
@@ -172,6 +145,17 @@ pub fn merge_into_config(
         place.push_str(finish.commented);
     }
     Ok(MergedConfig { text, suggestions })
+}
+
+fn extend_list(schema: &mut Table, key: &str, items: &[String]) -> Result<(), String> {
+    if items.is_empty() {
+        return Ok(());
+    }
+    let list = schema.entry(key).or_insert(value(Array::new()));
+    list.as_array_mut()
+        .ok_or_else(|| format!("{key} must be a list"))?
+        .extend(items);
+    Ok(())
 }
 
 /// Adds a section at the end of a text, after an empty line.
@@ -190,7 +174,7 @@ fn charge_links_fit_existing_mapping(tables: &Table, proposal: &ProposedDatabase
         else {
             return true;
         };
-        let (proposed, _) = table_mapping_to_toml(name, relation, proposal);
+        let proposed = table_mapping_to_toml(name, relation, proposal);
         tables.get(name).is_some_and(|existing| {
             let is_same = |role: &&str| {
                 let is_addable =
@@ -208,42 +192,12 @@ fn charge_links_fit_existing_mapping(tables: &Table, proposal: &ProposedDatabase
     })
 }
 
-fn add_fields_inferred_from_provider(existing: &mut Item, proposed: &Table) {
-    let Some(existing) = existing.as_table_like_mut() else {
-        return;
-    };
-    for role in FIELDS_INFERRED_FROM_PROVIDER {
-        if let Some(item) = proposed.get(role).filter(|_| !existing.contains_key(role)) {
-            existing.insert(role, item.clone());
-        }
-    }
-}
-
 fn is_same_table(existing: &Item, proposed: &Table) -> bool {
     let name = |from: Option<&Item>| {
         let from = from?.as_str()?;
         Some(from.strip_prefix("public.").unwrap_or(from).to_owned())
     };
     name(existing.get("from")) == name(proposed.get("from"))
-}
-
-/// Returns the proposed settings that a resume needs and an existing table section lacks, as TOML lines under that
-/// section's heading.
-fn missing_resume_field_lines(
-    schema: &str,
-    name: &str,
-    existing: &Item,
-    proposed: &Table,
-) -> String {
-    let lines: Vec<String> = FIELDS_NEEDED_FOR_RESUME
-        .iter()
-        .filter(|role| existing.get(role).is_none())
-        .filter_map(|role| Some(format!("{role} = {}\n", proposed.get(role)?)))
-        .collect();
-    if lines.is_empty() {
-        return String::new();
-    }
-    format!("\n[schemas.{schema}.tables.{name}]\n{}", lines.concat())
 }
 
 /// Puts comment lines below a section's last setting.
@@ -326,12 +280,8 @@ fn table_mapping_to_toml(
     name: &str,
     relation: &ProposedTableMapping,
     proposal: &ProposedDatabaseMapping,
-) -> (Table, Vec<String>) {
+) -> Table {
     let mut table = Table::new();
-    let mut unsure = Vec::new();
-    if relation.basis == Basis::Guess {
-        unsure.push(format!("{name}.from"));
-    }
     let on_payment = name == "idempotency_keys" && proposal.is_idempotency_key_on_payment_row();
     table.insert(
         "from",
@@ -352,9 +302,6 @@ fn table_mapping_to_toml(
         .filter(written_here)
         .filter_map(|role| relation.field_mapping_for_role(role))
     {
-        if entry.basis == Basis::Guess {
-            unsure.push(format!("{name}.{}", entry.role));
-        }
         let mut text = field_mapping_to_toml(entry.role, &entry.source);
         if let ("record", Some(parts), Some(key)) = (
             entry.role,
@@ -365,7 +312,7 @@ fn table_mapping_to_toml(
         }
         table.insert(entry.role, Item::Value(text));
     }
-    (table, unsure)
+    table
 }
 
 fn field_mapping_to_toml(role: &str, source: &ColumnRoleSource) -> Value {
@@ -445,6 +392,9 @@ mod tests {
     fn add_proposal(text: &str) -> Result<String, String> {
         let addition = ProposedConfigSections {
             schema: "shop",
+            declined: &BTreeSet::new(),
+            is_checked_with_provider: false,
+            ignored_tables: &[],
             mapping: &sample_mapping_proposal(),
             finish: ResumeConfigText::default(),
             reference: None,
@@ -457,7 +407,7 @@ mod tests {
     #[test]
     fn new_schema_is_appended_after_existing_config() {
         let before = "# ours\npoll = \"5s\" # slow\n";
-        let text = add_proposal(before).unwrap();
+        let (_, text) = Offered::split_off(&add_proposal(before).unwrap(), "shop");
         let expected = "# ours\npoll = \"5s\" # slow\n\n[schemas.shop]\nnot_confirmed = [\"payments.provider_ref\"]\n\n\
             [schemas.shop.tables.payments]\nfrom = 'public.\"Payment\"'\nid = \"id\"\nprovider_ref = \"ref\"\ncreated_at = \"made\"\n";
         assert!(text.starts_with(expected), "{text}");

@@ -82,7 +82,7 @@ order_states AS MATERIALIZED (
 -- if refunds
       -- A shop may keep a fee when it cancels an order.
       WHEN (
-        SELECT count(*) > 0 AND (m.meaning = 'cancelled' OR (sum(abs(r.amount)) >= u.amount) IS NOT FALSE)
+        SELECT count(*) > 0 AND (m.meaning = 'cancelled' OR (sum(abs({refund of r.amount_raw in coalesce(r.currency, u.currency)})) >= u.amount) IS NOT FALSE)
         FROM near_refunds r
         WHERE r.payment_id_raw = {u.id as refunds.payment_id} AND r.is_booked
       ) THEN 'refunded'

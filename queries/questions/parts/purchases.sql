@@ -53,7 +53,7 @@ purchase_orders AS MATERIALIZED (
 ),
 -- if orders.paid, payments.order_id
 paid_rows AS MATERIALIZED (
-  SELECT b.id, b.order_id, b.amount, b.created_at, b.changed_at FROM booked_rows b WHERE b.status = 'succeeded'
+  SELECT b.id, b.order_id, b.amount, b.currency, b.created_at, b.changed_at FROM booked_rows b WHERE b.status = 'succeeded'
 ),
 {order_states}
 ,

@@ -1,22 +1,23 @@
-//! Asks the user about uncertain guesses, one question per line, with the default answer in
-//! brackets.
+//! Asks the user what the rows do not prove. The default answer stands in brackets.
 
 mod finish;
 mod recovery;
+mod tables;
 
 pub use finish::{
     ask_for_unknown_column_values, ask_how_long_late_worker_may_run, ask_to_enable_resume_writes,
+    ask_to_ignore_tables,
 };
 pub use recovery::ask_for_provider_key;
+pub use tables::{
+    ask_about_guesses, ask_for_order_table, ask_for_paid_mark, ask_for_payments_table,
+};
 
 use std::io::BufRead;
 
-use discover::{
-    Basis, DiscoveredDatabase, ProposedFieldMapping, ProposedTableMapping, STRIPE, Table,
-};
-use mapping::ColumnRoleSource;
+use discover::{Candidate, STRIPE};
 
-use super::show::format_mapped_field_source;
+use super::show::print_wrapped;
 use crate::cli::out::Out;
 use payments::environment::Environment;
 use toml_edit::Value;
@@ -35,7 +36,7 @@ impl PromptInputReader<'_> {
         proposed: &str,
         out: &mut Out<'_>,
     ) -> Option<String> {
-        out.print_line(&format!("{question} [{proposed}]"));
+        print_wrapped("", &format!("{question} [{proposed}]"), out);
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
         let reply = line.trim();
@@ -46,6 +47,62 @@ impl PromptInputReader<'_> {
                 reply.to_owned()
             }
         })
+    }
+
+    /// Lists the candidates, and asks until the answer is one of them, "none of these", or a text that `is_allowed` accepts.
+    /// Returns `None` at the end of the input.
+    fn choose(
+        &mut self,
+        question: &Question<'_>,
+        is_allowed: impl Fn(&str) -> bool,
+        out: &mut Out<'_>,
+    ) -> Option<Choice> {
+        let candidates = question.candidates;
+        // Where the answers are numbers themselves, a position could be mistaken for one.
+        let is_numbered = candidates
+            .iter()
+            .all(|candidate| candidate.answer.parse::<i64>().is_err());
+        let width = candidates
+            .iter()
+            .map(|candidate| candidate.answer.chars().count())
+            .max()
+            .unwrap_or(0);
+        out.print_line("");
+        print_wrapped("", question.text, out);
+        for (number, Candidate { answer, evidence }) in (1_usize..).zip(candidates) {
+            let number = if is_numbered {
+                number.to_string()
+            } else {
+                String::new()
+            };
+            out.print_line(format!("{number:>3}  {answer:width$}  {evidence}").trim_end());
+        }
+        out.print_line(&format!("{USER_INPUT_FOR_NONE:>3}  none of these"));
+        loop {
+            let reply = self.prompt_user(
+                "Your answer",
+                question.default.unwrap_or(USER_INPUT_FOR_NONE),
+                out,
+            )?;
+            let number = reply.parse::<usize>().ok();
+            let mut numbered = (1..).zip(candidates);
+            if let Some((_, chosen)) = numbered.find(|(own, candidate)| {
+                candidate.answer == reply || (is_numbered && number == Some(*own))
+            }) {
+                return Some(Choice::Answer(chosen.answer.clone()));
+            }
+            if reply == USER_INPUT_FOR_NONE
+                || reply.eq_ignore_ascii_case("none")
+                || reply == "none of these"
+            {
+                return Some(Choice::None);
+            }
+            let is_wrong_position = is_numbered && number.is_some();
+            if question.default == Some(&reply) || (is_allowed(&reply) && !is_wrong_position) {
+                return Some(Choice::Answer(reply));
+            }
+            out.print_line(&format!("  {reply} is not one of the choices."));
+        }
     }
 
     /// Asks a question whose proposed answer is yes.
@@ -79,234 +136,16 @@ impl PromptInputReader<'_> {
 /// The text that the user types to answer "there is none".
 const USER_INPUT_FOR_NONE: &str = "-";
 
-/// The questions that ask which column holds each field of the table mapping.
-const COLUMN_MAPPING_QUESTIONS: &[(&str, &str)] = &[
-    (
-        "order_id",
-        "Which column holds the id of the order that the payment is for?",
-    ),
-    ("amount", "Which column holds the amount?"),
-    ("currency", "Which column holds the currency?"),
-    ("status", "Which column holds the status?"),
-    ("provider", "Which column names the payment provider?"),
-    (
-        "provider_ref",
-        "Which column holds the provider's id of the payment?",
-    ),
-    (
-        "provider_key",
-        "Which column holds the idempotency key that is sent to the provider?",
-    ),
-    (
-        "created_at",
-        "Which column holds the time when the row was created?",
-    ),
-    ("key", "Which column holds the idempotency key?"),
-    ("id", "Which column identifies a row?"),
-    (
-        "amount_unit",
-        "Is the amount in minor units (such as cents) or major units (such as euros)?",
-    ),
-    (
-        "order_paid",
-        "Some orders have more than one paid payment. Should an order be paid \"once\" \
-         (these are double payments) or \"several\" times (as with renewals)? \"several\" \
-         turns off the double-payment rule.",
-    ),
-];
-
-const PAYMENT_STATE_CHOICES: &[&str] = &[
-    "created",
-    "open",
-    "unknown",
-    "succeeded",
-    "refunded",
-    "failed",
-];
-
-/// Asks the user about every uncertain guess in the proposed table mapping, and replaces the guess with the answer.
-pub fn ask_about_uncertain_guesses(
-    found: &mut DiscoveredDatabase,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    let has_currency = found.currency_column_or_expression().is_some();
-    let tables = &found.tables;
-    if let Some(payments) = &mut found.proposal.payments {
-        ask_for_uncertain_columns(payments, tables, answers, out);
-        if !has_currency {
-            ask_for_currency(payments, answers, out);
-        }
-        ask_for_status_meanings(payments, answers, out);
-    }
-    if let Some(records) = &mut found.proposal.records
-        && records.basis == Basis::Guess
-    {
-        let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
-        let question = format!(
-            "Are idempotency keys stored in table {}, column {key}?",
-            records.from
-        );
-        match answers.prompt_user(&question, "yes", out).as_deref() {
-            Some("yes" | "y") => records.basis = Basis::Answered,
-            Some(_) => {
-                found.proposal.remove_idempotency_link();
-                found.proposal.records = None;
-            }
-            None => {}
-        }
-    }
-    if let Some(records) = &mut found.proposal.records {
-        ask_for_uncertain_columns(records, tables, answers, out);
-    }
-    recovery::ask_recovery_questions(&mut found.proposal, answers, out);
+struct Question<'q> {
+    text: &'q str,
+    candidates: &'q [Candidate],
+    /// What an empty line answers. Without it, that is "none of these".
+    default: Option<&'q str>,
 }
 
-/// Asks which table holds the payments, if that is uncertain. The caller must then propose the
-/// mapping again.
-pub fn ask_for_payments_table(
-    found: &mut DiscoveredDatabase,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> Option<String> {
-    let payments = found
-        .proposal
-        .payments
-        .as_ref()
-        .filter(|found| found.basis == Basis::Guess)?;
-    let known: Vec<&str> = found
-        .tables
-        .iter()
-        .map(|table| table.written.as_str())
-        .collect();
-    let chosen = answers.ask_choice(
-        "Which table holds the payments?",
-        &payments.from,
-        &known,
-        out,
-    )?;
-    if chosen == USER_INPUT_FOR_NONE {
-        found.proposal.remove_idempotency_link();
-        found.proposal.payments = None;
-        return None;
-    }
-    Some(chosen)
-}
-
-fn ask_for_uncertain_columns(
-    relation: &mut ProposedTableMapping,
-    tables: &[Table],
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    let table = tables.iter().find(|table| table.written == relation.from);
-    let known: Vec<&str> = table
-        .iter()
-        .flat_map(|table| &table.columns)
-        .map(|column| column.name.as_str())
-        .collect();
-    for (role, question) in COLUMN_MAPPING_QUESTIONS {
-        let Some(entry) = relation
-            .entries
-            .iter_mut()
-            .find(|entry| entry.role == *role)
-        else {
-            continue;
-        };
-        if entry.basis != Basis::Guess {
-            continue;
-        }
-        let known = match *role {
-            "amount_unit" => &["minor", "major"],
-            "order_paid" => &["once", "several"],
-            _ => known.as_slice(),
-        };
-        match answers.ask_choice(
-            question,
-            &format_mapped_field_source(&entry.source),
-            known,
-            out,
-        ) {
-            Some(none) if none == USER_INPUT_FOR_NONE => {
-                relation.entries.retain(|entry| entry.role != *role);
-            }
-            Some(same) if same == format_mapped_field_source(&entry.source) => {
-                entry.basis = Basis::Answered;
-            }
-            Some(column) => {
-                *entry = ProposedFieldMapping {
-                    source: ColumnRoleSource::One(column),
-                    basis: Basis::Answered,
-                    ..entry.clone()
-                }
-            }
-            None => return,
-        }
-    }
-}
-
-/// Asks the user for the currency if no column of the payments table holds it. The answer applies to every payment row.
-fn ask_for_currency(
-    payments: &mut ProposedTableMapping,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    if payments.field_mapping_for_role("currency").is_some()
-        || payments.field_mapping_for_role("amount").is_none()
-    {
-        return;
-    }
-    let question =
-        "No column holds the currency. Which currency are the amounts in (for example, EUR)?";
-    let reply = answers
-        .prompt_user(question, USER_INPUT_FOR_NONE, out)
-        .map(|code| code.to_uppercase());
-    if let Some(code) =
-        reply.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase()))
-    {
-        payments.entries.push(ProposedFieldMapping {
-            role: "currency",
-            source: ColumnRoleSource::Value(code),
-            basis: Basis::Answered,
-        });
-    }
-}
-
-/// Asks for the meaning of each status value that was not recognised.
-fn ask_for_status_meanings(
-    payments: &mut ProposedTableMapping,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    for word in std::mem::take(&mut payments.unnamed) {
-        let question = format!(
-            "What does the status {word} mean: {}?",
-            PAYMENT_STATE_CHOICES.join(", ")
-        );
-        let reply = answers.ask_choice(&question, USER_INPUT_FOR_NONE, PAYMENT_STATE_CHOICES, out);
-        let Some(state) = PAYMENT_STATE_CHOICES
-            .iter()
-            .find(|state| Some(**state) == reply.as_deref())
-        else {
-            payments.unnamed.push(word);
-            continue;
-        };
-        match payments
-            .entries
-            .iter_mut()
-            .find(|entry| entry.role == *state)
-        {
-            Some(ProposedFieldMapping {
-                source: ColumnRoleSource::Many(words),
-                ..
-            }) => words.push(word),
-            _ => payments.entries.push(ProposedFieldMapping {
-                role: state,
-                source: ColumnRoleSource::Many(vec![word]),
-                basis: Basis::Answered,
-            }),
-        }
-    }
+enum Choice {
+    Answer(String),
+    None,
 }
 
 /// Asks which kind of environment the database is.

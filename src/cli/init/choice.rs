@@ -3,6 +3,7 @@
 use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use super::search::{self, DEFAULT_WORKER_LIFETIME, DraftConfigTestLookups};
+use super::summary::FinishOff;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse::{self, last_result};
 use discover::ProposedResumeWrites;
@@ -10,6 +11,7 @@ use discover::commented::{self, LateWorkerBehaviour};
 use discover::write::ResumeConfigText;
 use rehearsal::history::PaymentOperationRowKind::{Payment, Record};
 use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
+use rehearsal::paid_orders::names_fulfilment;
 use rehearsal::report::RehearsalReport;
 
 pub struct ChosenFinish {
@@ -19,18 +21,27 @@ pub struct ChosenFinish {
     pub report: RehearsalReport,
     /// The columns, as `TABLE.COLUMN`, that the user has chosen to leave as they are.
     pub accepted: Vec<String>,
-    /// The tables that the service writes and the proposal does not.
-    pub left_out: Vec<String>,
+    /// Why `[finish]` stays off.
+    pub off: Option<FinishOff>,
 }
 
 impl ChosenFinish {
-    pub fn off(report: RehearsalReport, left_out: Vec<String>) -> Self {
+    /// Leaves `[finish]` as the file has it.
+    pub fn unchanged(report: RehearsalReport, off: Option<FinishOff>) -> Self {
         Self {
             active: None,
             report,
             accepted: Vec::new(),
-            left_out,
+            off,
         }
+    }
+
+    /// The tables that the service writes and the proposal does not.
+    pub fn left_out(&self) -> &[String] {
+        if let Some(FinishOff::OtherTables(tables)) = &self.off {
+            return tables;
+        }
+        &[]
     }
 }
 
@@ -55,18 +66,26 @@ pub fn show_rehearsal(
 }
 
 pub async fn choose_resume_write_config(
-    draft: &ConfigDraft<'_>,
+    draft: &mut ConfigDraft<'_>,
     finish: &ProposedResumeWrites,
     look_ups: &DraftConfigTestLookups,
     mut answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<ChosenFinish, Failure> {
-    let can_write = !draft.providers.is_empty() && draft.proposed_mapping().has_writable_payments();
-    let mut finish = if can_write {
-        finish.clone()
-    } else {
-        ProposedResumeWrites::default()
-    };
+    let without_finish = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
+    if let Some(off) = Box::pin(find_obstacle(
+        draft,
+        finish,
+        look_ups,
+        answers.as_deref_mut(),
+        out,
+    ))
+    .await?
+    {
+        show_rehearsal(draft, &without_finish, out)?;
+        return Ok(ChosenFinish::unchanged(without_finish, Some(off)));
+    }
+    let mut finish = finish.clone();
     // Without a link that works, no answer could turn `[finish]` on.
     let is_any_with = |kinds: &[PaymentOperationRowKind]| {
         let mut operations = look_ups.rehearsal.history.operations.iter();
@@ -78,44 +97,50 @@ pub async fn choose_resume_write_config(
     };
     let needs_link = draft.proposed_mapping().lacks_idempotency_link() || is_any_with(&[Record]);
     let is_linked = !needs_link || is_any_with(&[Record, Payment]);
-    let kept = answers
-        .as_deref_mut()
-        .filter(|_| is_linked)
-        .map(|answers| ask::ask_for_unknown_column_values(&mut finish, answers, out))
-        .unwrap_or_default();
+    let mut kept = Vec::new();
+    if is_linked && let Some(answers) = &mut answers {
+        let asked: Vec<String> = finish.adopt.order_statuses.keys().cloned().collect();
+        kept = ask::ask_for_unknown_column_values(
+            &mut finish,
+            draft.found.related.order.as_mut(),
+            answers,
+            out,
+        );
+        // The rehearsal objects to a status such as `fulfilled`, which a person has now vouched for.
+        let vouched = finish.adopt.order.iter().filter(|(column, status)| {
+            asked.contains(column) && status.as_str().is_some_and(names_fulfilment)
+        });
+        let table = look_ups
+            .rehearsal
+            .history
+            .tables
+            .get(&PaymentOperationRowKind::Order);
+        kept.extend(vouched.filter_map(|(column, _)| Some(format!("{}.{column}", table?.name))));
+    }
     let finish = &finish;
     let proven = search::rehearse_resume_steps(draft, finish, &kept, look_ups).await?;
     show_rehearsal(draft, &proven.report, out)?;
-    let left_out = proven
-        .left_out
-        .as_ref()
-        .map(|report| report.left_out.clone())
-        .unwrap_or_default();
-    if let Some(report) = proven.left_out {
+    if let Some(report) = &proven.left_out {
         print_obstacles(report, out);
     }
-    for step in RehearsedRecoveryStep::ALL {
-        let unknown = finish.writes_for_step(step).unknown_columns();
-        if is_linked
-            && left_out.is_empty()
-            && finish.writes_for_step(step).has_example
-            && !unknown.is_empty()
-        {
-            out.print_line(&format!(
-                "[finish.{}] stays off, because no rule was found for what your service writes to {}. \
-                 Run unstuck init without --yes to supply that. The other values were learned:",
-                step.as_str(),
-                unknown.join(", ")
-            ));
-            out.print_lines(&commented::single_resume_step_toml(
-                &draft.schema,
-                finish,
-                step,
-            ));
-        }
-    }
     if proven.steps.is_empty() {
-        return Ok(ChosenFinish::off(proven.report, left_out));
+        let unknown = finish.adopt.unknown_columns().into_iter().map(|column| {
+            let owner = if finish.adopt.order_statuses.contains_key(column) {
+                "the order's"
+            } else {
+                "the value of"
+            };
+            format!("{owner} {column}")
+        });
+        let guesses: Vec<String> = unknown
+            .chain(finish.adopt.guessed_roles.iter().cloned())
+            .collect();
+        let off = if guesses.is_empty() || !is_linked {
+            FinishOff::Differs
+        } else {
+            FinishOff::Unproven(guesses)
+        };
+        return Ok(ChosenFinish::unchanged(proven.report, Some(off)));
     }
     let sections = |late_worker: &LateWorkerBehaviour| {
         commented::enabled_resume_steps_toml(&draft.schema, finish, &proven.steps, late_worker)
@@ -140,7 +165,7 @@ pub async fn choose_resume_write_config(
             true
         }
         None => {
-            out.print_line("That is with the proposed [finish]. To turn it on, run unstuck init --yes --finish.");
+            out.print_line("That is with the proposed [finish].");
             false
         }
     };
@@ -149,15 +174,71 @@ pub async fn choose_resume_write_config(
             active: Some(sections(&late_worker)),
             report: proven.report,
             accepted: proven.accepted,
-            left_out,
+            off: None,
         });
     }
-    let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
-    Ok(ChosenFinish::off(report, left_out))
+    Ok(ChosenFinish::unchanged(
+        without_finish,
+        Some(FinishOff::NotChosen),
+    ))
+}
+
+/// Returns what keeps `[finish]` off, whatever its values are. A person may dismiss the tables that are in the way.
+async fn find_obstacle(
+    draft: &mut ConfigDraft<'_>,
+    finish: &ProposedResumeWrites,
+    look_ups: &DraftConfigTestLookups,
+    answers: Option<&mut PromptInputReader<'_>>,
+    out: &mut Out<'_>,
+) -> Result<Option<FinishOff>, Failure> {
+    if draft.providers.is_empty() {
+        return Ok(Some(FinishOff::NoProvider));
+    }
+    if !draft.proposed_mapping().has_writable_payments() {
+        return Ok(Some(FinishOff::NoRow));
+    }
+    if !finish.adopt.has_example {
+        return Ok(Some(FinishOff::NoExample));
+    }
+    let Some(report) = Box::pin(search::find_tables_in_the_way(draft, finish, look_ups)).await?
+    else {
+        // Nothing could be rehearsed, as when paying changes only other tables.
+        let parts = look_ups
+            .rehearsal
+            .footprint
+            .iter()
+            .flat_map(|footprint| footprint.parts_of(RehearsedRecoveryStep::Adopt));
+        let tables: Vec<String> = parts.map(|part| part.table.name.clone()).collect();
+        return Ok((finish.adopt.payment.is_empty() && !tables.is_empty())
+            .then_some(FinishOff::OtherTables(tables)));
+    };
+    let tables = [report.left_out.as_slice(), &report.not_compared].concat();
+    if tables.is_empty() {
+        return Ok(None);
+    }
+    print_obstacles(&report, out);
+    let history = &look_ups.rehearsal.history;
+    let is_essential = |table: &String| {
+        history.unmapped_key_stores.contains(table)
+            || history.tables.values().any(|mapped| mapped.name == *table)
+    };
+    if let Some(answers) = answers
+        && !tables.iter().any(is_essential)
+        && ask::ask_to_ignore_tables(&tables, answers, out)
+    {
+        draft.ignored_tables = tables;
+        return Ok(None);
+    }
+    Ok(Some(if report.left_out.is_empty() {
+        FinishOff::NotCompared(tables)
+    } else {
+        FinishOff::OtherTables(report.left_out)
+    }))
 }
 
 /// Prints why a step of the proposal stays off.
-fn print_obstacles(mut report: RehearsalReport, out: &mut Out<'_>) {
+fn print_obstacles(report: &RehearsalReport, out: &mut Out<'_>) {
+    let mut report = report.clone();
     report.differences.retain(|one| one.step.is_some());
     if !report.differences.is_empty() {
         out.print_line(

@@ -23,6 +23,8 @@ pub struct ConfigDraft<'a> {
     pub provider: Option<String>,
     pub links: ChargeFieldLinks,
     pub reference: Option<ChargeLinkColumn>,
+    /// The tables that, as the user has said, a resume need not write.
+    pub ignored_tables: Vec<String>,
 }
 
 impl ConfigDraft<'_> {
@@ -62,6 +64,9 @@ impl ConfigDraft<'_> {
         let addition = write::ProposedConfigSections {
             schema: &self.schema,
             mapping: &self.proposed_mapping(),
+            declined: &self.found.declined,
+            is_checked_with_provider: self.found.is_checked_with_provider,
+            ignored_tables: &self.ignored_tables,
             finish,
             links: self
                 .provider

@@ -8,25 +8,18 @@ use payments::environment::EnvironmentKind;
 use payments::money::Money;
 use rehearsal::history::PaymentHistorySample;
 
-/// Prints the commands that remain to be run after `init`. It prints nothing if schema `unstuck` is installed for this
-/// configuration.
+/// Prints the commands that install the configuration, and returns the main one. It prints nothing if schema `unstuck`
+/// is installed for this configuration.
 pub async fn print_next_steps(
     settings: &Settings,
     history: Option<&PaymentHistorySample>,
     out: &mut Out<'_>,
-) {
-    let Some((environment, store)) = settings
-        .environment
-        .as_ref()
-        .zip(connect::build_store_for_command(settings).ok())
-    else {
-        return;
-    };
-    let Ok(facts) = store.connect().await else {
-        return;
-    };
+) -> Option<String> {
+    let environment = settings.environment.as_ref()?;
+    let store = connect::build_store_for_command(settings).ok()?;
+    let facts = store.connect().await.ok()?;
     if facts.environment.is_some() && facts.read_only.is_none() {
-        return;
+        return None;
     }
     let suffix = store.database_role_name_suffix().await.unwrap_or_default();
     let (name, kind) = (&environment.name, environment.kind.as_str());
@@ -39,12 +32,7 @@ pub async fn print_next_steps(
         .as_ref()
         .map(|address| address.connection_string_for_user(&owner))
         .unwrap_or_default();
-    let psql = |sql: &str| {
-        format!(
-            "psql \"${INSTALL_URL_VARIABLE}\" -c {}",
-            quote_for_shell(sql)
-        )
-    };
+    let install = format!("unstuck install --apply --environment {name} --kind {kind}");
     let grant = |role: &str, login: &str| psql(&format!("GRANT unstuck_{role}{suffix} TO {login}"));
     out.print_line("");
     out.print_line("To resume payments, the database's owner runs:");
@@ -53,7 +41,7 @@ pub async fn print_next_steps(
             "export {INSTALL_URL_VARIABLE}={}",
             quote_for_shell(&address)
         ),
-        format!("unstuck install --apply --environment {name} --kind {kind}"),
+        install.clone(),
         grant("operator", &quote_sql_identifier(&facts.role)),
     ] {
         out.print_line(&format!("  {command}"));
@@ -61,9 +49,20 @@ pub async fn print_next_steps(
     out.print_line("For a second person who approves, and for people who only read, put in their database users:");
     out.print_line(&format!("  {}", grant("approver", "APPROVER")));
     out.print_line(&format!("  {}", grant("reader", "SUPPORT")));
-    if environment.kind != EnvironmentKind::Production {
-        return;
+    if environment.kind == EnvironmentKind::Production {
+        print_approval_limit(history, out);
     }
+    Some(install)
+}
+
+fn psql(sql: &str) -> String {
+    format!(
+        "psql \"${INSTALL_URL_VARIABLE}\" -c {}",
+        quote_for_shell(sql)
+    )
+}
+
+fn print_approval_limit(history: Option<&PaymentHistorySample>, out: &mut Out<'_>) {
     let Some(limit) = history.and_then(suggest_approval_limit) else {
         return out.print_line(
             "Every resume needs approval until you set a limit, as docs/reference/guard.md describes.",
@@ -108,7 +107,7 @@ fn suggest_approval_limit(history: &PaymentHistorySample) -> Option<Money> {
     is_code.then(|| Money::new((usual / unit + 1).saturating_mul(unit), currency.code()))
 }
 
-fn quote_sql_identifier(name: &str) -> String {
+pub fn quote_sql_identifier(name: &str) -> String {
     let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase())
         && name
             .chars()

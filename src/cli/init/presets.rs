@@ -251,12 +251,7 @@ impl InitCommandContext<'_> {
         }
         write::save_config_atomically(&self.place, text)
             .map_err(|why| self.config_left_unchanged_failure(&why))?;
-        if settings.providers.is_empty() {
-            out.print_line(
-                "Payments cannot be looked up until you uncomment the provider section in the \
-             configuration file.",
-            );
-        }
+
         out.print_line(
             "To see which open payments were charged and how to finish each in your application, \
          run unstuck resume --all.",
@@ -276,7 +271,8 @@ impl InitCommandContext<'_> {
                 last_result::save_rehearsal_result(&report, &settings, self.variable, out);
             rehearse::print_rehearsal_report(&report, &summary, out);
         }
-        Box::pin(next_steps::print_next_steps(&settings, None, out)).await;
+        let install = Box::pin(next_steps::print_next_steps(&settings, None, out)).await;
+        super::summary::print_summary(&settings, None, install.as_deref(), out);
         Ok(())
     }
 }

@@ -6,9 +6,9 @@ use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
-use discover::ProposedResumeWrites;
 use discover::commented::{self, LateWorkerBehaviour};
 use discover::write::ResumeConfigText;
+use discover::{Basis, ProposedResumeWrites};
 use engine::rehearse::Rehearsal;
 use engine::session::OperatorSession;
 use payments::evidence::ObservedCharge;
@@ -243,7 +243,7 @@ async fn find_draft_that_finds_paid_payments<'a>(
 
 /// Rehearses (dry-runs) the resume steps of the proposed `[finish]` section, and enables the step that marks payments
 /// as failed only together with the one that marks them as paid. `kept` names the columns that the user has chosen to
-/// leave unchanged.
+/// leave unchanged or has vouched for, with or without their table.
 pub async fn rehearse_resume_steps(
     draft: &ConfigDraft<'_>,
     finish: &ProposedResumeWrites,
@@ -252,23 +252,17 @@ pub async fn rehearse_resume_steps(
 ) -> Result<ResumeStepsPassingRehearsal, Failure> {
     let mut steps: Vec<RehearsedRecoveryStep> = RehearsedRecoveryStep::ALL
         .into_iter()
-        .take_while(|step| {
-            finish
-                .writes_for_step(*step)
-                .has_example_and_all_column_values()
-        })
+        .take_while(|step| finish.writes_for_step(*step).basis() != Basis::Guess)
         .collect();
     let mut left_out = None;
-    if steps.is_empty() && finish.adopt.has_example {
-        left_out = Box::pin(find_tables_in_the_way(draft, finish, look_ups)).await?;
-    }
     while !steps.is_empty() {
         let mut report = rehearse_steps(draft, finish, &steps, &[], look_ups).await?;
         let differences = report.iter().flat_map(|report| &report.differences);
         let accepted: BTreeSet<String> = differences
             .filter_map(|one| {
-                let column = one.column.as_ref().filter(|column| kept.contains(column))?;
-                Some(format!("{}.{column}", one.table))
+                let column = one.column.as_ref()?;
+                let name = format!("{}.{column}", one.table);
+                (kept.contains(column) || kept.contains(&name)).then_some(name)
             })
             .collect();
         let accepted = Vec::from_iter(accepted);
@@ -300,15 +294,19 @@ pub async fn rehearse_resume_steps(
     })
 }
 
-/// Rehearses the known part of an incomplete `adopt`, and keeps what no answer about a column could mend.
-async fn find_tables_in_the_way(
+/// Rehearses the known part of `adopt`, and keeps what no answer about a column could mend.
+pub async fn find_tables_in_the_way(
     draft: &ConfigDraft<'_>,
     finish: &ProposedResumeWrites,
     look_ups: &DraftConfigTestLookups,
 ) -> Result<Option<RehearsalReport>, Failure> {
     let mut known = finish.clone();
+    known.adopt.guessed_roles.clear();
     for column in finish.adopt.unknown_columns() {
         known.adopt.set_undetermined_column_value(column, None);
+    }
+    if known.adopt.basis() == Basis::Guess {
+        return Ok(None);
     }
     let steps = [RehearsedRecoveryStep::Adopt];
     let mut report = rehearse_steps(draft, &known, &steps, &[], look_ups).await?;

@@ -1,10 +1,14 @@
 //! Formats the proposal as a table for the user.
 
+use crate::cli::out::Out;
 use discover::{
     Basis, DiscoveredDatabase, PaidOrderCounts, ProposedDatabaseMapping, ProposedTableMapping,
     STRIPE,
 };
 use mapping::ColumnRoleSource;
+use payments::text::{glyphs::Charset, safe_text, wide::wrap_to_width};
+
+const LINE_WIDTH: usize = 79;
 
 /// The fields of the payments table mapping that are shown to the user, each with its label.
 const PAYMENT_FIELD_LABELS: &[(&str, &str)] = &[
@@ -301,6 +305,19 @@ fn describe_row_count(relation: &ProposedTableMapping) -> String {
     }
 }
 
+/// Prints a text that is wrapped for the smallest usual terminal. Its later lines are indented as far as `label` is wide.
+pub fn print_wrapped(label: &str, text: &str, out: &mut Out<'_>) {
+    let mut label = label.to_owned();
+    for line in wrap_to_width(
+        &safe_text(text),
+        LINE_WIDTH.saturating_sub(label.len()),
+        Charset::Unicode,
+    ) {
+        out.print_line(&format!("{label}{line}"));
+        label = " ".repeat(label.len());
+    }
+}
+
 /// Formats a number as `1,204,331`.
 fn format_with_thousands_commas(number: f64) -> String {
     let digits = format!("{number:.0}");
@@ -315,8 +332,8 @@ fn format_with_thousands_commas(number: f64) -> String {
 
 fn basis_label(basis: Basis) -> &'static str {
     match basis {
-        Basis::Proven => "",
-        Basis::Guess => "not sure",
+        Basis::Proven | Basis::Answered => "",
+        Basis::Guess => "a guess",
     }
 }
 

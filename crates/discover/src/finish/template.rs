@@ -714,7 +714,7 @@ fn has_distinctive_values(samples: &[ExampleValue<'_>]) -> bool {
 
 /// Returns a template of the form "now plus an offset" if, in most sampled payments, the timestamp has the same offset
 /// from the time at which the payment completed.
-fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<Value> {
+pub(super) fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<Value> {
     let read = |sample: &ExampleValue<'_>| {
         let (finished_at, utc_offset) = sample.operation.finished_at?;
         let time = StoredTime::parse_from_json_value(&sample.value, finished_at)?;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use discover::ProposedResumeWrites;
-use discover::commented::{LateWorkerBehaviour, RESUME_VALUE_SYNTAX_HELP};
+use discover::commented::{LateWorkerBehaviour, RESUME_VALUE_SYNTAX_HELP, order_status_question};
+use discover::{Candidate, DiscoveredOrderTable, ProposedResumeWrites};
 use mapping::finish::{ConfiguredValue as FinishValue, Expression};
 use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::{Value, json};
 
-use super::{PromptInputReader, USER_INPUT_FOR_NONE};
+use super::{Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE};
 use crate::cli::out::Out;
 
 /// The text that the user types so that a resume leaves a column unchanged.
@@ -18,6 +18,7 @@ const USER_INPUT_TO_KEEP_COLUMN: &str = "keep";
 /// that are to be left unchanged.
 pub fn ask_for_unknown_column_values(
     finish: &mut ProposedResumeWrites,
+    mut order: Option<&mut DiscoveredOrderTable>,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Vec<String> {
@@ -33,7 +34,13 @@ pub fn ask_for_unknown_column_values(
                 own.set_undetermined_column_value(&column, None);
                 continue;
             }
-            match ask_for_column_value(step, &column, answers, out) {
+            let choice = match own.order_statuses.get(&column).zip(order.as_deref_mut()) {
+                Some((candidates, order)) => {
+                    ask_for_order_status(order, &column, candidates, answers, out)
+                }
+                None => ask_for_column_value(step, &column, answers, out),
+            };
+            match choice {
                 UserChoiceForColumnValue::Nothing => return kept,
                 UserChoiceForColumnValue::Value(value) => {
                     own.set_undetermined_column_value(&column, Some(&value));
@@ -54,6 +61,60 @@ enum UserChoiceForColumnValue {
     Value(Value),
 }
 
+fn ask_for_order_status(
+    order: &mut DiscoveredOrderTable,
+    column: &str,
+    candidates: &[Candidate],
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) -> UserChoiceForColumnValue {
+    let declared = order
+        .table
+        .column(column)
+        .map(discover::CatalogueColumn::known_values)
+        .unwrap_or_default();
+    let question = Question {
+        text: &format!(
+            "{} Your rows do not prove it, so look at your code. You can also type another value, or \"{USER_INPUT_TO_KEEP_COLUMN}\" if paying does not change it.",
+            order_status_question(column)
+        ),
+        candidates,
+        default: None,
+    };
+    let is_allowed = |status: &str| {
+        let is_new_word = declared.is_empty()
+            && !status.contains(['{', '}'])
+            && !["yes", "y", "no", "n"].contains(&status);
+        status == USER_INPUT_TO_KEEP_COLUMN
+            || is_new_word
+            || declared.iter().any(|known| known == status)
+    };
+    match answers.choose(&question, is_allowed, out) {
+        Some(Choice::Answer(status)) if status == USER_INPUT_TO_KEEP_COLUMN => {
+            UserChoiceForColumnValue::Keep
+        }
+        Some(Choice::Answer(status)) => {
+            order.add_paid_status(column, status.clone());
+            UserChoiceForColumnValue::Value(status.into())
+        }
+        Some(Choice::None) | None => UserChoiceForColumnValue::Nothing,
+    }
+}
+
+/// Asks whether a resume may leave out tables that the service writes, or that cannot be compared.
+pub fn ask_to_ignore_tables(
+    tables: &[String],
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) -> bool {
+    let question = format!(
+        "A resume would not write {}. Does a customer get everything that was paid for without that? Answer yes only for logs and the like, and not for a balance, stock or tickets.",
+        tables.join(", ")
+    );
+    let answer = answers.ask_choice(&question, "no", &["yes", "y", "no", "n"], out);
+    answer.is_some_and(|answer| answer.starts_with('y'))
+}
+
 fn ask_for_column_value(
     step: RehearsedRecoveryStep,
     column: &str,
@@ -62,7 +123,7 @@ fn ask_for_column_value(
 ) -> UserChoiceForColumnValue {
     out.print_line("");
     out.print_line(&format!(
-        "Your service sets {column} when it finishes, and no rule was found for its value."
+        "Your service sets {column}, and your rows do not prove its value."
     ));
     out.print_lines(RESUME_VALUE_SYNTAX_HELP);
     let question = format!(

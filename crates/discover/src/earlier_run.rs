@@ -1,0 +1,194 @@
+//! Takes what the file says as a person's answers, so that a second `init` neither asks for it nor works against it.
+
+use std::collections::BTreeSet;
+
+use mapping::{ColumnRoleSource, Mapping, Relation, RelationMapping};
+use rehearsal::footprint::table::names_table;
+use toml_edit::DocumentMut;
+
+use super::write::offered::Offered;
+use super::{Basis, DiscoveredDatabase, ProposedTableMapping};
+
+/// The roles that are put together with other tables' columns only when the mapping is written.
+const ASSEMBLED_ROLES: &[&str] = &[
+    "id",
+    "order_id",
+    "provider",
+    "amount",
+    "created_at",
+    "record",
+];
+
+#[derive(Debug, Clone, Default)]
+pub struct EarlierRun<'m> {
+    mapping: Option<&'m Mapping>,
+    /// The roles that are in the file and are still guesses.
+    guesses: BTreeSet<String>,
+    removed: BTreeSet<String>,
+}
+
+impl<'m> EarlierRun<'m> {
+    /// `mapping` is the one that `text` holds.
+    pub fn read(text: &str, mapping: Option<&'m Mapping>) -> Self {
+        mapping
+            .and_then(|mapping| Self::compare(text, mapping))
+            .unwrap_or_default()
+    }
+
+    fn compare(text: &str, mapping: &'m Mapping) -> Option<Self> {
+        let (offered, _) = Offered::split_off(text, &mapping.name);
+        let document: DocumentMut = text.parse().ok()?;
+        let tables = document.get("schemas")?.get(&mapping.name)?.get("tables")?;
+        let mut removed: BTreeSet<String> = offered.roles().cloned().collect();
+        if offered.is_empty() {
+            removed.extend(["idempotency_keys.from", "outbox.from"].map(str::to_owned));
+            // An `order_id` without its table shows that the table was left out on purpose.
+            let order = tables
+                .get("payments")
+                .and_then(|payments| payments.get("order_id"));
+            removed.extend(order.map(|_| "orders.from".to_owned()));
+        }
+        removed.retain(|name| {
+            let (table, role) = name.split_once('.').unwrap_or_default();
+            tables
+                .get(table)
+                .and_then(|section| section.get(role))
+                .is_none()
+        });
+        let guesses = mapping
+            .not_confirmed
+            .iter()
+            .filter(|role| offered.is_empty() || offered.is_untouched_guess(role, tables));
+        Some(Self {
+            mapping: Some(mapping),
+            guesses: guesses.cloned().collect(),
+            removed,
+        })
+    }
+
+    /// The file's table of payments, if that is not the proposed one.
+    pub fn other_payments_table(&self, found: &DiscoveredDatabase) -> Option<String> {
+        let from = &self.settled_table(Relation::Payments)?.from;
+        if found
+            .proposal
+            .payments
+            .as_ref()
+            .is_some_and(|payments| names_table(from, &payments.from))
+        {
+            return None;
+        }
+        let table = found
+            .tables
+            .iter()
+            .find(|table| names_table(from, &table.written))?;
+        Some(table.written.clone())
+    }
+
+    pub fn has_orders(&self) -> bool {
+        self.settled_table(Relation::Orders).is_some()
+    }
+
+    fn settled_table(&self, relation: Relation) -> Option<&'m RelationMapping> {
+        if self
+            .guesses
+            .contains(&format!("{}.from", relation.as_str()))
+        {
+            return None;
+        }
+        self.mapping?.tables.get(&relation)
+    }
+
+    /// Lays the file over the proposal. Answers of this run stay.
+    pub fn apply_to(&self, found: &mut DiscoveredDatabase) {
+        found.declined.extend(self.removed.iter().cloned());
+        let proposal = &mut found.proposal;
+        if found.declined.contains("idempotency_keys.from") {
+            proposal.remove_idempotency_link();
+            proposal.records = None;
+        }
+        if found.declined.contains("outbox.from") {
+            proposal.outbox = None;
+        }
+        for (relation, proposed) in [
+            (Relation::Payments, &mut proposal.payments),
+            (Relation::IdempotencyKeys, &mut proposal.records),
+        ] {
+            let Some(proposed) = proposed else {
+                continue;
+            };
+            proposed.entries.retain(|entry| {
+                !found
+                    .declined
+                    .contains(&format!("{}.{}", relation.as_str(), entry.role))
+            });
+            self.adopt_settings(relation, proposed);
+        }
+        if let Some((order, written)) = found
+            .related
+            .order
+            .as_mut()
+            .zip(self.settled_table(Relation::Orders))
+            && order
+                .status
+                .as_ref()
+                .map(|status| ColumnRoleSource::One(status.name.clone()))
+                .as_ref()
+                == written.column_role_source("status")
+            && let Some(paid @ ColumnRoleSource::Many(_)) = written.column_role_source("paid")
+        {
+            order.paid = Some(paid.clone());
+        }
+    }
+
+    fn adopt_settings(&self, relation: Relation, proposed: &mut ProposedTableMapping) {
+        let Some(written) = self
+            .mapping
+            .and_then(|mapping| mapping.tables.get(&relation))
+        else {
+            return;
+        };
+        if self.settled_table(relation).is_some() {
+            proposed.basis = Basis::Answered;
+        }
+        for (role, ..) in relation.column_roles() {
+            let Some(source) = written.column_role_source(role) else {
+                continue;
+            };
+            let is_answered = proposed
+                .field_mapping_for_role(role)
+                .is_some_and(|entry| entry.basis == Basis::Answered);
+            if is_answered
+                || *role == "not_named"
+                || self
+                    .guesses
+                    .contains(&format!("{}.{role}", relation.as_str()))
+            {
+                continue;
+            }
+            if let ColumnRoleSource::Many(statuses) = source {
+                proposed.unnamed.retain(|status| !statuses.contains(status));
+            }
+            let is_assembled =
+                ASSEMBLED_ROLES.contains(role) && !matches!(source, ColumnRoleSource::One(_));
+            if is_assembled || !names_table(&written.from, &proposed.from) {
+                proposed.prove(role);
+                continue;
+            }
+            if let ColumnRoleSource::Many(statuses) = source {
+                remove_statuses(proposed, statuses);
+            }
+            proposed.set_field_mapping(role, source.clone(), Basis::Answered);
+        }
+    }
+}
+
+/// Takes statuses out of the states that were proposed for them.
+fn remove_statuses(proposed: &mut ProposedTableMapping, statuses: &[String]) {
+    proposed.entries.retain_mut(|entry| {
+        let ColumnRoleSource::Many(own) = &mut entry.source else {
+            return true;
+        };
+        own.retain(|status| entry.basis == Basis::Answered || !statuses.contains(status));
+        !own.is_empty()
+    });
+}

@@ -1,0 +1,431 @@
+//! The questions about tables and columns.
+
+use discover::{
+    Basis, Candidate, DatabaseInspector, DiscoveredDatabase, PaidMark, ProposedTableMapping, Table,
+};
+use mapping::ColumnRoleSource;
+use rehearsal::footprint::table::names_table;
+
+use super::{Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE, recovery};
+use crate::cli::init::show::format_mapped_field_source;
+use crate::cli::out::Out;
+
+const COLUMN_QUESTIONS: &[(&str, &str)] = &[
+    (
+        "order_id",
+        "Which column holds the id of the order that the payment is for?",
+    ),
+    ("amount", "Which column holds the amount?"),
+    ("currency", "Which column holds the currency?"),
+    ("status", "Which column holds the status?"),
+    ("provider", "Which column names the payment provider?"),
+    (
+        "provider_ref",
+        "Which column holds the provider's id of the payment?",
+    ),
+    (
+        "provider_key",
+        "Which column holds the idempotency key that is sent to the provider?",
+    ),
+    (
+        "created_at",
+        "Which column holds the time when the row was created?",
+    ),
+    ("key", "Which column holds the idempotency key?"),
+    ("id", "Which column identifies a row?"),
+];
+
+const PAYMENT_STATES: [(&str, &str); 6] = [
+    ("created", "not sent to the provider yet"),
+    ("open", "waiting for the result"),
+    ("unknown", "the call timed out"),
+    ("succeeded", "paid"),
+    ("refunded", "paid and refunded"),
+    ("failed", "declined or cancelled"),
+];
+
+fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Table> {
+    found
+        .tables
+        .iter()
+        .find(|table| names_table(name, &table.written))
+}
+
+/// Asks which table holds the payments, if that is a guess.
+pub async fn ask_for_payments_table(
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let Some(guess) = found
+        .proposal
+        .payments
+        .as_ref()
+        .filter(|payments| payments.basis == Basis::Guess)
+    else {
+        return;
+    };
+    let question = Question {
+        text: "Which table holds the payments? You can also type another table's name.",
+        candidates: &inspector.payment_table_candidates(found).await,
+        default: Some(&guess.from),
+    };
+    match answers.choose(&question, |name| table_named(found, name).is_some(), out) {
+        Some(Choice::Answer(name)) => {
+            let table = table_named(found, &name).map(|table| table.written.clone());
+            Box::pin(inspector.propose_mapping(found, table.as_deref())).await;
+            if let Some(payments) = &mut found.proposal.payments {
+                payments.basis = Basis::Answered;
+            }
+        }
+        Some(Choice::None) => {
+            found.proposal.remove_idempotency_link();
+            found.proposal.payments = None;
+            found.declined.insert("payments.from".to_owned());
+        }
+        None => {}
+    }
+}
+
+pub fn ask_for_paid_mark(
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let Some(payments) = &mut found.proposal.payments else {
+        return;
+    };
+    let marks = &found.paid_marks.marks;
+    let question = Question {
+        text: &format!(
+            "{} has no status. What shows that a payment is paid?",
+            payments.from
+        ),
+        candidates: &marks.iter().map(PaidMark::candidate).collect::<Vec<_>>(),
+        default: None,
+    };
+    match answers.choose(&question, |_| false, out) {
+        Some(Choice::Answer(answer)) => {
+            if let Some(mark) = marks.iter().find(|mark| mark.candidate().answer == answer) {
+                mark.map(payments, Basis::Answered);
+            }
+        }
+        Some(Choice::None) => {
+            for state in ["succeeded", "open"] {
+                payments.remove_field_mapping(state);
+                found.declined.insert(format!("payments.{state}"));
+            }
+        }
+        None => {}
+    }
+}
+
+pub async fn ask_for_order_table(
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let mut references = inspector.order_candidates(found, None).await;
+    loop {
+        let question = Question {
+            text: "Which table holds the orders, that is, the rows that wait for a payment? Customers and products are not orders. You can also type another table's name.",
+            candidates: &references
+                .iter()
+                .map(|reference| reference.candidate.clone())
+                .collect::<Vec<_>>(),
+            default: None,
+        };
+        let answer = match answers.choose(&question, |name| table_named(found, name).is_some(), out)
+        {
+            Some(Choice::Answer(answer)) => answer,
+            Some(Choice::None) => return found.answer_order_table(None),
+            None => return,
+        };
+        if let Some(chosen) = references
+            .iter()
+            .find(|reference| reference.candidate.answer == answer)
+        {
+            return found.answer_order_table(Some(chosen));
+        }
+        let of_table = inspector
+            .order_candidates(found, table_named(found, &answer))
+            .await;
+        if of_table.is_empty() {
+            out.print_line(&format!(
+                "  No column of the payments holds ids of {answer}."
+            ));
+        } else {
+            references = of_table;
+        }
+    }
+}
+
+/// Asks about the guessed columns and settings, and replaces each with the answer.
+pub async fn ask_about_guesses(
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let lacks_currency = found.currency_column_or_expression().is_none()
+        && !found.declined.contains("payments.currency");
+    let before = found.proposal.clone();
+    if let Some(payments) = &mut found.proposal.payments
+        && let Some(table) = found
+            .tables
+            .iter()
+            .find(|table| table.written == payments.from)
+    {
+        ask_for_columns(inspector, table, payments, answers, out).await;
+        let units = [
+            Candidate::new("minor", "such as cents"),
+            Candidate::new("major", "such as euros"),
+        ];
+        ask_for_setting(
+            payments,
+            "amount_unit",
+            "In which unit are the amounts?",
+            &units,
+            answers,
+            out,
+        );
+        let question = format!(
+            "{} of {} paid orders have more than one paid payment. How often should an order be paid?",
+            found.orders.several, found.orders.paid
+        );
+        let times = [
+            Candidate::new("once", "these are double payments"),
+            Candidate::new(
+                "several",
+                "as with renewals; it turns the double-payment rule off",
+            ),
+        ];
+        ask_for_setting(payments, "order_paid", &question, &times, answers, out);
+        if lacks_currency || payments.is_guess("currency") {
+            ask_for_currency(payments, answers, out);
+        }
+        ask_for_status_meanings(table, payments, answers, out);
+    }
+    confirm_records(found, answers, out);
+    if let Some(records) = &mut found.proposal.records
+        && let Some(table) = found
+            .tables
+            .iter()
+            .find(|table| table.written == records.from)
+        && !before.is_idempotency_key_on_payment_row()
+    {
+        ask_for_columns(inspector, table, records, answers, out).await;
+    }
+    recovery::ask_recovery_questions(&mut found.proposal, answers, out);
+
+    for (name, before, after) in [
+        ("payments", before.payments, &found.proposal.payments),
+        ("idempotency_keys", before.records, &found.proposal.records),
+    ] {
+        let Some((before, after)) = before.zip(after.as_ref()) else {
+            continue;
+        };
+        let removed = before
+            .entries
+            .iter()
+            .filter(|entry| after.field_mapping_for_role(entry.role).is_none());
+        found
+            .declined
+            .extend(removed.map(|entry| format!("{name}.{}", entry.role)));
+    }
+}
+
+fn confirm_records(
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let Some(records) = found
+        .proposal
+        .records
+        .as_mut()
+        .filter(|records| records.basis == Basis::Guess)
+    else {
+        return;
+    };
+    let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
+    match answers.confirm(
+        &format!(
+            "Are idempotency keys stored in table {}, column {key}?",
+            records.from
+        ),
+        out,
+    ) {
+        Some(true) => {
+            records.basis = Basis::Answered;
+            records.prove("key");
+        }
+        Some(false) => {
+            found.proposal.remove_idempotency_link();
+            found.proposal.records = None;
+            found.declined.insert("idempotency_keys.from".to_owned());
+        }
+        None => {}
+    }
+}
+
+async fn ask_for_columns(
+    inspector: &DatabaseInspector<'_>,
+    table: &Table,
+    relation: &mut ProposedTableMapping,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    for (role, text) in COLUMN_QUESTIONS {
+        let Some(guess) = relation.field_mapping_for_role(role) else {
+            continue;
+        };
+        if guess.basis != Basis::Guess || matches!(guess.source, ColumnRoleSource::Value(_)) {
+            continue;
+        }
+        let candidates = inspector.column_candidates(table, relation, role).await;
+        let question = Question {
+            text,
+            candidates: &candidates,
+            default: Some(&format_mapped_field_source(&guess.source)),
+        };
+        apply(
+            relation,
+            role,
+            answers.choose(&question, |name| table.column(name).is_some(), out),
+        );
+    }
+    if relation.is_guess("time_zone") {
+        let guess = relation.column("time_zone").unwrap_or_default();
+        let mut zones = vec![Candidate::new(guess, ""), Candidate::new("UTC", "")];
+        zones.dedup();
+        let question = Question {
+            text: &format!(
+                "In which time zone are the times of {}? You can also type a name such as Europe/Berlin.",
+                table.written
+            ),
+            candidates: &zones,
+            default: Some(guess),
+        };
+        if let choice @ Some(Choice::Answer(_)) =
+            answers.choose(&question, |name| name.contains('/'), out)
+        {
+            apply(relation, "time_zone", choice);
+        }
+    }
+}
+
+/// "None of these" leaves the setting a guess, because it has a value either way.
+fn ask_for_setting(
+    relation: &mut ProposedTableMapping,
+    role: &'static str,
+    text: &str,
+    candidates: &[Candidate],
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let question = Question {
+        text,
+        candidates,
+        default: relation.column(role),
+    };
+    if relation.is_guess(role)
+        && let choice @ Some(Choice::Answer(_)) = answers.choose(&question, |_| false, out)
+    {
+        apply(relation, role, choice);
+    }
+}
+
+fn apply(relation: &mut ProposedTableMapping, role: &'static str, choice: Option<Choice>) {
+    let Some(choice) = choice else {
+        return;
+    };
+    let guess = relation
+        .remove_field_mapping(role)
+        .map(|entry| entry.source);
+    if let Choice::Answer(answer) = choice {
+        let confirmed = guess.filter(|source| format_mapped_field_source(source) == answer);
+        relation.set_field_mapping(
+            role,
+            confirmed.unwrap_or(ColumnRoleSource::One(answer)),
+            Basis::Answered,
+        );
+    }
+}
+
+/// Asks for the one currency of all rows. The charges may have suggested it.
+fn ask_for_currency(
+    payments: &mut ProposedTableMapping,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    if payments.field_mapping_for_role("amount").is_none() {
+        return;
+    }
+    let guess = payments
+        .field_mapping_for_role("currency")
+        .map(|entry| format_mapped_field_source(&entry.source));
+    let question = Question {
+        text: "No column holds the currency. Which one are all amounts in? You can type a code such as EUR.",
+        candidates: &guess
+            .iter()
+            .map(|code| Candidate::new(code, "all sampled charges"))
+            .collect::<Vec<_>>(),
+        default: guess.as_deref(),
+    };
+    match answers.choose(
+        &question,
+        |code| code.len() == 3 && code.chars().all(|c| c.is_ascii_alphabetic()),
+        out,
+    ) {
+        Some(Choice::Answer(code)) => payments.set_field_mapping(
+            "currency",
+            ColumnRoleSource::Value(code.to_uppercase()),
+            Basis::Answered,
+        ),
+        choice @ (Some(Choice::None) | None) => apply(payments, "currency", choice),
+    }
+}
+
+/// Asks for the meaning of each status value that was not recognised.
+fn ask_for_status_meanings(
+    table: &Table,
+    payments: &mut ProposedTableMapping,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let Some(column) = payments
+        .column("status")
+        .and_then(|name| table.column(name))
+    else {
+        return;
+    };
+    let all: i64 = column.seen.iter().map(|seen| seen.rows).sum();
+    for word in payments.unnamed.clone() {
+        let count = column
+            .seen
+            .iter()
+            .find(|seen| seen.word == word)
+            .map_or(0, |seen| seen.rows);
+        let question = Question {
+            text: &format!("What does the status {word} mean? {count} of {all} payments have it."),
+            candidates: &PAYMENT_STATES.map(|(state, meaning)| Candidate::new(state, meaning)),
+            default: None,
+        };
+        let Some(Choice::Answer(answer)) = answers.choose(&question, |_| false, out) else {
+            continue;
+        };
+        payments.unnamed.retain(|other| *other != word);
+        for (state, _) in PAYMENT_STATES {
+            if state == answer {
+                let words = [payments.mapped_values(state), std::slice::from_ref(&word)].concat();
+                payments.set_status_values(state, words, Basis::Answered);
+            } else if payments.unnamed.is_empty() {
+                // The other lists were guesses only because this word might have belonged to them.
+                payments.prove(state);
+            }
+        }
+    }
+}
