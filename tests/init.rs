@@ -1,7 +1,9 @@
 //! `unstuck init` on databases that nobody described: what it finds, what it is sure of, and what it writes.
 
+mod again;
 mod by_values;
 pub(crate) mod recovery;
+mod shapes;
 mod shops;
 mod stored_ids;
 mod totals;

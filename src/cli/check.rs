@@ -168,6 +168,7 @@ impl DatabaseCheckResult {
         let worst = alarm::check_command_status_line(&assessment, snapshot.db_now);
         let more = more.chain(responses::describe_http_response_counts(&snapshot, &worst));
         let more = more.chain(live::reconciliation_sentences(&snapshot));
+        let more = more.chain(live::describe_comparison_gaps(&snapshot));
         let more = more.chain(live::describe_unfinished_reconciliations(&snapshot, &worst));
         let more = more.chain(is_unasked.then(|| live::NO_PROVIDER_MESSAGE.to_owned()));
         let more = more.chain(snapshot.remarks.clone());

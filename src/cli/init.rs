@@ -119,6 +119,15 @@ pub async fn run(
         .mapping
         .as_ref()
         .is_some_and(|mapping| mapping.finish.is_some());
+    // A status that is proven to follow the payment is a paid one, however few orders have it.
+    if let Some(order) = &mut draft.found.related.order
+        && !has_finish
+    {
+        for (column, status) in finish.adopt.order_constants() {
+            order.add_paid_status(column, status);
+        }
+    }
+
     let chosen = if has_finish {
         let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
         show_rehearsal(&draft, &report, out)?;
@@ -190,7 +199,9 @@ async fn follow_file(
 ) {
     let before = found.payment_fields_used_for_links();
     earlier.apply_to(found);
-    if found.payment_fields_used_for_links() != before {
+    if found.payment_fields_used_for_links() != before
+        || (earlier.has_orders() && found.related.order.is_none())
+    {
         Box::pin(inspector.discover_linked_orders(found)).await;
         earlier.apply_to(found);
     }
@@ -461,13 +472,22 @@ async fn print_open_payments_and_indexes(
         .signals
         .not_known_reason()
         .map(|why| format!("The open payments could not be counted: {why}"));
+    // The summary lists the guesses.
+    let guesses = settings
+        .mapping
+        .as_ref()
+        .and_then(mapping::Mapping::unconfirmed_settings_warning);
+    let remarks = snapshot
+        .remarks
+        .iter()
+        .filter(|remark| Some(*remark) != guesses.as_ref());
     let warnings = snapshot
         .warnings
         .iter()
         .map(|warning| format!("{} {}", warning.what, warning.next));
     warnings
         .chain(failed)
-        .chain(snapshot.remarks.clone())
+        .chain(remarks.cloned())
         .for_each(|line| out.print_line(&line));
     for index in store.missing_indexes().await? {
         out.print_line(&format!("Missing index: {}", index.definition));

@@ -150,6 +150,7 @@ async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
 async fn a_person_is_asked_what_rows_cannot_tell() {
     let (_database, place) = service(TOP_UPS).await;
     let answers = [
+        "-",
         "several",
         "no",
         "90",
@@ -185,7 +186,7 @@ async fn running_again_neither_repeats_the_block_nor_brings_back_what_was_remove
     let place = place.file("unstuck.toml", &edited);
     let again = place.run(&["init", "--yes"]);
     assert_eq!(configuration(&place), edited);
-    assert_has_lines(&again.output, "unknown = [\"ERRORED\"]");
+    assert!(!again.output.contains("unknown = ["), "{again:?}");
     assert!(again.output.contains(".finish.adopt]"), "{again:?}");
 }
 

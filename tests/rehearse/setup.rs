@@ -195,7 +195,8 @@ async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
     let shop = Shop::start(hashes).await;
     shop.configure("");
     let ran = shop.place.run(&["init", "--yes"]);
-    assert!(ran.output.contains("response_code = 201"), "{ran:?}");
+    assert!(ran.output.contains("fingerprint"), "{ran:?}");
+    assert!(configuration(&shop.place).contains("response_code = 201"));
 
     shop.configure("");
     init_with_answers(&shop.place, &["keep", "yes", ""]);

@@ -6,6 +6,7 @@ use mapping::{ColumnRoleSource, Mapping, Relation, RelationMapping};
 use rehearsal::footprint::table::names_table;
 use toml_edit::DocumentMut;
 
+use super::field::ParentTable;
 use super::write::offered::Offered;
 use super::{Basis, DiscoveredDatabase, ProposedTableMapping};
 
@@ -123,6 +124,7 @@ impl<'m> EarlierRun<'m> {
             });
             self.adopt_settings(relation, proposed);
         }
+        self.adopt_order_reference(found);
         if let Some((order, written)) = found
             .related
             .order
@@ -138,6 +140,33 @@ impl<'m> EarlierRun<'m> {
         {
             order.paid = Some(paid.clone());
         }
+    }
+
+    /// Follows the file to its orders where no foreign key leads there.
+    fn adopt_order_reference(&self, found: &mut DiscoveredDatabase) -> Option<()> {
+        let written = self.settled_table(Relation::Orders)?;
+        let (table, payments) = found.mapped_payments_table()?;
+        let orders = found
+            .unmapped_tables()
+            .find(|table| names_table(&written.from, &table.written))?;
+        let target = orders.column(
+            written
+                .column_role_source("id")?
+                .column_names_or_status_values()
+                .first()?,
+        )?;
+        let column = table.column(payments.column("order_id")?)?;
+        if !table.is_foreign_key_column(column) && column.kind() == target.kind() {
+            let parent = ParentTable {
+                column,
+                table: orders,
+                target,
+                scope: Vec::new(),
+                prefix: None,
+            };
+            found.map_order_reference(&parent.as_foreign_key(), Basis::Answered);
+        }
+        Some(())
     }
 
     fn adopt_settings(&self, relation: Relation, proposed: &mut ProposedTableMapping) {

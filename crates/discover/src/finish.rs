@@ -84,6 +84,15 @@ impl ResumeStepWrites {
             .flatten()
     }
 
+    /// Returns the order's columns that get a known constant, each with that constant.
+    pub fn order_constants(&self) -> impl Iterator<Item = (&str, String)> {
+        let texts = self
+            .order
+            .iter()
+            .filter_map(|(column, value)| Some((column.as_str(), row::scalar_text(value)?)));
+        texts.filter(|(_, text)| !text.contains('{'))
+    }
+
     /// Returns the columns whose value could not be inferred, so that the user has to fill it in.
     pub fn unknown_columns(&self) -> Vec<&str> {
         let unknown = self

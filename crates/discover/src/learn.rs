@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use payments::calibration::find_charge_field_matching_column;
-use payments::evidence::{LiveOrTestMode, ObservedCharge};
+use payments::evidence::{ChargeStatusClass, LiveOrTestMode, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, LinkedIdKind};
 use payments::money::Money;
@@ -324,6 +324,19 @@ impl DiscoveredDatabase {
             self.is_checked_with_provider = true;
             payments.basis = payments.basis.max(Proven);
             payments.prove("provider_ref");
+            // A flag such as `success` is confirmed by the charges of the rows that have it.
+            let has_flag = payments.column("status").is_none() && self.paid_marks.marks.is_empty();
+            if has_flag
+                && pairs.iter().all(|(_, found)| {
+                    matches!(
+                        found.charge.class,
+                        ChargeStatusClass::Succeeded | ChargeStatusClass::Settled
+                    )
+                })
+            {
+                payments.prove("succeeded");
+                payments.prove("open");
+            }
             if let Some(unit) = learned.amount_unit {
                 payments.prove("amount");
                 payments.set_field_mapping(

@@ -220,7 +220,7 @@ impl DiscoveredOrderTable {
         ))
     }
 
-    /// Counts a status as paid, because a person has said that paying sets it.
+    /// Counts a status as paid, because paying sets it. It is then added to a list that the file already has.
     pub fn add_paid_status(&mut self, column: &str, status: String) {
         if self.status.as_ref().is_some_and(|own| own.name == column)
             && let ColumnRoleSource::Many(paid) =

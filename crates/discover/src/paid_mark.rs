@@ -41,6 +41,9 @@ pub struct PaidMark {
     condition: String,
     /// Whether each sampled payment has the mark.
     rows: Vec<bool>,
+    /// Whether only a person may choose it. Any optional column can fit a few rows by chance, and a log has the events of
+    /// stuck payments too.
+    needs_answer: bool,
 }
 
 impl PaidMark {
@@ -49,6 +52,7 @@ impl PaidMark {
             label,
             condition,
             rows: Vec::new(),
+            needs_answer: false,
         }
     }
 
@@ -136,7 +140,11 @@ impl DatabaseInspector<'_> {
         });
         for ledger in ledgers.into_iter().take(MAX_LEDGERS) {
             let entries = self.recent_rows(ledger).await;
-            marks.extend(mark_in_ledger(table, &own, ledger, &entries));
+            let mark = mark_in_ledger(table, &own, ledger, &entries);
+            marks.extend(mark.map(|mark| PaidMark {
+                needs_answer: is_log(ledger),
+                ..mark
+            }));
         }
         marks.push(PaidMark::every_row());
 
@@ -206,6 +214,7 @@ impl DatabaseInspector<'_> {
         let best = sample
             .marks
             .iter()
+            .filter(|mark| !mark.needs_answer)
             .filter(|mark| mark.count_among(&charged) * 2 > charged.len())
             .filter(|mark| mark.condition != EVERY_ROW || without_id.is_empty())
             .min_by_key(|mark| {
@@ -256,12 +265,6 @@ fn mark_in_column(table: &Table, column: &CatalogueColumn) -> Option<PaidMark> {
     let says_done = [S::Processed, S::Received]
         .iter()
         .any(|sense| name.contains(&Some(*sense)));
-    if column.kind() == ColumnTypeKind::Bool {
-        return Some(PaidMark::new(
-            format!("{} is true", column.name),
-            column.written.clone(),
-        ));
-    }
     let is_later_time = matches!(
         column.kind(),
         ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
@@ -274,12 +277,29 @@ fn mark_in_column(table: &Table, column: &CatalogueColumn) -> Option<PaidMark> {
             format!("{} <> ''", column.written),
         ));
     }
-    (!column.required && (says_done || is_later_time)).then(|| {
+    let mark = if column.kind() == ColumnTypeKind::Bool {
+        PaidMark::new(format!("{} is true", column.name), column.written.clone())
+    } else if !column.required && (says_done || is_later_time) {
         PaidMark::new(
             format!("{} is set", column.name),
             format!("{} IS NOT NULL", column.written),
         )
+    } else {
+        return None;
+    };
+    Some(PaidMark {
+        needs_answer: !says_done,
+        ..mark
     })
+}
+
+fn is_log(table: &Table) -> bool {
+    let name = name_meanings(&table.name);
+    let has = |sense| name.contains(&Some(sense));
+    has(S::Webhook)
+        || has(S::Outbox)
+        || has(S::Inbox)
+        || ((has(S::Event) || has(S::Log)) && amount_columns(table).next().is_none())
 }
 
 fn may_be_ledger(other: &Table, payments: &Table) -> bool {

@@ -229,6 +229,9 @@ pub struct Snapshot {
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
     pub remarks: Vec<String>,
+    /// What the mapping gives no way to compare with the provider, such as `refunds`.
+    #[serde(skip)]
+    pub comparison_gaps: Vec<&'static str>,
     #[serde(default)]
     pub storage: StorageFaults,
     /// The count of each monitored signal, such as stuck payments. If a signal is missing from both this list and

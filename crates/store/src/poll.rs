@@ -386,6 +386,7 @@ impl SlowPanelQueries {
             escalated: asking
                 .run_panel_query(NamedQuery::HandedOver, &self.page)
                 .await,
+            comparison_gaps: asking.bound.schema.mapping().comparison_gaps(),
             remarks: guesses
                 .into_iter()
                 .chain(asking.bound.version.version_mismatch_message())

@@ -17,6 +17,17 @@ pub const MAX_FINDINGS_IN_JSON: usize = 200;
 pub(super) const NO_PROVIDER_MESSAGE: &str =
     "No provider is configured, so no charges were compared";
 
+/// Names what the comparison with the provider leaves out, so that OK is not read as covering it.
+pub(super) fn describe_comparison_gaps(snapshot: &Snapshot) -> Option<String> {
+    if snapshot.live.is_empty() || snapshot.comparison_gaps.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Not mapped, and so not checked: {}",
+        snapshot.comparison_gaps.join(", ")
+    ))
+}
+
 /// The names, without the `unstuck_` prefix, and help texts of the metrics about live reconciliation and open payments.
 /// They are printed after the other metrics.
 pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 6] = [

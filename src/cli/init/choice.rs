@@ -3,6 +3,7 @@
 use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use super::search::{self, DEFAULT_WORKER_LIFETIME, DraftConfigTestLookups};
+use super::show::format_mapped_field_source;
 use super::summary::FinishOff;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse::{self, last_result};
@@ -98,6 +99,7 @@ pub async fn choose_resume_write_config(
     let needs_link = draft.proposed_mapping().lacks_idempotency_link() || is_any_with(&[Record]);
     let is_linked = !needs_link || is_any_with(&[Record, Payment]);
     let mut kept = Vec::new();
+    let order_before = draft.found.related.order.clone();
     if is_linked && let Some(answers) = &mut answers {
         let asked: Vec<String> = finish.adopt.order_statuses.keys().cloned().collect();
         kept = ask::ask_for_unknown_column_values(
@@ -124,6 +126,8 @@ pub async fn choose_resume_write_config(
         print_obstacles(report, out);
     }
     if proven.steps.is_empty() {
+        // A status that did not pass must not come to count as paid.
+        draft.found.related.order = order_before;
         let unknown = finish.adopt.unknown_columns().into_iter().map(|column| {
             let owner = if finish.adopt.order_statuses.contains_key(column) {
                 "the order's"
@@ -218,8 +222,11 @@ async fn find_obstacle(
     }
     print_obstacles(&report, out);
     let history = &look_ups.rehearsal.history;
+    let payments = draft.found.proposal.payments.as_ref();
+    let paid = payments.and_then(|payments| payments.field_mapping_for_role("succeeded"));
     let is_essential = |table: &String| {
-        history.unmapped_key_stores.contains(table)
+        paid.is_some_and(|paid| format_mapped_field_source(&paid.source).contains(table))
+            || history.unmapped_key_stores.contains(table)
             || history.tables.values().any(|mapped| mapped.name == *table)
     };
     if let Some(answers) = answers

@@ -14,7 +14,7 @@ use engine::session::OperatorSession;
 use payments::evidence::ObservedCharge;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
-use rehearsal::history::{RehearsedRecoveryStep, SampledOperationOutcome};
+use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep, SampledOperationOutcome};
 use rehearsal::look_up::RehearsalVerdict;
 use rehearsal::report::RehearsalReport;
 
@@ -333,10 +333,17 @@ async fn rehearse_steps(
         accepted,
         ..ResumeConfigText::default()
     };
-    match draft.open_rehearsal_session(text).await {
-        Ok(session) => Ok(Some(
-            Box::pin(look_ups.rehearsal.build_report(&session)).await?,
-        )),
-        Err(_) => Ok(None),
+    let Ok(session) = draft.open_rehearsal_session(text).await else {
+        return Ok(None);
+    };
+    // An answer may have added a paid status since the history was sampled.
+    let mut rehearsal = look_ups.rehearsal.clone();
+    let sampled = rehearsal
+        .history
+        .tables
+        .get_mut(&PaymentOperationRowKind::Order);
+    if let Some((sampled, orders)) = sampled.zip(draft.proposed_mapping().orders) {
+        sampled.paid_statuses = orders.mapped_values("paid").to_vec();
     }
+    Ok(Some(Box::pin(rehearsal.build_report(&session)).await?))
 }

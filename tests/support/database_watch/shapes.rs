@@ -45,8 +45,16 @@ const OWN_READS: &[&str] = &[
 /// The question of every poll about the server's state and about row security.
 static SERVER_STATE: LazyLock<String> = LazyLock::new(|| {
     format!(
-        "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, ({}) AS hidden",
+        "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, current_user::text AS login, ({}) AS hidden",
         mapping::readiness::row_security_tables_sql("$1", "'{}'")
+    )
+});
+
+/// The same question about row security, which `init` and the rehearsal ask for each table.
+static HIDDEN_ROWS: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT asked.name FROM pg_catalog.unnest($1::text[]) AS asked (name) WHERE ({}) IS NOT NULL",
+        mapping::readiness::row_security_tables_sql("ARRAY[asked.name]", "'{}'")
     )
 });
 
@@ -307,6 +315,7 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
         .any(|file| words_of(file).eq(words_of(statement)));
     if ours
         || words_of(&SERVER_STATE).eq(words_of(statement))
+        || words_of(&HIDDEN_ROWS).eq(words_of(statement))
         || OWN_READS.contains(&line.as_str())
         || ORIGINS.is_match(&line)
         || TYPES.is_match(&line)

@@ -98,6 +98,15 @@ impl CompletedExampleRows<'_> {
             only(counts.keys().filter(|status| says_paid(status)).cloned())
                 .or_else(|| only(declared_statuses(column)))?
         };
+        // Unpaid orders may have the status too, and must not come to count as paid.
+        let is_set_by_paying = self
+            .templater
+            .changes
+            .for_column(Order, &column.name)
+            .is_known_to_be_written();
+        if !is_set_by_paying && !self.roles.mapped_values("paid").contains(&status) {
+            return None;
+        }
         let has_moved_on = self
             .rows
             .iter()

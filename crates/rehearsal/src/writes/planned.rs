@@ -13,8 +13,9 @@ pub struct PlannedRecoveryWrites {
     pub rows: Vec<PlannedRow>,
     /// The inserts that `"@from"` limits to other states than the usual one of a stuck payment.
     pub from_other_states: Vec<PlannedRow>,
-    /// The state that the mapping gives each payment after the step, such as `succeeded`.
-    pub payment_states: Vec<String>,
+    /// The state that the mapping gives each payment after the step, such as `succeeded`. It is `None` if the database
+    /// could not compute them.
+    pub payment_states: Option<Vec<String>>,
     /// The tables that the step also updates, and whose values cannot be rehearsed, such as the attempts.
     pub also_updated: Vec<String>,
 }

@@ -19,7 +19,12 @@ impl RecoveryStepRehearsal<'_> {
             RehearsedRecoveryStep::Adopt => "succeeded",
             RehearsedRecoveryStep::Fail => "failed",
         };
-        let states = &planned.payment_states;
+        let Some(states) = &planned.payment_states else {
+            return self.add_inconclusive_note(
+                "the payment's state after the step, which could not be computed",
+                tally,
+            );
+        };
         let Some(table) = self.history.tables.get(&Payment) else {
             return;
         };

@@ -36,7 +36,7 @@ static SERVER_STATUS_SQL: LazyLock<String> = LazyLock::new(|| {
         "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
          pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, \
          coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) \
-         AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, ({}) AS hidden",
+         AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, current_user::text AS login, ({}) AS hidden",
         readiness::row_security_tables_sql("$1", "'{}'")
     )
 });
@@ -94,9 +94,10 @@ struct ServerStatusRow {
     replayed_at: Option<Instant>,
     /// The tables in which row-level security hides rows from the console's database role.
     hidden: Option<String>,
+    login: String,
 }
 
-rows! { ServerStatusRow { now, standby, up_to_date, replayed_at, hidden } }
+rows! { ServerStatusRow { now, standby, up_to_date, replayed_at, hidden, login } }
 
 /// Returns the request for the server's state.
 pub(crate) fn server_status_statement(bound: &DatabaseInspection) -> StatementRequest {
@@ -274,8 +275,11 @@ impl ServerReplicationAndClockState {
                 format!(
                     "All counts are NOT KNOWN: row security hides rows of {tables} from this role."
                 ),
-                "For each of these tables, have an administrator run: CREATE POLICY unstuck ON name TO \
-                 unstuck_reader, unstuck_books USING (true)",
+                &format!(
+                    "For each of these tables, have an administrator run: CREATE POLICY \"unstuck_{0}\" ON name FOR SELECT TO \
+                     \"{0}\" USING (true)",
+                    look.login.replace('"', "\"\"")
+                ),
             );
         }
         found
@@ -333,6 +337,7 @@ mod tests {
             up_to_date,
             replayed_at: Some(instant_at_second(0)),
             hidden: None,
+            login: String::new(),
         }
     }
 

@@ -84,12 +84,12 @@ impl PgStore {
         schema: &Schema,
         planned: &PlannedRecoveryWrites,
         inputs: &[Value],
-    ) -> Result<Vec<String>, StoreError> {
+    ) -> Result<Option<Vec<String>>, StoreError> {
         let target = PlannedWriteTarget::Update(PaymentOperationRowKind::Payment);
         let update = planned.rows.iter().find(|row| row.target == target);
         let Some((update, query)) = update.zip(schema.render_query_over_stand_ins("written").ok())
         else {
-            return Ok(Vec::new());
+            return Ok(Some(Vec::new()));
         };
         let rows: Vec<SampledRow> = inputs
             .iter()
@@ -107,8 +107,7 @@ impl PgStore {
             .collect();
         let given = [SqlParameter::json(&json!({ &update.table: rows }))];
         match self.fetch_json_document(&query, &given).await {
-            // A value that does not fit its column is reported with that column.
-            Err(StoreError::Database { .. }) => Ok(Vec::new()),
+            Err(StoreError::Database { .. }) => Ok(None),
             states => states,
         }
     }

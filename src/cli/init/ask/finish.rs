@@ -9,6 +9,7 @@ use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::{Value, json};
 
 use super::{Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE};
+use crate::cli::init::show::print_wrapped;
 use crate::cli::out::Out;
 
 /// The text that the user types so that a resume leaves a column unchanged.
@@ -125,7 +126,7 @@ fn ask_for_column_value(
     out.print_line(&format!(
         "Your service sets {column}, and your rows do not prove its value."
     ));
-    out.print_lines(RESUME_VALUE_SYNTAX_HELP);
+    print_wrapped("", &RESUME_VALUE_SYNTAX_HELP.replace('\n', " "), out);
     let question = format!(
         "What should [finish.{}] write to {column}? \"{USER_INPUT_TO_KEEP_COLUMN}\" leaves the old value, so a service that checks \
          it may refuse the client's retry instead of replaying the response. {USER_INPUT_FOR_NONE} leaves the step off.",

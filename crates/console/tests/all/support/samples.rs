@@ -431,6 +431,7 @@ fn build_incident() -> Snapshot {
         db_now: at,
         behind: Seconds(0),
         warnings: vec![],
+        comparison_gaps: Vec::new(),
         remarks: Vec::new(),
         set_aside: None,
         live: Vec::new(),

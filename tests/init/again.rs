@@ -1,0 +1,77 @@
+//! A second `init` keeps answers and removals, and revises guesses.
+
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
+use super::shapes::{ORDERS, Shop};
+
+/// Neither the names nor the charges show that these are orders.
+const WIBS: &str = "
+    CREATE TABLE wibs (id int PRIMARY KEY, paid boolean NOT NULL);
+    INSERT INTO wibs SELECT 40 + id, id <= 6 FROM payments;
+    ALTER TABLE payments ADD wob int; UPDATE payments SET wob = 40 + id";
+
+const QUESTION: &str = "Which table holds the orders";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_orders_are_asked_for_once() {
+    let shop = Shop::start(WIBS).await;
+    init(&shop.place);
+    let ran = init_with_answers(&shop.place, &["wibs", "1", "no"]);
+    assert!(
+        ran.output.contains("wibs by wob  8 of 8 payments"),
+        "{ran:?}"
+    );
+    let ran = init_with_answers(&shop.place, &["yes", ""]);
+    assert!(!ran.output.contains(QUESTION), "{ran:?}");
+    assert_has_lines(
+        &configuration(&shop.place),
+        "order_id = \"wob\"\norders = { paid = true }",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn none_of_these_is_remembered() {
+    let shop = Shop::start(WIBS).await;
+    assert!(
+        init_with_answers(&shop.place, &["-"])
+            .output
+            .contains(QUESTION)
+    );
+    assert!(
+        !init_with_answers(&shop.place, &[""])
+            .output
+            .contains(QUESTION)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removed_table_stays_removed() {
+    let shop = Shop::start(&format!("{ORDERS}; CREATE TABLE idempotency_keys (key text PRIMARY KEY, response_code int, created_at timestamptz)")).await;
+    let text = init(&shop.place);
+    for heading in ["tables.orders]", "tables.idempotency_keys]"] {
+        shop.edit(
+            text.split("\n\n")
+                .find(|section| section.contains(heading))
+                .unwrap(),
+            "",
+        );
+        assert!(!init(&shop.place).contains(heading));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_guess_is_revised_unless_a_person_has_changed_it() {
+    for (edited, expected) in [
+        ("EUR", "currency = \"currency\""),
+        ("CHF", "currency = { value = \"CHF\" }"),
+    ] {
+        let shop = Shop::start("ALTER TABLE payments DROP currency").await;
+        assert_has_lines(
+            &init(&shop.place),
+            "not_confirmed = [\"payments.currency\"]",
+        );
+        shop.edit("EUR", edited);
+        shop.execute("ALTER TABLE payments ADD currency text NOT NULL DEFAULT 'EUR'")
+            .await;
+        assert_has_lines(&init(&shop.place), expected);
+    }
+}

@@ -1,0 +1,306 @@
+//! Ordinary tables on which a guess would do harm.
+
+use serde_json::{Value, json};
+use sqlx::ConnectOptions as _;
+
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers, service};
+use crate::support::cluster::WatchedDatabase;
+use crate::support::command::{Place, Ran};
+use crate::support::stripe::{Stripe, intent};
+
+/// Payments 1 to 6 are paid, 7 is stuck, and 8 was abandoned.
+const PAYMENTS: &str = "
+    CREATE TABLE payments (id int PRIMARY KEY, status text NOT NULL, amount numeric(9, 2) NOT NULL, currency text NOT NULL,
+      stripe_id text, created_at timestamptz NOT NULL, updated_at timestamptz NOT NULL);
+    INSERT INTO payments
+    SELECT g, CASE WHEN g <= 6 THEN 'succeeded' ELSE 'pending' END, 10 + g, 'EUR', 'pi_S' || g, at, at + interval '20 s' * (g <= 6)::int
+    FROM generate_series(1, 8) g, LATERAL (SELECT now() - interval '41 minutes') t (at)";
+
+/// Every paid order has been shipped since.
+pub(super) const ORDERS: &str = "
+    CREATE TABLE orders (id int PRIMARY KEY, status text DEFAULT 'pending' CHECK (status IN ('pending', 'processing', 'shipped')),
+      created_at timestamptz NOT NULL, updated_at timestamptz NOT NULL);
+    INSERT INTO orders SELECT 500 + id, CASE WHEN id <= 6 THEN 'shipped' ELSE 'pending' END, created_at,
+      updated_at + interval '30 minutes' * (id <= 6)::int FROM payments;
+    ALTER TABLE payments ADD order_id int REFERENCES orders;
+    UPDATE payments SET order_id = 500 + id";
+
+pub(super) struct Shop {
+    database: WatchedDatabase,
+    stripe: Stripe,
+    pub place: Place,
+}
+
+fn charge(number: i64) -> Value {
+    let status = if number == 8 {
+        "requires_payment_method"
+    } else {
+        "succeeded"
+    };
+    let mut charge = intent(&format!("S{number}"), (10 + number) * 100, status);
+    charge["metadata"] = json!({ "thing": (500 + number).to_string() });
+    charge
+}
+
+impl Shop {
+    pub async fn start(more_sql: &str) -> Self {
+        let (database, place) = service(&format!("{PAYMENTS}; {more_sql}")).await;
+        let stripe = Stripe::start().await;
+        stripe.set_objects((1..=8).map(charge).collect());
+        let provider = format!("[providers.stripe]\nbase_url = '{}'\n", stripe.url());
+        let place = place
+            .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
+            .file("unstuck.toml", &provider);
+        Self {
+            database,
+            stripe,
+            place,
+        }
+    }
+
+    pub async fn execute(&self, sql: &str) {
+        let mut owner = self.database.admin_options().connect().await.unwrap();
+        demo::sql::execute_script(&mut owner, sql).await.unwrap();
+    }
+
+    #[track_caller]
+    pub fn edit(&self, old: &str, new: &str) {
+        let text = configuration(&self.place);
+        assert!(text.contains(old), "{old} in {text}");
+        std::fs::write(
+            self.place.path().join("unstuck.toml"),
+            text.replace(old, new),
+        )
+        .unwrap();
+    }
+
+    #[track_caller]
+    pub fn init_with_finish(&self, code: i32) -> Ran {
+        let ran = self.place.run(&["init", "--yes", "--finish"]);
+        assert_eq!(ran.code, code, "{ran:?}");
+        ran
+    }
+
+    #[track_caller]
+    fn rehearse(&self, code: i32) -> String {
+        let ran = self.place.run(&["rehearse"]);
+        assert_eq!(ran.code, code, "{ran:?}");
+        ran.output
+    }
+
+    fn triage(&self, charge: &str) -> Value {
+        self.place
+            .run(&["triage", charge, "--lookup", "--json"])
+            .output
+            .parse()
+            .unwrap()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn shipped_orders_prove_no_status_so_a_person_is_asked() {
+    let shop = Shop::start(ORDERS).await;
+    let ran = shop.init_with_finish(1);
+    assert_eq!(
+        ran.output.lines().last(),
+        Some("Next:  unstuck init   (it asks for that)")
+    );
+    assert_has_lines(
+        &configuration(&shop.place),
+        "## Which status does an order have right after it is paid?
+        ##   shipped: 6 of 6 paid orders, 6 changed after the payment",
+    );
+    init_with_answers(&shop.place, &["", "yes", ""]);
+    assert!(!configuration(&shop.place).contains("\norders = "));
+
+    init_with_answers(&shop.place, &["9", "1", "yes", ""]);
+    assert_has_lines(
+        &configuration(&shop.place),
+        r#"paid = ["shipped", "processing"]
+        orders = { status = "processing", updated_at = "{now}" }"#,
+    );
+    shop.rehearse(0);
+    shop.edit("status = \"processing\"", "status = \"shipped\"");
+    assert!(shop.rehearse(1).contains("never leave"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_unchanged_orders_prove_their_status_and_one_does_not() {
+    let waiting = "UPDATE orders SET status = 'processing', updated_at = created_at + interval '20 s' WHERE id =";
+    let shop = Shop::start(&format!("{ORDERS}; {waiting} 501")).await;
+    shop.init_with_finish(1);
+    shop.execute(&format!("{waiting} 502")).await;
+    shop.init_with_finish(0);
+    shop.edit("status = \"processing\"", "status = \"shipped\"");
+    shop.rehearse(1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_charges_choose_the_orders_whatever_they_are_called() {
+    let renamed =
+        "ALTER TABLE orders RENAME TO race_entries; ALTER TABLE payments RENAME order_id TO bib";
+    let shop = Shop::start(&format!("{ORDERS}; {renamed}")).await;
+    assert_has_lines(
+        &init(&shop.place),
+        "order_id = \"bib\"\nfrom = \"public.race_entries\"",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn keys_of_orders_and_of_payouts_are_no_idempotency_records() {
+    let keys = "ALTER TABLE orders ADD idempotency_key uuid UNIQUE DEFAULT gen_random_uuid();
+        CREATE TABLE withdrawal_requests (id int PRIMARY KEY, idempotency_key text UNIQUE, status text, created_at timestamptz)";
+    let shop = Shop::start(&format!("{ORDERS}; {keys}")).await;
+    let text = init(&shop.place);
+    assert!(!text.contains("tables.idempotency_keys"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_flag_is_set_and_a_step_that_leaves_it_alone_fails_the_rehearsal() {
+    let shop = Shop::start("ALTER TABLE payments DROP status, ADD success boolean; UPDATE payments SET success = id <= 6; DELETE FROM payments WHERE id = 8").await;
+    shop.init_with_finish(0);
+    shop.edit(", success = true", "");
+    assert!(shop.rehearse(1).contains("not be in the state `succeeded`"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_row_in_a_ledger_marks_a_payment_as_paid() {
+    for source in ["stripe_id", "'payment:' || id"] {
+        let shop = Shop::start(&format!("ALTER TABLE payments DROP status;
+            CREATE TABLE grants AS SELECT {source} AS source, 10 AS delta, updated_at AS created_at FROM payments WHERE id <= 6")).await;
+        let ran = shop.init_with_finish(1);
+        assert!(ran.complained.contains("public.grants"), "{ran:?}");
+        assert_eq!(shop.triage("pi_S7")["verdict"], "paid_not_recorded");
+        assert_eq!(shop.triage("pi_S3")["verdict"], "charged_once");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_any_mark_no_row_counts_as_paid() {
+    let shop = Shop::start("ALTER TABLE payments DROP status").await;
+    assert!(!init(&shop.place).contains("succeeded ="));
+    assert_ne!(shop.place.run(&["check"]).code, 0);
+    assert_ne!(shop.triage("pi_S7")["next"], "tell_customer");
+    let ran = shop.place.run(&["resume", "--all"]);
+    assert!(ran.complained.contains("created, open, unknown"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_partial_refund_is_read_without_a_currency_and_from_a_negative_row() {
+    for refund in [
+        "CREATE TABLE refunds (id int PRIMARY KEY, payment_id int REFERENCES payments, amount numeric(9, 2), created_at timestamptz);
+         INSERT INTO refunds SELECT 1, id, 4, updated_at FROM payments WHERE id = 3",
+        "INSERT INTO payments SELECT 9, status, -4, currency, stripe_id, updated_at, updated_at FROM payments WHERE id = 3",
+    ] {
+        let shop = Shop::start(refund).await;
+        let mut charges: Vec<Value> = (1..=8).map(charge).collect();
+        for refunded in &mut charges[2..4] { refunded["latest_charge"]["amount_refunded"] = json!(400); }
+        shop.stripe.set_objects(charges);
+        init(&shop.place);
+        let booked = shop.triage("pi_S3");
+        assert_eq!(booked["next"], "tell_customer", "{booked}");
+        let missing = shop.triage("pi_S4");
+        assert_eq!(missing["next"], "hand_over", "{missing}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_names_what_it_cannot_compare() {
+    let shop = Shop::start("").await;
+    init(&shop.place);
+    let ran = shop.place.run(&["check"]);
+    assert!(
+        ran.output.contains("not checked: order statuses, refunds"),
+        "{ran:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn instalments_that_are_not_due_are_not_open_payments() {
+    let shop = Shop::start("ALTER TABLE payments ADD due_at timestamptz; UPDATE payments SET due_at = created_at;
+        INSERT INTO payments SELECT 10 + id, 'pending', amount, currency, NULL, created_at, created_at, now() + interval '30 days' FROM payments").await;
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert!(ran.output.contains("Right now: 2 payments open"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_balance_that_changes_in_the_next_statement_is_named_until_a_person_dismisses_it() {
+    let shop = Shop::start("CREATE TABLE users (id int PRIMARY KEY, credits int NOT NULL);
+        INSERT INTO users SELECT 70 + id, 0 FROM payments;
+        ALTER TABLE payments ADD user_id int REFERENCES users; UPDATE payments SET user_id = 70 + id").await;
+    shop.execute(
+        "DO $$ BEGIN FOR n IN 1..6 LOOP
+        UPDATE payments SET status = status WHERE id = n; COMMIT;
+        UPDATE users SET credits = 10 WHERE id = 70 + n; COMMIT; END LOOP; END $$",
+    )
+    .await;
+    assert!(shop.init_with_finish(1).complained.contains("public.users"));
+    init_with_answers(&shop.place, &["-", "yes", "yes", ""]);
+    assert_has_lines(
+        &configuration(&shop.place),
+        "ignored_tables = [\"public.users\"]\ncorrections = true",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_insert_is_rehearsed_only_for_the_states_that_it_names() {
+    let shop = Shop::start("").await;
+    shop.init_with_finish(0);
+    shop.execute("CREATE TABLE steps AS SELECT id AS payment_id, 'pending' AS was, updated_at AS created_at FROM payments WHERE id <= 6").await;
+    let row = |state: &str, was: &str| {
+        format!(
+            "{{ '@from' = ['{state}'], payment_id = '{{payment}}', was = '{was}', created_at = '{{now}}' }},"
+        )
+    };
+    shop.edit(
+        ".adopt]\n",
+        &format!(
+            ".adopt]\ninsert.steps = [{}{}]\n",
+            row("open", "pending"),
+            row("failed", "failed")
+        ),
+    );
+    shop.rehearse(0);
+    shop.edit(&row("open", "pending"), "");
+    assert!(shop.rehearse(1).contains("would write none"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stored_charge_that_was_cancelled_is_failed_without_a_provider_key() {
+    let shop = Shop::start("").await;
+    let cancelled = intent("S8", 1800, "canceled");
+    shop.stripe
+        .set_objects((1..=7).map(charge).chain([cancelled]).collect());
+    init(&shop.place);
+    let step = || {
+        let plan: Value = shop
+            .place
+            .run(&["resume", "payment", "8", "--json"])
+            .output
+            .parse()
+            .unwrap();
+        plan["steps"][0].clone()
+    };
+    assert_eq!(step()["step"], "refuse");
+    shop.edit(
+        "[providers.stripe]",
+        "[policy]\nlast_send_after = '5m'\n[providers.stripe]",
+    );
+    assert_eq!(step()["step"], "fail", "{}", step());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hidden_rows_are_not_mapped_and_the_printed_policies_show_them() {
+    let shop = Shop::start("CREATE TABLE notes (body text); ALTER TABLE notes ENABLE ROW LEVEL SECURITY; ALTER TABLE payments ENABLE ROW LEVEL SECURITY").await;
+    let before = configuration(&shop.place);
+    let ran = shop.init_with_finish(1);
+    assert_eq!(configuration(&shop.place), before);
+    for policy in ran
+        .output
+        .lines()
+        .filter(|line| line.contains("CREATE POLICY"))
+    {
+        shop.execute(policy).await;
+    }
+    shop.init_with_finish(0);
+}
