@@ -237,3 +237,26 @@ async fn the_rehearsal_finds_each_event_and_sends_none() {
     assert_eq!(shop.place.run(&["rehearse"]).code, 1);
     assert!(shop.sent().is_empty());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn init_chooses_the_only_endpoint_and_never_declares_its_handler_idempotent() {
+    let shop = WebhookShop::open(RESEND).await;
+    shop.sell("a", HOUR, Row::Pending).await;
+    shop.add_endpoint("we_contacts", &["customer.created"]);
+    let init = || {
+        shop.configure("");
+        let ran = shop.place.run(&["init", "--yes", "--finish"]);
+        (
+            std::fs::read_to_string(shop.place.path().join("unstuck.toml")).unwrap(),
+            ran,
+        )
+    };
+    let (text, ran) = init();
+    assert!(
+        text.contains("\nresend = \"we_shop\"") && !text.contains("\nidempotent_handler"),
+        "{ran:?}"
+    );
+    shop.add_endpoint("we_books", &["*"]);
+    let (text, ran) = init();
+    assert!(!text.contains("\nresend") && ran.code == 1, "{ran:?}");
+}

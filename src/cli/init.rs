@@ -9,6 +9,7 @@ mod draft;
 mod json;
 mod next_steps;
 mod presets;
+mod resend;
 mod row_security;
 mod search;
 mod setup;
@@ -20,7 +21,7 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::{self, last_result};
 use crate::cli::connect;
 use ask::PromptInputReader;
-use choice::{ChosenFinish, choose_resume_write_config, show_rehearsal};
+use choice::{ChosenFinish, choose_finish, show_rehearsal};
 use config::settings::Settings;
 use discover::commented;
 use discover::write::{self, MergedConfig, ResumeConfigText};
@@ -133,7 +134,7 @@ pub async fn run(
         show_rehearsal(&draft, &report, out)?;
         ChosenFinish::unchanged(report, None)
     } else {
-        Box::pin(choose_resume_write_config(
+        Box::pin(choose_finish(
             &mut draft,
             &finish,
             &look_ups,

@@ -136,7 +136,9 @@ pub fn merge_into_config(
     let is_writable = proposal.has_writable_payments();
     if !revision.has_same_tables {
         suggestions.clear();
-    } else if let Some(active) = finish.active.filter(|_| !has_finish && is_writable) {
+    } else if let Some(active) = finish.active
+        && !has_finish
+    {
         text = text.replace(finish.commented, "");
         append_section(&mut text, active);
     } else if !has_finish && !has_commented_finish && is_writable && !finish.commented.is_empty() {

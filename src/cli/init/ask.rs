@@ -2,6 +2,7 @@
 
 mod finish;
 mod recovery;
+mod resend;
 mod tables;
 
 pub use finish::{
@@ -9,6 +10,7 @@ pub use finish::{
     ask_to_ignore_tables,
 };
 pub use recovery::ask_for_provider_key;
+pub use resend::ask_for_webhook_handler;
 pub use tables::{
     ask_about_guesses, ask_for_order_table, ask_for_paid_mark, ask_for_payments_table,
 };

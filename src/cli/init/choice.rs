@@ -2,6 +2,7 @@
 
 use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
+use super::resend::{ResendChoice, find_endpoints};
 use super::search::{self, DEFAULT_WORKER_LIFETIME, DraftConfigTestLookups};
 use super::show::format_mapped_field_source;
 use super::summary::FinishOff;
@@ -66,7 +67,66 @@ pub fn show_rehearsal(
     Ok(())
 }
 
-pub async fn choose_resume_write_config(
+/// Chooses who finishes a payment. A person is offered the webhook handler first. Without one, it is chosen only
+/// where the rows cannot be written.
+pub async fn choose_finish(
+    draft: &mut ConfigDraft<'_>,
+    finish: &ProposedResumeWrites,
+    look_ups: &DraftConfigTestLookups,
+    mut answers: Option<&mut PromptInputReader<'_>>,
+    out: &mut Out<'_>,
+) -> Result<ChosenFinish, Failure> {
+    let settings = draft
+        .setup
+        .resolve_settings(&draft.merged_config_text(ResumeConfigText::default())?.text)?;
+    let endpoints = Box::pin(find_endpoints(&settings, None, draft.setup.variable, out)).await;
+    let is_asked = answers.is_some();
+    if let Some(answers) = &mut answers
+        && let Some(choice) = ask::ask_for_webhook_handler(&endpoints, answers, out)
+    {
+        return Box::pin(rehearse_resend(draft, &choice, look_ups, out)).await;
+    }
+    let writes = Box::pin(choose_row_writes(draft, finish, look_ups, answers, out)).await?;
+    if is_asked || writes.off.is_none() || endpoints.is_empty() {
+        return Ok(writes);
+    }
+    if draft.setup.args.finish
+        && let Some(choice) = ResendChoice::if_unambiguous(&endpoints, &settings)
+    {
+        out.print_line(&format!(
+            "The rows cannot be written, so resending webhooks to {} is tried.",
+            choice.endpoint
+        ));
+        let resend = Box::pin(rehearse_resend(draft, &choice, look_ups, out)).await?;
+        if resend.report.differences.is_empty() {
+            return Ok(resend);
+        }
+    }
+    out.print_line("If a webhook handler records your payments, run unstuck init without --yes.");
+    Ok(writes)
+}
+
+async fn rehearse_resend(
+    draft: &ConfigDraft<'_>,
+    choice: &ResendChoice,
+    look_ups: &DraftConfigTestLookups,
+    out: &mut Out<'_>,
+) -> Result<ChosenFinish, Failure> {
+    let section = choice.section(&draft.schema);
+    let finish = ResumeConfigText {
+        active: Some(&section),
+        ..ResumeConfigText::default()
+    };
+    let session = draft.open_rehearsal_session(finish).await?;
+    let report = Box::pin(look_ups.rehearsal.build_report(&session)).await?;
+    show_rehearsal(draft, &report, out)?;
+    Ok(ChosenFinish {
+        active: Some(section),
+        ..ChosenFinish::unchanged(report, None)
+    })
+}
+
+async fn choose_row_writes(
     draft: &mut ConfigDraft<'_>,
     finish: &ProposedResumeWrites,
     look_ups: &DraftConfigTestLookups,

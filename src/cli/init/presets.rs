@@ -1,6 +1,7 @@
 //! Presets: the mappings of known applications, which `init` writes instead of guessing.
 
 use super::ask::{self, PromptInputReader};
+use super::resend::{ResendChoice, find_endpoints};
 use super::setup::InitCommandContext;
 use super::{environment_config_section, next_steps, print_open_payments_and_indexes};
 use crate::cli::connect;
@@ -8,6 +9,7 @@ use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse::{self, last_result};
 use config::settings::Settings;
 use discover::STRIPE;
+use discover::commented::resume_config_heading;
 use discover::presets::{self, Preset, PresetMatch};
 use discover::{provider_section, write};
 use engine::calibration::calibrate_provider;
@@ -62,6 +64,10 @@ impl InitCommandContext<'_> {
             environment_config_section(self, &text, &schema, mode, answers.as_mut(), out);
         if let Some(section) = Box::pin(environment).await? {
             write::append_section(&mut text, &section);
+        }
+        // Only a person adds to a [finish] that the file already has.
+        if mapping.is_none() || answers.is_some() {
+            Box::pin(self.offer_resend(&mut text, &schema, answers.as_mut(), out)).await?;
         }
         Box::pin(self.save_preset_config(&text, out)).await?;
         Ok(PresetOutcome::Written)
@@ -138,6 +144,48 @@ impl InitCommandContext<'_> {
             Some(why) => Err(why.to_string()),
             None => Ok(draft),
         }
+    }
+
+    /// Adds `resend` to a preset whose step is to send an event again.
+    async fn offer_resend(
+        &self,
+        text: &mut String,
+        schema: &str,
+        answers: Option<&mut PromptInputReader<'_>>,
+        out: &mut Out<'_>,
+    ) -> Result<(), Failure> {
+        let settings = self.resolve_settings(text)?;
+        let Some(step) = settings
+            .mapping
+            .as_ref()
+            .and_then(|mapping| mapping.finish.as_ref()?.application.as_ref())
+        else {
+            return Ok(());
+        };
+        if step.event.is_none()
+            || step.resend.is_some()
+            || step.command.is_some()
+            || text.contains("idempotent_handler")
+        {
+            return Ok(());
+        }
+        let endpoints = find_endpoints(&settings, step.event.as_deref(), self.variable, out).await;
+        let choice = match answers {
+            Some(answers) => ask::ask_for_webhook_handler(&endpoints, answers, out),
+            None if self.args.finish => ResendChoice::if_unambiguous(&endpoints, &settings),
+            None => None,
+        };
+        let heading = format!("\n{}]\n", resume_config_heading(schema));
+        if let Some(choice) = choice
+            && text.contains(&heading)
+        {
+            *text = text.replacen(&heading, &format!("\n{}", choice.section(schema)), 1);
+            out.print_line(&format!(
+                "A resume resends webhooks to {} with Stripe's CLI.",
+                choice.endpoint
+            ));
+        }
+        Ok(())
     }
 
     fn add_stripe_section(

@@ -149,7 +149,11 @@ fn turned_on(settings: &Settings, mapping: &Mapping) -> Vec<String> {
             on.push(name.to_owned());
         }
     }
-    if mapping
+    if let Some(endpoint) = mapping.resend_endpoint() {
+        on.push(format!(
+            "resending webhooks to {endpoint} with Stripe's CLI"
+        ));
+    } else if mapping
         .finish
         .as_ref()
         .is_some_and(|finish| finish.application.is_some())
