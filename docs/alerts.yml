@@ -11,10 +11,17 @@ groups:
 
       # The count of each critical alarm. Only a conclusive check sets it back to 0, so a page does
       # not resolve because the database, the provider or the check itself has gone away.
+      # If an exporter has gone, as a replaced pod has, another one of the same job and environment
+      # ends its page. That takes two minutes, which the successor needs to raise its own page.
       - record: unstuck:critical_count
         expr: |
           unstuck_alarm_items{level="critical"}
           or (0 * last_over_time(unstuck:critical_count[1d]) and ignoring (alarm, level) unstuck:check_conclusive)
+          or (
+            0 * last_over_time(unstuck:critical_count[1d])
+            unless ignoring (alarm, level) unstuck_level
+            and on (cluster, namespace, job, environment) (unstuck:check_conclusive and unstuck:check_conclusive offset 2m)
+          )
           or last_over_time(unstuck:critical_count[1d])
 
       - alert: PaymentsStuck
