@@ -30,14 +30,21 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { target: x86_64-unknown-linux-gnu, os: ubuntu-22.04 }
-          - { target: aarch64-unknown-linux-gnu, os: ubuntu-22.04-arm }
+          # The container keeps the required glibc at 2.35, whatever the runner has.
+          - { target: x86_64-unknown-linux-gnu, os: ubuntu-24.04, container: 'buildpack-deps:jammy' }
+          - { target: aarch64-unknown-linux-gnu, os: ubuntu-24.04-arm, container: 'buildpack-deps:jammy' }
           - { target: x86_64-unknown-linux-musl, os: ubuntu-latest }
           - { target: aarch64-unknown-linux-musl, os: ubuntu-latest }
           - { target: x86_64-apple-darwin, os: macos-latest }
           - { target: aarch64-apple-darwin, os: macos-latest }
     runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
     steps:
+      - name: prepare the container
+        if: matrix.container
+        run: |
+          apt-get update && apt-get install -y gh jq python3
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@stable
         with: { targets: '${{ matrix.target }}' }
@@ -74,13 +81,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # A package needs a glibc at least as new as the one that it was built with.
-        os: [ubuntu-22.04, ubuntu-22.04-arm]
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.os }}
+    # A package needs a glibc at least as new as the one that it was built with.
+    container: buildpack-deps:jammy
     steps:
+      - name: prepare the container
+        run: |
+          apt-get update && apt-get install -y gh jq python3
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@stable
-      - run: sudo -E env "PATH=$PATH" .ci/package
+      - run: .ci/package
       - name: attach both packages and their checksums to the release
         run: |
           cp target/debian/*.deb .
