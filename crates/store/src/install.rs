@@ -3,7 +3,7 @@
 //!
 //! Only `unstuck install --apply` and the demo use this module, never the console.
 
-use sqlx::{Decode, Executor, Postgres, Type};
+use sqlx::{Decode, Executor, Postgres, Row as _, Type};
 
 use super::act::call::BEGIN_READ_WRITE_SQL;
 use super::error::{convert_sqlx_error, sqlstate};
@@ -118,6 +118,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "recoverer",
             "migrations/3_rows",
             "version_stamp",
+            "default_privileges",
             "rights",
         ]),
     ];
@@ -220,9 +221,9 @@ where
     T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,
 {
     let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
-    let asked = sqlx::query_scalar(query)
-        .fetch_one(&mut session.connection)
-        .await;
+    // A pooler may change the server between preparing a statement and running it, so nothing is prepared.
+    let row = session.connection.fetch_one(query).await;
+    let asked = row.and_then(|row| row.try_get(0));
     session.close().await;
     asked.map_err(|error| convert_sqlx_error(&error, "install"))
 }
@@ -259,12 +260,12 @@ pub async fn execute_install_script_accepting(
         connection
             .execute(sqlx::raw_sql(install_script_as_sqlx_sql(script)))
             .await?;
-        let name = sqlx::query(SET_ENVIRONMENT_SQL)
+        let name = sqlx::query(SET_ENVIRONMENT_SQL).persistent(false)
             .bind(&environment.name)
             .bind(environment.kind.as_str());
         name.execute(&mut *connection).await?;
         for privilege in privileges {
-            sqlx::query(ACCEPT_PRIVILEGE_SQL)
+            sqlx::query(ACCEPT_PRIVILEGE_SQL).persistent(false)
                 .bind(privilege)
                 .execute(&mut *connection)
                 .await?;

@@ -15,11 +15,20 @@ things AS (
   SELECT c.oid, c.relname, c.relkind, c.relowner, c.relacl, c.relrowsecurity OR c.relforcerowsecurity AS guarded
   FROM pg_class c JOIN ours ON ours.oid = c.relnamespace WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f')
 ),
+-- The team's roles that may read whatever an owner creates. The install script leaves them that.
+default_readers AS (
+  SELECT d.defaclrole AS owner, a.grantee, a.privilege_type
+  FROM pg_default_acl d, ours, LATERAL aclexplode(d.defaclacl) a
+  WHERE d.defaclnamespace IN (0, ours.oid) AND (d.defaclobjtype::text, a.privilege_type) IN (('r', 'SELECT'), ('n', 'USAGE'))
+    AND a.grantee <> 0 AND pg_get_userbyid(a.grantee) !~ '^unstuck_(definer|books|reader|operator|approver|recoverer)'
+),
 rights AS (
   -- Of the schema, of its tables, and of everything else that the roles behind the functions may change.
   SELECT 'schema unstuck' AS what, a.grantee, a.privilege_type AS may FROM ours, LATERAL aclexplode(ours.nspacl) a WHERE a.grantee <> ours.nspowner
+    AND (ours.nspowner, a.grantee, a.privilege_type) NOT IN (SELECT * FROM default_readers)
   UNION ALL
   SELECT 'table ' || t.relname, a.grantee, a.privilege_type FROM things t, LATERAL aclexplode(t.relacl) a WHERE a.grantee <> t.relowner
+    AND (t.relowner, a.grantee, a.privilege_type) NOT IN (SELECT * FROM default_readers)
   UNION ALL
   SELECT 'table ' || t.relname, a.grantee, a.privilege_type || ' ' || c.attname
   FROM things t JOIN pg_attribute c ON c.attrelid = t.oid, LATERAL aclexplode(c.attacl) a WHERE a.grantee <> t.relowner
