@@ -24,11 +24,13 @@ pub fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
             row.idempotency_key(),
             cell_text_or_empty(order),
             back.why,
+            cell_text_or_empty(row.minor_units),
+            cell_text_or_empty(row.account.as_ref()),
         ]
     };
     ExportSheet::new(
         "refunds",
-        "provider,charge,amount,currency,idempotency_key,order,why",
+        "provider,charge,amount,currency,idempotency_key,order,why,amount_minor,account",
         found.rows().map(row),
     )
 }

@@ -243,7 +243,7 @@ fn build_provider_look_up_request<'a>(
     })
 }
 
-fn provider_query_for_payment(
+pub(crate) fn provider_query_for_payment(
     case: &SupportCase,
     id: &RecordId,
     operator: &Operator,

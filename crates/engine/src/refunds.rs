@@ -4,14 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::inquiry::{SupportCaseData, look_up_support_case_payments};
+use super::inquiry::{SupportCaseData, look_up_support_case_payments, provider_query_for_payment};
 use crate::account::ProviderAccountContext;
 use crate::clock;
 use monitor::store_error::StoreError;
 use payments::balance::FindingKind;
+use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::live::ReconciliationFinding;
 use payments::policy::OperatorContext;
+use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use store::postgres::PgStore;
 use triage::case::SupportCase;
@@ -148,10 +150,69 @@ pub async fn find_due_refunds(
             found.add_verdicts(&case, &triage);
             choices.extend(triage.choices().cloned());
         }
+        for account in providers {
+            add_refund_parameters(&mut found, &inquiries, store, account, context).await?;
+        }
     }
     // Known choices are stored again, because they may so far be only this user's.
     found.reach = store.save_choices(&choices, clock::now().0).await;
     Ok(found)
+}
+
+/// Adds what one provider's refund call takes beside the charge: the amount in its units, and the account in which a
+/// look-up has found the charge.
+async fn add_refund_parameters(
+    sheet: &mut RefundSheet,
+    inquiries: &[SupportCaseData],
+    store: &PgStore,
+    account: &ProviderAccountContext,
+    context: &OperatorContext,
+) -> Result<(), StoreError> {
+    let provider = account.provider();
+    let (mut charges, mut queries) = (Vec::new(), Vec::new());
+    for inquiry in inquiries {
+        for key in &inquiry.keys {
+            let query = match &key.record {
+                Some(record) => Some(ProviderLookUpQuery::for_idempotency_record(
+                    &record.detail,
+                    context.operator.clone(),
+                )),
+                None => provider_query_for_payment(&inquiry.case, &key.id, &context.operator)
+                    .map(|(_, query)| query),
+            };
+            let asked = key
+                .asked
+                .iter()
+                .filter(|evidence| evidence.provider == *provider.name());
+            for charge in asked.flat_map(Evidence::charges) {
+                let Some(row) = sheet.row_of_charge(charge.id_for_refund()) else {
+                    continue;
+                };
+                row.minor_units = provider.minor_units(&row.back.money);
+                if let Some(query) = &query {
+                    charges.push(charge);
+                    queries.push(query.clone());
+                }
+            }
+        }
+    }
+    if queries.is_empty() {
+        return Ok(());
+    }
+    let links = provider.charge_fields_holding_our_ids();
+    let sent = store.translate_to_provider_ids(&queries, &links).await?;
+    for (charge, query) in charges.into_iter().zip(sent) {
+        // The payment that stores the charge knows its account best.
+        let is_stored = query
+            .provider_ref
+            .is_some_and(|id| charge.is_known_by_id(&id));
+        if let Some(row) = sheet.row_of_charge(charge.id_for_refund())
+            && (is_stored || row.account.is_none())
+        {
+            row.account = query.account;
+        }
+    }
+    Ok(())
 }
 
 /// Stores the charges to keep that a ticket is the first to name.

@@ -26,6 +26,16 @@ pub struct ProviderAmountFormat {
 }
 
 impl ProviderAmountFormat {
+    /// Converts an amount to the provider's own minor units. Returns `None` if it is no whole number of those.
+    pub fn to_provider_units(&self, money: &Money) -> Option<i64> {
+        let Some(theirs) = self.exponents.get(money.currency.code()) else {
+            return Some(money.minor);
+        };
+        let scaled = money.minor.checked_mul(10_i64.checked_pow(*theirs)?)?;
+        let per_major = 10_i64.checked_pow(money.currency.exponent()?)?;
+        (scaled % per_major == 0).then_some(scaled / per_major)
+    }
+
     /// Converts an amount to ISO minor units.
     pub fn parse_minor_units(&self, value: &Json, currency: &Currency) -> Result<i64, String> {
         let text = match value {
@@ -86,6 +96,25 @@ mod tests {
             exponents: BTreeMap::from([("CLP".to_owned(), 2), ("ISK".to_owned(), 2)]),
         };
         counting.parse_minor_units(&Json::Number(text.to_owned()), &Currency::new(currency))
+    }
+
+    #[test]
+    fn a_refund_is_counted_in_the_providers_own_units() {
+        let format = ProviderAmountFormat {
+            notation: AmountNotation::Minor,
+            exponents: BTreeMap::from([("ISK".to_owned(), 2), ("MGA".to_owned(), 0)]),
+        };
+        for (minor, currency, expected) in [
+            (4_900, "EUR", Some(4_900)),
+            (500, "ISK", Some(50_000)),
+            (70_000, "MGA", Some(700)),
+            (70_050, "MGA", None),
+        ] {
+            assert_eq!(
+                format.to_provider_units(&Money::new(minor, currency)),
+                expected
+            );
+        }
     }
 
     #[test]

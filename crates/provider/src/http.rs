@@ -226,6 +226,11 @@ impl HttpProvider {
         &self.fingerprint
     }
 
+    /// Returns an amount in the smallest unit in which this provider counts its currency.
+    pub fn minor_units(&self, money: &payments::money::Money) -> Option<i64> {
+        self.declared.counting.to_provider_units(money)
+    }
+
     /// Returns the mode, live or test, that the API key's prefix or the address indicates.
     pub fn mode_of_key(&self) -> Option<LiveOrTestMode> {
         self.key_mode

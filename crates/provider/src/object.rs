@@ -187,6 +187,7 @@ pub struct ObjectFieldPointers {
     pub checkout: Vec<JsonPointer>,
     /// The field that holds the id which has to be passed to the provider's refund API.
     pub refund_by: Option<JsonPointer>,
+    pub subscription: Option<JsonPointer>,
     /// The price of a checkout or an invoice before tax and discounts.
     pub subtotal: Option<JsonPointer>,
     pub location: Option<JsonPointer>,

@@ -264,6 +264,7 @@ fn parse_observed_charge(
                 .into_iter()
                 .collect(),
             refund_by: optional(&fields.refund_by).map(ProviderRef::new),
+            subscription: optional(&fields.subscription).map(ProviderRef::new),
             is_payout: object.name == PAYOUT_OBJECT_NAME,
             dashboard,
             checkouts: provider_ids_at_pointers(&fields.checkout, json).collect(),
@@ -521,6 +522,10 @@ impl ParsedProviderCharge {
                 }
                 let (own, known) = (&mut whole.details, &known.details);
                 own.refund_by = known.refund_by.clone().or(own.refund_by.take());
+                own.subscription = own
+                    .subscription
+                    .take()
+                    .or_else(|| known.subscription.clone());
                 own.dashboard = own.dashboard.take().or_else(|| known.dashboard.clone());
             }
         }

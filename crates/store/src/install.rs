@@ -260,12 +260,14 @@ pub async fn execute_install_script_accepting(
         connection
             .execute(sqlx::raw_sql(install_script_as_sqlx_sql(script)))
             .await?;
-        let name = sqlx::query(SET_ENVIRONMENT_SQL).persistent(false)
+        let name = sqlx::query(SET_ENVIRONMENT_SQL)
+            .persistent(false)
             .bind(&environment.name)
             .bind(environment.kind.as_str());
         name.execute(&mut *connection).await?;
         for privilege in privileges {
-            sqlx::query(ACCEPT_PRIVILEGE_SQL).persistent(false)
+            sqlx::query(ACCEPT_PRIVILEGE_SQL)
+                .persistent(false)
                 .bind(privilege)
                 .execute(&mut *connection)
                 .await?;

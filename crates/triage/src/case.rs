@@ -380,6 +380,8 @@ pub struct Charge {
     /// The id that the provider's refund call takes, where that is not the main id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refund_by: Option<ProviderRef>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subscription: Option<ProviderRef>,
     /// The price before tax and discounts, where it differs from the amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subtotal: Option<i64>,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use payments::balance::ChoiceReach;
 use serde::{Deserialize, Serialize};
 
-use payments::ids::{OrderId, ProviderName, ProviderRef, RecordId};
+use payments::ids::{OrderId, ProviderAccount, ProviderName, ProviderRef, RecordId};
 use payments::money::Totals;
 
 use crate::case::SupportCase;
@@ -34,6 +34,12 @@ pub struct RefundSheetRow {
     pub record: Option<RecordId>,
     pub back: ChargeToRefund,
     pub keep: Option<ProviderRef>,
+    /// The amount in the provider's smallest unit, which is not always that of ISO 4217.
+    #[serde(default)]
+    pub minor_units: Option<i64>,
+    /// The connected account that holds the charge.
+    #[serde(default)]
+    pub account: Option<ProviderAccount>,
 }
 
 impl RefundSheetRow {
@@ -121,6 +127,10 @@ impl RefundSheet {
         self.rows.values()
     }
 
+    pub fn row_of_charge(&mut self, charge: &ProviderRef) -> Option<&mut RefundSheetRow> {
+        self.rows.get_mut(charge)
+    }
+
     pub fn total_to_refund(&self) -> Totals {
         self.rows()
             .map(|row| row.back.money.clone())
@@ -150,6 +160,8 @@ fn refund_rows_for_order(
                     record: case.found.first().cloned(),
                     back: back.clone(),
                     keep: answer.balance.keep.clone(),
+                    minor_units: None,
+                    account: None,
                 })
             };
             answer.certain_refunds().iter().map(refund).collect()

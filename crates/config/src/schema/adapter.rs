@@ -598,6 +598,11 @@ fn json_field_pointer_keys(unless_wrapper: fn(TomlKeySpec) -> TomlKeySpec) -> Ve
         )
         .with_default_description("the charge's id"),
         describe_key(
+            "subscription",
+            Pointer,
+            "The subscription that the charge pays. The advice to refund a double charge then says to cancel it.",
+        ),
+        describe_key(
             "location",
             Pointer,
             "The location at which the charge was taken; see `location_parameter`.",

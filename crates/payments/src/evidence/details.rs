@@ -59,6 +59,9 @@ pub struct ChargeDetails {
     /// The id that the provider's refund call takes, where that is not the charge's main id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refund_by: Option<ProviderRef>,
+    /// The subscription that the charge pays, which a refund does not end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subscription: Option<ProviderRef>,
     /// Whether the money went to the customer, so that there is nothing to refund.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_payout: bool,

@@ -258,6 +258,7 @@ fn parse_object_fields(
         provider_ref,
         checkout: section.parse_string_list("checkout", JsonPointer::parse),
         refund_by: optional_json_pointer(&mut section, "refund_by"),
+        subscription: optional_json_pointer(&mut section, "subscription"),
         location: optional_json_pointer(&mut section, "location"),
         status: optional_json_pointer(&mut section, "status"),
         amount: optional_json_pointer(&mut section, "amount"),

@@ -138,6 +138,7 @@ impl From<&ObservedCharge> for Charge {
                 .collect(),
             refund_visibility: seen.details.refund_visibility,
             refund_by: seen.details.refund_by.clone(),
+            subscription: seen.details.subscription.clone(),
             payout: seen.details.is_payout,
             dashboard: seen.details.dashboard.clone(),
             provider: None,
@@ -194,6 +195,7 @@ impl Charge {
                 caveats: self.caveats.clone(),
                 refund_visibility: self.refund_visibility,
                 refund_by: self.refund_by.clone(),
+                subscription: self.subscription.clone(),
                 is_payout: self.payout,
                 dashboard: self.dashboard.clone(),
                 ..ChargeDetails::default()

@@ -154,7 +154,7 @@ impl SupportCase {
             .chain(self.payer.iter_mut().flat_map(|payer| &mut payer.charges))
         {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
-                ProviderRef row.refund_by);
+                ProviderRef row.refund_by, ProviderRef row.subscription);
             row.original = Original::default();
             row.warning = row
                 .warning

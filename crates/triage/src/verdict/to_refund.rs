@@ -42,7 +42,44 @@ pub(super) fn charges_to_refund(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> 
         .map(|(charge, money)| ChargeToRefund {
             charge: charge.id_for_refund().clone(),
             money,
-            why: why.clone(),
+            why: match subscription_advice(
+                charge.details.subscription.as_ref(),
+                keep.charge.details.subscription.as_ref(),
+            ) {
+                Some(advice) => format!("{why}. {advice}"),
+                None => why.clone(),
+            },
         });
     owed.collect()
+}
+
+/// A second subscription would charge again. Nobody is told to cancel one that may be the customer's only one.
+fn subscription_advice(
+    refunded: Option<&ProviderRef>,
+    kept: Option<&ProviderRef>,
+) -> Option<String> {
+    match (refunded, kept) {
+        (Some(refunded), Some(kept)) if refunded != kept => Some(format!(
+            "A refund ends no subscription, so also cancel {refunded}, and keep {kept}"
+        )),
+        (Some(known), None) | (None, Some(known)) => Some(format!(
+            "A refund ends no subscription, so check whether the customer has a second one beside {known}"
+        )),
+        (Some(_), Some(_)) | (None, None) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_subscription_that_is_known_to_be_the_second_is_cancelled() {
+        let [first, second] = ["sub_1", "sub_2"].map(ProviderRef::new);
+        let both = subscription_advice(Some(&second), Some(&first)).unwrap();
+        assert!(both.ends_with("cancel sub_2, and keep sub_1"), "{both}");
+        let unsure = subscription_advice(Some(&second), None).unwrap();
+        assert!(!unsure.contains("cancel"), "{unsure}");
+        assert_eq!(subscription_advice(Some(&first), Some(&first)), None);
+    }
 }
