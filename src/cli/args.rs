@@ -138,7 +138,7 @@ pub struct CheckArgs {
     /// Write the output to this file atomically instead of printing it
     #[arg(long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// Check every rule against all rows, not only those that changed in the last minute, and
+    /// Check every rule against all rows, not only those that changed since the last run, and
     /// compare the provider's whole window however long that takes
     #[arg(long, visible_alias = "full")]
     pub audit: bool,

@@ -337,7 +337,7 @@ pub async fn acknowledge_finding(
             let audited = database
                 .console
                 .observer
-                .take_snapshot(SnapshotDetailLevel::Audited);
+                .take_snapshot(SnapshotDetailLevel::AllViolations);
             database.snapshot = audited.await.map_err(Failure::for_undetermined_result)?;
         }
     }

@@ -40,6 +40,8 @@ pub enum SnapshotDetailLevel {
     /// The snapshot contains the same as with `Complete`, but the consistency rules are checked against all rows
     /// instead of only recent ones.
     Audited,
+    /// The rules are checked against all rows, but their violations are not remembered for `check`.
+    AllViolations,
     /// The snapshot reads only the database, and lists every payment that is stuck or has an unknown outcome.
     AllRows,
 }
@@ -183,6 +185,11 @@ impl Observer {
                 let first = Box::pin(self.poll_after_full_rule_check()).await;
                 Box::pin(self.wait_for_background_sources(first)).await
             }
+            SnapshotDetailLevel::AllViolations => {
+                let first = Box::pin(self.poll_after_full_rule_check()).await?;
+                let (snapshot, _) = Box::pin(self.await_reconciliation_then_poll(first)).await?;
+                Ok(self.add_background_results(snapshot))
+            }
             SnapshotDetailLevel::AllRows => self.store.poll_all_rows().await,
         }
     }
@@ -244,9 +251,11 @@ impl Observer {
         Ok(snapshot)
     }
 
-    /// Adds the violations of the rules about money that `check` remembers to a snapshot.
+    /// Adds the violations of rules that `check` remembers to a snapshot.
     async fn recall_violations(&self, snapshot: &mut Snapshot) -> Option<Recalled> {
-        Box::pin(self.sources.violations.as_ref()?.recall(snapshot)).await
+        let recalled = Box::pin(self.sources.violations.as_ref()?.recall(snapshot)).await;
+        Box::pin(self.acknowledged.remove_from(snapshot, &self.store)).await;
+        recalled
     }
 
     /// Waits for live reconciliation and then polls again, because only reconciliation shows which

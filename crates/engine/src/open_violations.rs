@@ -1,6 +1,7 @@
-//! Gives `check` the violations of the rules about money that earlier runs have found, and those of the rows that have
+//! Gives `check` the violations of rules that earlier runs have found, and those of the rows that have
 //! changed since the last run. Its own poll reads only the newest rows.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,15 +9,15 @@ use super::clock;
 use super::item_storage::{ItemStorage, LocalState};
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
-use payments::live::{MoneyRule, OpenViolations, RememberedViolation};
+use payments::live::{FoundViolation, OpenViolations, RememberedViolation, RuleCheck};
 use payments::query::TimeWindow;
-use payments::rule::{RuleState, RuleViolation};
+use payments::rule::{RuleCheckCoverage, RuleReport, RuleState};
 use payments::time::{Instant, Seconds, format_timestamp};
 use store::postgres::PgStore;
 
 /// The length of the first period that is checked after a pause. A period that was quick makes the next one longer.
 const FIRST_PERIOD: Seconds = Seconds(1_800);
-const QUICK_CHECK: Duration = Duration::from_millis(250);
+const QUICK_CHECK: Duration = Duration::from_secs(1);
 
 /// The time after which one run stops catching up. The next run continues.
 const CATCHING_UP_TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -26,10 +27,34 @@ pub struct ViolationMemory {
     storage: ItemStorage<RememberedViolation>,
 }
 
-/// The remembered violations, and the time up to which all changed rows have been checked.
+/// The remembered violations, and what this run has learned beside its poll.
 pub(crate) struct Recalled {
     items: OpenViolations,
-    checked_to: Instant,
+    /// The rules whose violations are remembered.
+    rules: Vec<String>,
+    found: Vec<FoundViolation>,
+    /// The rules whose query has failed. Their items stay as they are.
+    failures: BTreeMap<String, StoreError>,
+    /// The period whose changed rows all other rules have checked.
+    checked: TimeWindow,
+    /// The time up to which no rule has failed, and from which the next run continues.
+    position: Instant,
+}
+
+fn is_enforced_by_index(report: &RuleReport) -> bool {
+    matches!(
+        report.state,
+        RuleState::Holds {
+            reach: RuleCheckCoverage::Index(_),
+            ..
+        }
+    )
+}
+
+fn set_not_known(report: &mut RuleReport, why: String) {
+    if matches!(report.state, RuleState::Holds { .. }) {
+        report.state = RuleState::NotKnown { why };
+    }
 }
 
 impl ViolationMemory {
@@ -44,47 +69,58 @@ impl ViolationMemory {
     /// Adds the violations that the poll could not see to its snapshot. A rule that cannot be checked that far is NOT
     /// KNOWN.
     pub(crate) async fn recall(&self, snapshot: &mut Snapshot) -> Option<Recalled> {
-        let is_on = |state: &RuleState| !matches!(state, RuleState::Off { .. });
-        let now = snapshot.db_now;
-        let all = snapshot.rules.iter_mut();
-        let reports: Vec<_> = all
-            .filter(|one| MoneyRule::of_report(one).is_some() && is_on(&one.state))
-            .collect();
-        if reports.is_empty() {
+        let rules = self.store.rules_checked_by_period();
+        if rules.is_empty() {
             return None;
         }
-        let (found, recalled, gap) = match self.check_remembered_rows(now).await {
-            Ok((found, recalled)) => {
-                let gap = (recalled.checked_to < now).then(|| {
-                    let since = format_timestamp(recalled.checked_to);
-                    format!("the rows that changed since {since} are not checked yet. The next run continues")
-                });
-                (found, Some(recalled), gap)
-            }
-            Err(error) => (
-                Vec::new(),
-                None,
-                Some(format!("earlier violations could not be checked: {error}")),
-            ),
-        };
+        let now = snapshot.db_now;
+        let end = Seconds(self.store.policy().rules.grace_s.unwrap_or(0)).before(now);
+        let all = snapshot.rules.iter_mut();
+        let reports: Vec<&mut RuleReport> = all
+            .filter(|report| rules.contains(&report.rule.id) && !is_enforced_by_index(report))
+            .collect();
+        let to_check = reports
+            .iter()
+            .map(|report| report.rule.id.clone())
+            .collect();
+        let recalled = self.check_rows(to_check, end).await;
         snapshot
             .storage
             .unreadable
             .extend(self.storage.unreadable());
+        let recalled = match recalled {
+            Ok(recalled) => recalled,
+            Err(error) => {
+                for report in reports {
+                    set_not_known(
+                        report,
+                        format!("earlier violations could not be checked: {error}"),
+                    );
+                }
+                return None;
+            }
+        };
         for report in reports {
-            let own = found.iter().filter(|(rule, _)| *rule == report.rule.id);
-            report.add_violations(own.map(|(_, one)| one.clone()).collect(), now);
-            if let (RuleState::Holds { .. }, Some(why)) = (&report.state, gap.clone()) {
-                report.state = RuleState::NotKnown { why };
+            report.add_violations(&recalled.found, recalled.checked.from, now);
+            if let Some(error) = recalled.failures.get(&report.rule.id) {
+                set_not_known(
+                    report,
+                    format!("earlier rows could not be checked: {error}"),
+                );
+            } else if recalled.checked.to < end {
+                let since = format_timestamp(recalled.checked.to);
+                set_not_known(
+                    report,
+                    format!(
+                        "the rows that changed since {since} are not checked yet. The next run continues"
+                    ),
+                );
             }
         }
-        recalled
+        Some(Recalled { rules, ..recalled })
     }
 
-    async fn check_remembered_rows(
-        &self,
-        now: Instant,
-    ) -> Result<(Vec<(String, RuleViolation)>, Recalled), StoreError> {
+    async fn load(&self) -> Result<OpenViolations, StoreError> {
         let shared = self.store.load_open_items(self.storage.subject()).await?;
         let mut items = self.storage.merge_with_own(vec![shared]);
         // Only their times are used, so those of another database can do no harm. Its position could skip our rows.
@@ -97,46 +133,109 @@ impl ViolationMemory {
                 .is_none_or(|own| own.content.is_none())
         });
         items.merge(&others);
-        let end = Seconds(self.store.policy().rules.grace_s.unwrap_or(0)).before(now);
-        let mut periods = items.periods_to_check();
-        for period in &mut periods {
-            period.to = period.to.min(end);
+        Ok(items)
+    }
+
+    /// Checks the periods of the remembered violations, and the rows that changed between the last run and `end`.
+    async fn check_rows(
+        &self,
+        mut rules: Vec<String>,
+        end: Instant,
+    ) -> Result<Recalled, StoreError> {
+        let items = self.load().await?;
+        let mut checks = Vec::new();
+        for rule in &rules {
+            for mut period in items.periods_to_check(rule) {
+                period.to = period.to.min(end);
+                checks.push(RuleCheck {
+                    rule: rule.clone(),
+                    period,
+                });
+            }
         }
-        let (mut from, mut length) = (items.compared_to.unwrap_or(end).min(end), FIRST_PERIOD);
-        let mut found = Vec::new();
+        let start = items.compared_to.unwrap_or(end).min(end);
+        let (mut from, mut position, mut length) = (start, start, FIRST_PERIOD);
+        let (mut found, mut failures) = (Vec::new(), BTreeMap::new());
         let elapsed = clock::stopwatch();
-        while (from < end || !periods.is_empty()) && elapsed() < CATCHING_UP_TIME_LIMIT {
-            let to = length.after(from).min(end);
-            periods.extend((from < to).then_some(TimeWindow { from, to }));
+        while (from < end || !checks.is_empty()) && elapsed() < CATCHING_UP_TIME_LIMIT {
+            let period = TimeWindow {
+                from,
+                to: length.after(from).min(end),
+            };
+            if from < end {
+                checks.extend(rules.iter().map(|rule| RuleCheck {
+                    rule: rule.clone(),
+                    period,
+                }));
+            }
             let took = clock::stopwatch();
-            found.extend(
-                self.store
-                    .check_money_rules(&std::mem::take(&mut periods))
-                    .await?,
-            );
-            from = to;
+            let results = self.store.check_rules(&checks).await?;
+            for (check, result) in checks.drain(..).zip(results) {
+                match result {
+                    Ok(violations) => {
+                        found.extend(violations.into_iter().map(|violation| FoundViolation {
+                            check: check.clone(),
+                            violation,
+                        }))
+                    }
+                    Err(error) => {
+                        rules.retain(|rule| *rule != check.rule);
+                        failures.insert(check.rule, error);
+                    }
+                }
+            }
+            from = period.to;
+            if failures.is_empty() {
+                position = from;
+            }
             if took() < QUICK_CHECK {
                 length = Seconds(length.0.saturating_mul(4));
             }
         }
-        let checked_to = if from < end { from } else { now };
-        Ok((found, Recalled { items, checked_to }))
+        Ok(Recalled {
+            items,
+            rules,
+            found,
+            failures,
+            checked: TimeWindow {
+                from: start,
+                to: from,
+            },
+            position,
+        })
     }
 
     /// Stores the violations that the snapshot has ended with.
     pub(crate) async fn remember(&self, recalled: Recalled, snapshot: &mut Snapshot) {
         let Recalled {
             mut items,
-            checked_to,
+            rules,
+            mut found,
+            failures,
+            mut position,
+            checked,
         } = recalled;
-        items.record_run(&snapshot.rules, checked_to, snapshot.db_now);
+        found.extend(self.store.polled_violations());
+        for report in snapshot
+            .rules
+            .iter()
+            .filter(|report| rules.contains(&report.rule.id))
+        {
+            if !failures.contains_key(&report.rule.id) {
+                items.record_rule(report, &found, snapshot.db_now);
+            } else if !report.violations().is_empty() {
+                // What it found before it failed is not stored, so the next run has to find it again.
+                position = checked.from;
+            }
+        }
+        items.advance(position, snapshot.db_now);
         let Err(error) = self.storage.save(Some(&self.store), &items, None).await else {
             return;
         };
         snapshot.storage.is_unsaved = true;
         if snapshot.live.is_empty() && snapshot.storage.unreadable.is_empty() {
             snapshot.remarks.push(format!(
-                "Violations of rules I1 and I17 are forgotten, because they cannot be stored ({error}). \
+                "Violations of rules are forgotten, because they cannot be stored ({error}). \
                  Set XDG_STATE_HOME to a directory that you can write to"
             ));
         }

@@ -18,7 +18,7 @@ pub struct ExternalDataSources {
     /// The counts of HTTP 409 and 422 responses, from the access log or Prometheus server
     /// configured in `[responses]`.
     pub responses: Option<HttpResponseCountFeed>,
-    /// The violations of the rules about money that earlier runs of `check` have found.
+    /// The violations of rules that earlier runs of `check` have found.
     pub violations: Option<ViolationMemory>,
 }
 

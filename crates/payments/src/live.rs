@@ -53,7 +53,9 @@ pub use open_items::{OpenItem, OpenItems};
 pub use open_payments::{
     AbandonedPeriod, HarmlessOpenPaymentCriteria, OpenPaymentCountsWithoutRisk,
 };
-pub use open_violations::{OpenViolations, RememberedViolation, VIOLATION_OPENING_PERIOD};
+pub use open_violations::{
+    FoundViolation, OpenViolations, RememberedViolation, RuleCheck, VIOLATION_OPENING_PERIOD,
+};
 pub use periods::PaidRowChecksum;
 pub use round::{
     ChangeListPage, ChangeListRequest, ChargeListingPurpose, ChargePeriodToList, ListedCharge,

@@ -7,7 +7,7 @@ use monitor::store_error::StoreError;
 use payments::balance::PaymentRowState;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::RecordId;
-use payments::live::{BookedRefundSelection, DatabaseRowMatches, MoneyRule, RowMatchStrength};
+use payments::live::{BookedRefundSelection, DatabaseRowMatches, RowMatchStrength, RuleCheck};
 use payments::query::TimeWindow;
 
 use crate::session::OperatorSession;
@@ -33,11 +33,15 @@ pub(super) async fn candidates(
             ids.extend(paid_by_another_charge(rows));
         }
     }
-    for (rule, violation) in store.check_money_rules(&[period]).await? {
-        if let (Some(MoneyRule::PaidTwice), Some(scope), Some(key)) =
-            (MoneyRule::with_id(&rule), violation.scope, violation.key)
-        {
-            ids.insert(RecordId { scope, key });
+    let paid_twice = RuleCheck {
+        rule: "I1".to_owned(),
+        period,
+    };
+    for violations in store.check_rules(&[paid_twice]).await? {
+        for violation in violations? {
+            if let (Some(scope), Some(key)) = (violation.scope, violation.key) {
+                ids.insert(RecordId { scope, key });
+            }
         }
     }
     let selection = BookedRefundSelection {

@@ -31,7 +31,7 @@ impl<T> OpenItem<T> {
     }
 }
 
-/// The items of one subject, which is a provider or the rules about money.
+/// The items of one subject, such as a provider or the rules.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenItems<T> {
     /// The time up to which everything has been compared without a gap, so that no older item is missing.

@@ -5,9 +5,9 @@
 //! range is checked again and no longer shows it. A failed query or a missing policy value makes
 //! the rule NOT KNOWN.
 
-mod about_money;
 mod entry;
 mod one_record;
+mod periods;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

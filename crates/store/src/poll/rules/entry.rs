@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use chrono::DateTime;
 
+use payments::live::{FoundViolation, RuleCheck};
+use payments::query::TimeWindow;
 use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleCheckCoverage, RuleState, RuleViolation};
 use payments::time::{Instant, Seconds, age};
 
@@ -300,6 +302,19 @@ impl RuleCheckState {
                 .collect()
         };
         self.seen.retain(|_| is_latest.pop() == Some(true));
+    }
+
+    pub(super) fn found_violations(&self, rule: &str) -> impl Iterator<Item = FoundViolation> {
+        self.seen.iter().map(move |seen| FoundViolation {
+            check: RuleCheck {
+                rule: rule.to_owned(),
+                period: TimeWindow {
+                    from: seen.stretch.since,
+                    to: seen.stretch.until,
+                },
+            },
+            violation: seen.breach.clone(),
+        })
     }
 
     pub(super) fn to_rule_state(&self) -> RuleState {
