@@ -39,6 +39,8 @@ mod purchases;
 #[cfg(test)]
 mod queries;
 #[cfg(test)]
+mod readiness;
+#[cfg(test)]
 mod rehearse;
 #[cfg(test)]
 mod resend;

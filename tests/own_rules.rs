@@ -98,6 +98,9 @@ async fn the_example_of_the_manual_finds_a_payment_that_was_refunded_too_much() 
     assert_eq!(check.code, 2, "{check:?}");
     assert_prints(&check, "Refunds do not exceed their payment.");
     assert_prints(&check, "2.50");
+    for _ in 0..2 {
+        assert_eq!(place.run(&["check"]).code, 2, "the violation is kept");
+    }
     let metrics = place.run(&["check", "--audit", "--format", "prometheus"]);
     assert_prints(&metrics, block("text"));
     let doctor = place.run(&["doctor", "--verbose"]);
@@ -108,7 +111,7 @@ async fn the_example_of_the_manual_finds_a_payment_that_was_refunded_too_much() 
         "UPDATE refunds SET cents = 300 WHERE cents = 550",
     )
     .await;
-    let check = place.run(&["check", "--audit"]);
+    let check = place.run(&["check"]);
     assert_eq!(check.code, 0, "{check:?}");
 }
 

@@ -33,7 +33,7 @@ END
 $body$;
 
 CREATE TABLE IF NOT EXISTS unstuck.live_item (
-  subject      text        NOT NULL,   -- provider:NAME, or rules
+  subject      text        NOT NULL,   -- provider:NAME, rules, keep or readiness
   id           text        NOT NULL,   -- the charge, or the rule and the payment
   is_open      boolean     NOT NULL,
   read_at      timestamptz NOT NULL,

@@ -32,13 +32,13 @@ $owners$;
 
 GRANT EXECUTE ON FUNCTION unstuck.log_text(unstuck.action_log) TO unstuck_reader;
 
--- The installing user may set the environment and the limits, and is removed from the roles that
--- own the functions.
+-- The installing user may set the environment, the limits and the baseline of readiness, and is
+-- removed from the roles that own the functions.
 REVOKE CREATE ON SCHEMA unstuck FROM unstuck_definer, unstuck_books;
 DO $left$
 BEGIN
   EXECUTE pg_catalog.format('GRANT EXECUTE ON FUNCTION unstuck.set_environment(text, text), unstuck.set_limit(text, bigint),
-    unstuck.set_approval_limit(text, bigint), unstuck.accept_privilege(text) TO %I', current_user);
+    unstuck.set_approval_limit(text, bigint), unstuck.accept_privilege(text), unstuck.do_save_open_items(jsonb) TO %I', current_user);
   IF NOT (SELECT r.rolsuper FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) THEN
     EXECUTE pg_catalog.format('REVOKE unstuck_definer, unstuck_books FROM %I', current_user);
   END IF;

@@ -57,7 +57,7 @@ pub async fn run(
     };
     let (consoles, _) =
         connect::build_consoles(all, connect::build_store_for_command, cadence, variable);
-    let verdicts = asking::check_all_databases(all, consoles, args, out).await;
+    let verdicts = asking::check_all_databases(all, consoles, args, variable, out).await;
     print_check_results(&verdicts, args, out)
 }
 

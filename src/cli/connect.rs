@@ -17,6 +17,7 @@ use engine::item_storage::LocalState;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::observer::Observer;
 use engine::open_violations::ViolationMemory;
+use engine::readiness::ReadinessCheck;
 use engine::responses::HttpResponseCountFeed;
 use engine::sources::ExternalDataSources;
 use payments::ids::ProviderName;
@@ -35,13 +36,17 @@ pub fn build_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     Ok(PgStore::new(store_options(settings)?))
 }
 
+pub fn pooling_mode(settings: &Settings) -> ConnectionPoolingMode {
+    match settings.pooling {
+        config::Pooling::Session => ConnectionPoolingMode::Session,
+        config::Pooling::Transaction => ConnectionPoolingMode::Transaction,
+    }
+}
+
 fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     let address = settings.database.clone()?;
     let mut options = StoreOptions::from_address(address);
-    options.pooling = match settings.pooling {
-        config::Pooling::Session => ConnectionPoolingMode::Session,
-        config::Pooling::Transaction => ConnectionPoolingMode::Transaction,
-    };
+    options.pooling = pooling_mode(settings);
     options.policy = settings.policy.clone();
     options.environment.clone_from(&settings.environment);
     options.mapping = settings.mapping.clone().map(Arc::new);
@@ -283,6 +288,19 @@ fn build_provider_account(
         unselected_databases,
         persistence: ReconciliationPersistence::Stored(local_state(settings, variable)),
     })
+}
+
+pub fn readiness_check(
+    settings: &Settings,
+    store: &Arc<PgStore>,
+    variable: EnvVarReader<'_>,
+) -> ReadinessCheck {
+    ReadinessCheck::new(
+        &local_state(settings, variable),
+        settings.environment_name(),
+        Arc::clone(store),
+        settings.safety_check_context(),
+    )
 }
 
 fn local_state(settings: &Settings, variable: EnvVarReader<'_>) -> LocalState {

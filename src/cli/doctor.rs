@@ -4,9 +4,12 @@
 mod database;
 mod features;
 mod providers;
+mod readiness;
 mod resend;
 mod responses;
 mod rules;
+
+use std::sync::Arc;
 
 use super::out::{ExitCode, Out};
 use super::rehearse::last_result::LastRehearsalResult;
@@ -16,6 +19,8 @@ use console::data::WriteMode;
 use engine::clock;
 use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
 use mapping::own_rules::QueryFileOutcome;
+use monitor::readiness::Readiness;
+use monitor::readiness::comparison::Occasion;
 use pgconnect::EnvVarReader;
 use rehearsal::summary::LastRehearsalStatus;
 use store::postgres::PgStore;
@@ -101,25 +106,37 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> ExitCode {
     let mut findings = vec![check_configuration(settings), check_operator_name(settings)];
-    findings.extend(
-        LastRehearsalResult::load_for_settings(settings, variable)
-            .map(|last| check_last_rehearsal(&last)),
-    );
-    let always_shown = findings.len();
+    let mut always_shown = findings.len();
     let store = match connect::build_store_for_command(settings) {
         Ok(store) => {
             findings.extend(check_database(&store, settings).await);
-            store.cached_server_info().map(|_| store)
+            store.cached_server_info().map(|_| Arc::new(store))
         }
         Err(error) => {
             findings.push(database::report_unusable_database_url(&error, settings));
             None
         }
     };
+    let readiness = match &store {
+        Some(store) => {
+            connect::readiness_check(settings, store, variable)
+                .advise(Occasion::Doctor)
+                .await
+        }
+        None => Readiness::default(),
+    };
+    readiness::add_findings(&readiness, &mut findings);
+    if let Some(last) = LastRehearsalResult::load_for_settings(settings, variable) {
+        findings.insert(
+            always_shown,
+            check_last_rehearsal(&last.in_view_of(&readiness)),
+        );
+        always_shown += 1;
+    }
     findings.extend(
         Box::pin(providers::check_providers(
             settings,
-            store.as_ref(),
+            store.as_deref(),
             variable,
         ))
         .await,

@@ -4,20 +4,26 @@
 //! It never applies it with the console's connection or role, because that role must not be able to install
 //! anything.
 
+use std::sync::Arc;
+
 use secrecy::SecretString;
 
 use super::args::{CommonArgs, InstallArgs};
+use super::connect;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::last_result::LastRehearsalResult;
 use config::ConfigSearchLocations;
 use config::settings::CommandLineOverrides;
 use config::settings::Settings;
 use mapping::built_in;
+use monitor::readiness::Readiness;
+use monitor::readiness::comparison::Occasion;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use store::install::{self, SchemaInstallScript};
-use store::options::StoreOptions;
+use store::options::{StoreClientKind, StoreOptions};
+use store::postgres::PgStore;
 
 /// The environment variable that holds the database address with the owner's credentials.
 pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";
@@ -66,9 +72,11 @@ pub async fn run(
     let done = if args.apply {
         apply_install_script(args, common, settings.as_ref(), variable, out).await
     } else {
-        print_install_script(args, common, settings.as_ref(), variable, out).await
+        print_install_script(args, common, settings.as_ref(), variable, out)
+            .await
+            .map(|()| Readiness::default())
     };
-    done.map_err(|error| {
+    let readiness = done.map_err(|error| {
         let away = matches!(
             error,
             InstallError::NotInstalled(
@@ -95,7 +103,7 @@ pub async fn run(
     {
         // The output of --print is a script.
         if args.apply {
-            out.print_line(&last.summary_line());
+            out.print_line(&last.in_view_of(&readiness).summary_line());
         } else {
             out.print_error(&last.summary_line());
         }
@@ -142,15 +150,16 @@ async fn owner_connection_options(
         .map(SecretString::from)
         .ok_or(InstallError::NoAddress)?;
     let address = PgConnectionSettings::parse_with_environment(Some(&address), variable)?;
-    let options = StoreOptions::from_address(address.clone());
+    let mut options = StoreOptions::from_address(address.clone());
     if let Some(command) = settings.and_then(|settings| settings.password_command.clone())
         && install::read_database_role_name_suffix(&options)
             .await
             .is_err()
     {
-        return Ok(StoreOptions::from_address(
-            address.with_password_command(command),
-        ));
+        options = StoreOptions::from_address(address.with_password_command(command));
+    }
+    if let Some(settings) = settings {
+        options.pooling = connect::pooling_mode(settings);
     }
     Ok(options)
 }
@@ -218,14 +227,14 @@ async fn print_install_script(
     Ok(())
 }
 
-/// Installs the schema and stores the environment's name, in one transaction.
+/// Installs the schema and stores the environment's name, in one transaction. Returns whether a resume would work.
 async fn apply_install_script(
     args: &InstallArgs,
     common: &CommonArgs,
     settings: Option<&Settings>,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> Result<(), InstallError> {
+) -> Result<Readiness, InstallError> {
     let environment = environment_to_install(args, common, settings, variable).await?;
     let Environment { name, kind } = &environment;
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
@@ -240,6 +249,13 @@ async fn apply_install_script(
     )
     .await?;
     print_script_warnings(&script, out);
+    let readiness = match settings {
+        Some(settings) => check_readiness(settings, options.clone(), variable).await,
+        None => Readiness::default(),
+    };
+    for warning in readiness.warnings() {
+        out.print_error(&format!("Warning: {warning}"));
+    }
     out.print_line(&format!(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",
         kind.banner_label()
@@ -260,7 +276,22 @@ async fn apply_install_script(
         "Next: GRANT unstuck_operator{suffix} TO the console's database user, then run \
          unstuck doctor."
     ));
-    Ok(())
+    Ok(readiness)
+}
+
+/// Checks the new installation as its owner, which also stores the baseline for `check`.
+async fn check_readiness(
+    settings: &Settings,
+    mut options: StoreOptions,
+    variable: EnvVarReader<'_>,
+) -> Readiness {
+    options.mapping = settings.mapping.clone().map(Arc::new);
+    options.policy = settings.policy.clone();
+    options.lifetime = StoreClientKind::Installer;
+    let store = Arc::new(PgStore::new(options));
+    connect::readiness_check(settings, &store, variable)
+        .advise(Occasion::Install)
+        .await
 }
 
 /// Returns the environment to record in the database, as the command-line flags name it. Without `--kind`, it is the

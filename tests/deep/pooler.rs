@@ -23,6 +23,7 @@ use store::postgres::PgStore;
 use super::standby::until;
 use crate::support::acting::act;
 use crate::support::cluster;
+use crate::support::command::Place;
 use crate::support::store::{Ground, Tables, demo, policy};
 
 /// A running PgBouncer; it ends with this value.
@@ -237,5 +238,35 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
         );
         pooler.process = pooler.command.spawn().unwrap();
         back().await;
+    }
+}
+
+#[tokio::test]
+async fn install_works_twice_through_a_pooler_in_transaction_mode() {
+    let cluster = cluster::own().await;
+    let mut ground = Ground::on_cluster(&cluster, Tables::Installed).await;
+    let user = ground.login.name.clone();
+    ground
+        .run(&format!(
+            "ALTER ROLE {} SUPERUSER",
+            demo::sql::quote_identifier(&user)
+        ))
+        .await;
+    let pooler = Pooler::start(&cluster, &user, "transaction");
+    while tokio::net::TcpStream::connect(("127.0.0.1", pooler.port))
+        .await
+        .is_err()
+    {
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    }
+    let address = format!(
+        "postgres://{user}@127.0.0.1:{}/{}",
+        pooler.port,
+        ground.database.name()
+    );
+    let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &address);
+    for _ in 0..2 {
+        let ran = place.run(&["install", "--apply"]);
+        assert_eq!(ran.code, 0, "{ran:?}");
     }
 }

@@ -184,3 +184,24 @@ async fn a_listing_names_the_session_of_each_charge_with_few_requests() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refund_sheet_has_the_minor_units_the_account_and_the_subscription() {
+    let mut shop = Shop::open().await;
+    shop.add_row(1, "paid", "in_a", 600).await;
+    shop.ground
+        .run("UPDATE shop.payments SET seller = 'acct_1'")
+        .await;
+    let fields = json!({"account": "acct_1", "metadata": {"payment_id": "1", "order_id": "101"}});
+    shop.pay("a", 600, &fields);
+    shop.pay("b", 599, &fields);
+    let invoice = json!({"account": "acct_1", "status": "paid", "payment_intent": "pi_a", "subscription": "sub_a"});
+    shop.add_object("in_a", 600, &invoice);
+    let place = shop.machine("[environments.staging]\nkind = 'staging'", "rk_test_1", "");
+    let ran = place.run(&["triage", "101", "--refunds", "sheet.csv"]);
+    let sheet = std::fs::read_to_string(place.path().join("sheet.csv")).unwrap_or_default();
+    assert!(
+        sheet.ends_with("beside sub_a\",\"4900\",\"acct_1\"\r\n"),
+        "{sheet} {ran:?}"
+    );
+}

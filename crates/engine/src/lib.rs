@@ -26,6 +26,7 @@ pub mod open_violations;
 mod paid_siblings;
 pub mod payer;
 pub mod poller;
+pub mod readiness;
 pub mod refunds;
 pub mod rehearse;
 pub mod report;

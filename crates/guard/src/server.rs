@@ -67,6 +67,35 @@ pub fn revoke_from_public_sql(right: &str) -> Option<String> {
     Some(format!("REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC"))
 }
 
+/// Returns advice on removing the excess privileges. A privilege that every role has cannot be avoided by connecting as
+/// another role, and PostgreSQL 14 gives every role CREATE on schema `public`.
+pub fn advice_to_drop_privileges(excess: &[String], operator_role: &str) -> String {
+    let revoke = |right: &String| {
+        if let Some(statement) = revoke_from_public_sql(right) {
+            return Some(format!("have an administrator run: {statement}"));
+        }
+        let schema = right
+            .strip_prefix("CREATE on schema ")?
+            .strip_suffix(" (through PUBLIC)")?;
+        Some(format!(
+            "grant CREATE to the roles that create tables there, then have an administrator run: \
+             REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"
+        ))
+    };
+    let mut fixes: Vec<String> = excess.iter().filter_map(revoke).collect();
+    if fixes.len() < excess.len() {
+        let connect = format!(
+            "connect as a role that is a member of {operator_role} and has no other privileges, \
+             so that the console can never delete anything"
+        );
+        fixes.insert(0, connect);
+    }
+    let fixes = fixes.join(". Also ");
+    format!(
+        "{fixes}. The owner can accept a privilege that cannot be revoked, with unstuck install --apply --accept NAME"
+    )
+}
+
 /// A query that is not run, and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DisabledQuery {

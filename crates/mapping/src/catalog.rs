@@ -42,6 +42,10 @@ pub(super) struct CatalogColumn {
     pub declared_type: String,
     pub is_nullable: bool,
     pub has_default: bool,
+    /// Whether the server computes the column and refuses any other value.
+    pub is_generated: bool,
+    /// The values of an enum. It is empty for any other type.
+    pub labels: Vec<String>,
 }
 
 /// Whether the database is one server or a distributed cluster. This decides whether a row of the payment service and
@@ -154,5 +158,7 @@ fn parse_column_definition(line: &str) -> Option<CatalogColumn> {
         declared_type: declared_type.to_owned(),
         is_nullable: !definition.contains("NOT NULL") && !definition.contains("PRIMARY KEY"),
         has_default: definition.contains("DEFAULT") || definition.contains("GENERATED"),
+        is_generated: definition.contains("GENERATED ALWAYS"),
+        labels: Vec::new(),
     })
 }

@@ -40,7 +40,7 @@ pub(super) use same_row::DuplicateRowCheck;
 pub use statement::{WriteStatement, WriteTarget, direct_write_statements};
 pub(super) use statement::{find_table_with_lease_columns, payment_row_insert_timing};
 pub use value::{ConfiguredValue, Placeholder, TemplatePiece, split_template};
-pub(super) use warnings::finish_config_warnings;
+pub(super) use warnings::{finish_config_warnings, unfit_values};
 
 /// An internal column role of the payments table, which no configuration sets. It holds, as JSON text, the columns that
 /// the instruction or command for the team's application refers to.

@@ -1,10 +1,16 @@
 //! Problems of a mapping that do not keep its tables from being read, but make a resume unsafe or incomplete.
 
+pub mod constraints;
+mod enums;
+mod trigger_condition;
+pub mod writes;
+
 use super::database::Database;
 use super::finish::{self, DirectWriteAction};
 use super::statement::Checked;
 use super::zone::{self, TimeZoneCheckScope};
 use super::{ColumnRoleSource, Relation, Schema};
+use monitor::readiness::ReadinessProblem;
 use monitor::store_error::StoreError;
 
 const ROW_SECURITY_TABLES_SQL: &str = include_str!("hidden_tables.sql");
@@ -27,6 +33,12 @@ pub enum MappingProblemSeverity {
     Wrong,
     /// Operators cannot resume or hold a payment until the problem is corrected.
     BlocksResumes,
+}
+
+impl From<MappingProblem> for ReadinessProblem {
+    fn from(MappingProblem { what, fix, .. }: MappingProblem) -> Self {
+        Self { what, fix }
+    }
 }
 
 impl MappingProblem {
@@ -60,18 +72,34 @@ pub async fn find_all_mapping_problems(
     let mut problems = Vec::from_iter(direct_write_config_problem(schema));
     problems.extend(zone::find_time_zone_problems(schema, TimeZoneCheckScope::All, reading).await?);
     problems.extend(find_unmapped_expiry_column(schema, reading).await?);
+    problems.extend(enums::unmapped_statuses(schema));
+    problems.extend(values_that_types_reject(schema));
     if schema.direct_write_config_error().is_none() {
         problems.extend(
             finish::finish_config_warnings(schema)
                 .into_iter()
-                .map(|what| MappingProblem {
-                    severity: MappingProblemSeverity::Warning,
-                    what,
-                    fix: "change that line, and run unstuck install --apply".to_owned(),
-                }),
+                .map(line_to_change),
         );
     }
     Ok(problems)
+}
+
+/// Returns the values of the mapping and of `[finish]` that do not fit their columns. The server installs a function
+/// with such a value, which then fails when it is called.
+pub fn values_that_types_reject(schema: &Schema) -> Vec<MappingProblem> {
+    let mut problems = enums::missing_statuses(schema);
+    if schema.direct_write_config_error().is_none() {
+        problems.extend(finish::unfit_values(schema).into_iter().map(line_to_change));
+    }
+    problems
+}
+
+fn line_to_change(what: String) -> MappingProblem {
+    MappingProblem {
+        severity: MappingProblemSeverity::Warning,
+        what,
+        fix: "change that line, and run unstuck install --apply".to_owned(),
+    }
 }
 
 /// Returns the first problem of the table mapping that prevents resuming payments. For most mappings this sends no

@@ -16,6 +16,7 @@ use payments::time::{self, Instant};
 pub mod decided;
 mod incomplete;
 mod rates;
+mod readiness;
 mod settlement;
 mod unresolved;
 mod violations;
@@ -206,6 +207,12 @@ pub fn compute_alarms_for_snapshot(
     alarms.extend(incomplete::incomplete_data_alarms(snapshot));
     alarms.extend(violations::rule_violation_alarms(snapshot));
     alarms.extend(settlement::open_breaks_alarm(snapshot));
+    alarms.extend(
+        snapshot
+            .readiness
+            .iter()
+            .flat_map(readiness::readiness_alarms),
+    );
     alarms.sort_by_key(|alarm| std::cmp::Reverse(alarm.level));
     let level = alarms
         .iter()

@@ -11,6 +11,7 @@ pub mod combined;
 mod corrections;
 pub mod lookup_summary;
 pub mod plans;
+pub mod readiness;
 pub mod report;
 pub mod situation;
 pub mod snapshot;

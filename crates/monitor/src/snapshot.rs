@@ -234,6 +234,9 @@ pub struct Snapshot {
     pub comparison_gaps: Vec<&'static str>,
     #[serde(default)]
     pub storage: StorageFaults,
+    /// Whether a resume would work. Only `check` adds it, so it keeps no incident open.
+    #[serde(skip)]
+    pub readiness: Option<crate::readiness::Readiness>,
     /// The count of each monitored signal, such as stuck payments. If a signal is missing from both this list and
     /// `signals_off`, its count is not known.
     pub signals: DatabaseQueryOutcome<Vec<SignalCount>>,

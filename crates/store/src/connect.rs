@@ -54,6 +54,9 @@ pub(super) struct DatabaseInspection {
     pub(super) schema: Schema,
     pub(super) standing: InspectionStatus,
     pub(super) version: SchemaVersion,
+    /// The problem of the mapping for which resumes are refused.
+    pub(super) blocking_problem: Option<readiness::MappingProblem>,
+    pub(super) is_operator: bool,
     server: PostgresServerInfo,
 }
 
@@ -131,7 +134,7 @@ const SERVER_INFO_SQL: &str = "SELECT pg_catalog.current_setting('server_version
     EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus";
 
 /// Reads the source of the function that records the mapping for which schema `unstuck` was installed.
-const INSTALLED_MAPPING_SQL: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
+pub(super) const INSTALLED_MAPPING_SQL: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
     JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND f.proname = 'service_target'";
 
@@ -208,6 +211,8 @@ pub(super) async fn inspect_database_quickly(
         schema,
         standing: InspectionStatus::Glanced,
         version,
+        blocking_problem: None,
+        is_operator: false,
         server,
     })
 }
@@ -222,7 +227,10 @@ pub(super) async fn inspect_database_fully(
     bound.record_disabled_features();
     let unsafe_to_write =
         match readiness::find_problem_blocking_resumes(&bound.schema, reading).await {
-            Ok(problem) => problem.map(|problem| problem.message_with_fix()),
+            Ok(problem) => {
+                bound.blocking_problem.clone_from(&problem);
+                problem.map(|problem| problem.message_with_fix())
+            }
             Err(why) => Some(format!(
                 "The mapping could not be checked against the rows: {why}."
             )),
@@ -277,9 +285,19 @@ pub(super) async fn inspect_database_fully(
             .await;
         may_change.err().or(why_not("do_intent"))
     };
+    bound.is_operator = !denied.iter().any(|name| name == "do_acknowledge");
     bound.info.closed = closed;
     bound.info.read_only = read_only;
     Ok(bound)
+}
+
+/// Whether the installed functions are those with this hash.
+pub(super) async fn has_functions(
+    hash: &str,
+    reading: &mut ReadOnlyConnection,
+) -> Result<bool, StoreError> {
+    let sources: Vec<String> = reading.query_catalogue(INSTALLED_MAPPING_SQL, &[]).await?;
+    Ok(sources.iter().any(|source| source.contains(hash)))
 }
 
 impl DatabaseInspection {
@@ -494,14 +512,10 @@ impl DatabaseInspection {
                 "The database's environment is {theirs}, but the configuration says {ours}."
             ));
         }
-        let made: Vec<String> = reading
-            .query_catalogue(INSTALLED_MAPPING_SQL, &[])
-            .await
-            .map_err(|why| why.to_string())?;
         let generated = GeneratedInstallSql::new(&self.schema);
-        if !made
-            .iter()
-            .any(|text| text.contains(generated.functions_hash()))
+        if !has_functions(generated.functions_hash(), reading)
+            .await
+            .map_err(|why| why.to_string())?
         {
             return Err(
                 "Schema unstuck was installed for a different mapping of these tables. Run \

@@ -36,6 +36,7 @@ mod operator_role;
 pub mod options;
 mod poll;
 pub mod postgres;
+pub mod readiness;
 pub mod reading;
 pub mod record_checks;
 mod record_history;

@@ -6,9 +6,11 @@ use serde_json::{Value, json};
 
 use super::act::call::{GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use super::act::open_write_session;
+use super::options::StoreClientKind;
 use super::postgres::PgStore;
 use super::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
+    open_console_session,
 };
 use super::stored_items::StoredItems;
 use mapping::named_query::NamedQuery;
@@ -82,7 +84,11 @@ impl PgStore {
         items: &OpenItems<T>,
         progress: Option<(&str, &ReconciliationState)>,
     ) -> Result<(), StoreError> {
-        let mut line = open_write_session(self).await?;
+        let mut line = if self.options.lifetime == StoreClientKind::Installer {
+            open_console_session(&self.options).await?
+        } else {
+            open_write_session(self).await?
+        };
         let mut saved = Ok(());
         if !items.is_empty() {
             let items = StoredItems::of(items);
@@ -106,7 +112,7 @@ fn last_document<T: DeserializeOwned>(mut found: Vec<Value>) -> Option<T> {
     serde_json::from_value(found.pop()?).ok()
 }
 
-fn items_in(found: Vec<Value>) -> Result<StoredItems, StoreError> {
+pub(super) fn items_in(found: Vec<Value>) -> Result<StoredItems, StoreError> {
     last_document(found).ok_or_else(|| StoreError::CannotAnswer {
         why: "the time in unstuck.live_position cannot be read. Have the schema's owner correct it"
             .to_owned(),

@@ -26,6 +26,8 @@ pub enum StoreClientKind {
     Console,
     /// The store is used by a short-lived CLI command, which opens as few database connections as it can.
     Command,
+    /// `install`, which connects as the owner. It is no operator, but may store open items.
+    Installer,
 }
 
 #[derive(Clone)]

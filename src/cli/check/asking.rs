@@ -10,14 +10,19 @@ use futures_util::stream::FuturesUnordered;
 
 use super::DatabaseCheckResult;
 use crate::cli::args::CheckArgs;
+use crate::cli::connect;
 use crate::cli::out::Out;
 use crate::cli::several;
 use crate::shell::open::ConsoleSetupAndConnections;
 use config::settings::{Settings, SettingsError};
 use engine::clock;
 use engine::observer::{SnapshotDetailLevel, SnapshotStage};
+use engine::readiness::ReadinessCheck;
 use monitor::alarm::Level;
+use monitor::readiness::comparison::Occasion;
+use monitor::snapshot::{DataWarning, Snapshot};
 use payments::text::safe_text;
+use pgconnect::EnvVarReader;
 
 /// How long `unstuck check` waits for a slow database when the exit code depends on its result. Monitoring systems give
 /// up after 10 s.
@@ -32,6 +37,7 @@ const DATABASE_TIMEOUT_MESSAGE: &str =
 struct DatabaseToCheck<'s> {
     settings: &'s Settings,
     console: Result<ConsoleSetupAndConnections, SettingsError>,
+    readiness: Option<ReadinessCheck>,
 }
 
 /// Returns the check result of each database. Without `--wait`, no database times out before another has finished.
@@ -39,10 +45,20 @@ pub async fn check_all_databases(
     all: &[Settings],
     consoles: Vec<Result<ConsoleSetupAndConnections, SettingsError>>,
     args: &CheckArgs,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Vec<DatabaseCheckResult> {
-    let database = |(settings, console)| DatabaseToCheck { settings, console };
-    let all: Vec<DatabaseToCheck<'_>> = all.iter().zip(consoles).map(database).collect();
+    let all: Vec<DatabaseToCheck<'_>> = all
+        .iter()
+        .zip(consoles)
+        .map(|(settings, console)| DatabaseToCheck {
+            settings,
+            readiness: console.as_ref().ok().map(|console| {
+                connect::readiness_check(settings, console.observer.store(), variable)
+            }),
+            console,
+        })
+        .collect();
     let depth = if args.audit {
         SnapshotDetailLevel::Audited
     } else {
@@ -117,7 +133,29 @@ impl DatabaseToCheck<'_> {
     /// reports the reason.
     async fn try_take_snapshot(&self, depth: SnapshotDetailLevel) -> Option<()> {
         let console = self.console.as_ref().ok()?;
-        console.observer.take_snapshot(depth).await.ok().map(drop)
+        console.observer.take_snapshot(depth).await.ok()?;
+        let occasion = if depth == SnapshotDetailLevel::Audited {
+            Occasion::Audit
+        } else {
+            Occasion::Check
+        };
+        self.readiness.as_ref()?.run(occasion).await;
+        Some(())
+    }
+
+    fn with_readiness(&self, mut snapshot: Snapshot) -> Snapshot {
+        match self.readiness.as_ref().and_then(ReadinessCheck::latest) {
+            Some(Ok(readiness)) => {
+                snapshot.remarks.extend(readiness.remarks.iter().cloned());
+                snapshot.readiness = Some(readiness);
+            }
+            Some(Err(error)) => snapshot.warnings.push(DataWarning {
+                what: format!("Whether a resume would work is NOT KNOWN: {error}"),
+                next: "Run: unstuck doctor".to_owned(),
+            }),
+            None => {}
+        }
+        snapshot
     }
 
     fn has_finished_reconciliation(&self) -> bool {
@@ -132,7 +170,10 @@ impl DatabaseToCheck<'_> {
     fn latest_check_result(&self) -> Option<DatabaseCheckResult> {
         match &self.console {
             Ok(console) => {
-                let snapshot = console.observer.partial_snapshot()?.map(Arc::new);
+                let snapshot = console
+                    .observer
+                    .partial_snapshot()?
+                    .map(|snapshot| Arc::new(self.with_readiness(snapshot)));
                 Some(DatabaseCheckResult::new(
                     self.environment_name(),
                     snapshot,

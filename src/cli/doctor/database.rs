@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{DoctorCheckOutcome, DoctorFinding};
 use config::settings::{Settings, SettingsError};
-use guard::server::{DatabaseServerInfo, QueryDisabledReason, revoke_from_public_sql};
+use guard::server::{DatabaseServerInfo, QueryDisabledReason, advice_to_drop_privileges};
 use mapping::MissingIndex;
 use mapping::own_rules::QueryFileOutcome;
 use mapping::readiness::{MappingProblem, MappingProblemSeverity};
@@ -12,6 +12,8 @@ use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
+
+pub const ACTIONS_ARE_POSSIBLE: &str = "actions: possible, unless listed as off";
 
 /// Reports that there is no usable database address.
 pub fn report_unusable_database_url(error: &SettingsError, settings: &Settings) -> DoctorFinding {
@@ -80,7 +82,7 @@ pub fn check_database_server_setup(
         check_role_privileges(facts),
     ];
     findings.push(match &facts.read_only {
-        None => DoctorFinding::check_passed("actions: possible, unless listed as off"),
+        None => DoctorFinding::check_passed(ACTIONS_ARE_POSSIBLE),
         Some(why) => DoctorFinding::check_failed(
             format!("actions: not possible. {why}"),
             advice_to_enable_actions(facts),
@@ -174,35 +176,6 @@ fn check_role_privileges(facts: &DatabaseServerInfo) -> DoctorFinding {
             )
         }
     }
-}
-
-/// Returns advice on removing the excess privileges. A privilege that every role has cannot be avoided by connecting as
-/// another role, and PostgreSQL 14 gives every role CREATE on schema `public`.
-fn advice_to_drop_privileges(excess: &[String], operator_role: &str) -> String {
-    let revoke = |right: &String| {
-        if let Some(statement) = revoke_from_public_sql(right) {
-            return Some(format!("have an administrator run: {statement}"));
-        }
-        let schema = right
-            .strip_prefix("CREATE on schema ")?
-            .strip_suffix(" (through PUBLIC)")?;
-        Some(format!(
-            "grant CREATE to the roles that create tables there, then have an administrator run: \
-             REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"
-        ))
-    };
-    let mut fixes: Vec<String> = excess.iter().filter_map(revoke).collect();
-    if fixes.len() < excess.len() {
-        let connect = format!(
-            "connect as a role that is a member of {operator_role} and has no other privileges, \
-             so that the console can never delete anything"
-        );
-        fixes.insert(0, connect);
-    }
-    let fixes = fixes.join(". Also ");
-    format!(
-        "{fixes}. The owner can accept a privilege that cannot be revoked, with unstuck install --apply --accept NAME"
-    )
 }
 
 /// Reports whether schema `unstuck` matches what this version installs.

@@ -11,6 +11,7 @@ use config::settings::Settings;
 use engine::clock;
 use guard::plan::hash_plan_parts;
 use mapping::Mapping;
+use monitor::readiness::Readiness;
 use payments::live::join_length_prefixed;
 use payments::time::format_timestamp;
 use pgconnect::EnvVarReader;
@@ -46,6 +47,21 @@ impl LastRehearsalResult {
             text,
             summary,
         })
+    }
+
+    /// Takes back a rehearsal's agreement if the service's newest rows contradict it.
+    #[must_use]
+    pub fn in_view_of(mut self, readiness: &Readiness) -> Self {
+        let has_agreed = matches!(
+            self.standing,
+            LastRehearsalStatus::Agreed | LastRehearsalStatus::Incomplete
+        );
+        if has_agreed && !readiness.omissions.is_empty() {
+            self.standing = LastRehearsalStatus::Outdated;
+            "the last result is outdated, because your service finishes payments differently now"
+                .clone_into(&mut self.text);
+        }
+        self
     }
 
     /// Returns the result of the last `unstuck rehearse` as one line. The line advises running it again unless the

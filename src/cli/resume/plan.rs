@@ -20,6 +20,7 @@ use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ChargedLeftOut, ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
+use monitor::readiness::comparison::Occasion;
 use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
@@ -78,7 +79,11 @@ pub async fn run(
             out.print_line("A lookup is stored only with --act.");
         }
     }
-    let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable);
+    let readiness = crate::cli::connect::readiness_check(settings, &session.store, variable)
+        .advise(Occasion::Plan)
+        .await;
+    let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable)
+        .map(|last| last.in_view_of(&readiness));
     let key_stores = &session.server.unmapped_key_stores;
     if !args.json && !proposals.is_empty() {
         let warnings = key_stores
@@ -87,6 +92,7 @@ pub async fn run(
         for line in last_rehearsal
             .iter()
             .map(LastRehearsalResult::summary_line)
+            .chain(readiness.warnings())
             .chain(warnings)
         {
             out.print_line(&line);
@@ -107,6 +113,7 @@ pub async fn run(
                 "rehearsal".to_owned(),
                 last_rehearsal.map(|last| last.to_json()).into(),
             );
+            fields.insert("readiness".to_owned(), readiness.warnings().collect());
             fields.insert("left_out".to_owned(), planner.left_out.into());
             fields.insert(
                 "charged_left_out".to_owned(),

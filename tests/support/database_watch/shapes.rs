@@ -316,6 +316,7 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     if ours
         || words_of(&SERVER_STATE).eq(words_of(statement))
         || words_of(&HIDDEN_ROWS).eq(words_of(statement))
+        || words_of(&mapping::readiness::writes::WRITE_FACTS_SQL).eq(words_of(statement))
         || OWN_READS.contains(&line.as_str())
         || ORIGINS.is_match(&line)
         || TYPES.is_match(&line)

@@ -91,6 +91,21 @@ pub(super) fn describe_type_mismatch(
 ) -> Option<String> {
     let column = statement.catalog_table(schema)?.column(name)?;
     let value = statement.row.values.get(name)?;
+    if column.is_generated {
+        return Some(format!(
+            "{name} of {} is generated, and cannot be written",
+            statement.table
+        ));
+    }
+    if let Some(constant) = value.as_constant()
+        && !column.labels.is_empty()
+        && !column.labels.iter().any(|label| label == constant)
+    {
+        return Some(format!(
+            "the type of {name} has no value \"{constant}\". Its values are {}",
+            column.labels.join(", ")
+        ));
+    }
     let wanted = SqlTypeFamily::from_type_name(&column.type_name);
     let is_typed = matches!(
         wanted,

@@ -8,22 +8,27 @@ use super::{DirectWriteAction, describe_direct_write_effects};
 use crate::{Relation, Schema};
 use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWriteOnResume};
 
-/// Returns one message for each omission or unsuitable value in `[finish]`, with its line and what to write.
+/// Returns one message for each value of `[finish]` that its column would reject, with its line.
+pub(crate) fn unfit_values(schema: &Schema) -> Vec<String> {
+    let mut messages = Vec::new();
+    for step in DirectWriteAction::VARIANTS {
+        for statement in direct_write_statements(schema, *step) {
+            for name in statement.row.values.keys() {
+                let why = describe_type_mismatch(schema, &statement, name);
+                messages.extend(why.map(|why| {
+                    schema.prefix_with_config_location(*step, statement.row.line, &why)
+                }));
+            }
+        }
+    }
+    messages
+}
+
+/// Returns one message for each omission in `[finish]`, with its line and what to write.
 pub(crate) fn finish_config_warnings(schema: &Schema) -> Vec<String> {
     let mut warnings = Vec::new();
     for step in DirectWriteAction::VARIANTS {
         let all = direct_write_statements(schema, *step);
-        for statement in &all {
-            let misfits = statement
-                .row
-                .values
-                .keys()
-                .filter_map(|name| describe_type_mismatch(schema, statement, name));
-            warnings
-                .extend(misfits.map(|why| {
-                    schema.prefix_with_config_location(*step, statement.row.line, &why)
-                }));
-        }
         let writes = schema
             .finish_config_if_supported()
             .and_then(|finish| finish.steps.get(step));

@@ -425,6 +425,7 @@ fn build_incident() -> Snapshot {
         .cloned()
         .collect();
     Snapshot {
+        readiness: None,
         storage: monitor::snapshot::StorageFaults::default(),
         survey: None,
         details: std::sync::Arc::default(),

@@ -1,0 +1,100 @@
+//! Rehearses the writes of `[finish]` on the service's newest payments. No provider is asked.
+
+use std::sync::Arc;
+
+use crate::rehearse::Rehearsal;
+use crate::session::OperatorSession;
+use monitor::readiness::comparison::{Difference, DifferenceKind, Findings};
+use monitor::store_error::StoreError;
+use payments::policy::OperatorContext;
+use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep};
+use rehearsal::look_up::RehearsedLookUpResult;
+use rehearsal::report::RehearsalDifference;
+use rehearsal::writes::RecoveryStepRehearsal;
+use store::postgres::PgStore;
+use store::readiness::InstalledWrites;
+
+/// The number of payments of each outcome that are compared. Older ones show the service as it was.
+const NEWEST_PAYMENTS: usize = 10;
+
+/// A column differs only if it does so for half of the payments, and for this many. Fewer may have been edited by hand.
+const MIN_DIFFERING_PAYMENTS: usize = 3;
+
+pub(super) async fn compare(
+    store: &Arc<PgStore>,
+    context: &OperatorContext,
+    writes: &InstalledWrites,
+) -> Result<Findings, StoreError> {
+    // Without look-ups no crash is simulated, so the store stays usable.
+    let session = OperatorSession::connect(Arc::clone(store), Vec::new(), context.clone()).await?;
+    let mut rehearsal = Rehearsal::begin(&session).await?;
+    keep_newest(&mut rehearsal.history);
+    let operations = rehearsal.history.operations.iter();
+    let stored_ids: Vec<_> = operations
+        .map(|operation| operation.detail.record.provider_ref.clone())
+        .collect();
+    store
+        .link_payments_by_charge_id(&mut rehearsal.history, &stored_ids)
+        .await?;
+    rehearsal.results =
+        vec![
+            RehearsedLookUpResult::look_up_failed("the provider was not asked".to_owned());
+            stored_ids.len()
+        ];
+    rehearsal.find_footprint(&session, |_, _| {}).await?;
+    let report = Box::pin(rehearsal.build_report(&session)).await?;
+    let history = &rehearsal.history;
+    let mut findings = Findings {
+        differences: report
+            .differences
+            .iter()
+            .filter_map(|found| usual_difference(found, history))
+            .collect(),
+        not_compared: report.not_compared,
+    };
+    for step in RehearsedRecoveryStep::ALL {
+        let inputs = RecoveryStepRehearsal::new(history, step, &vec![None; stored_ids.len()])
+            .resume_sql_function_inputs();
+        for constraint in store.rejecting_constraints(writes, step, &inputs).await? {
+            findings.differences.insert(Difference {
+                step: step.as_str().to_owned(),
+                table: constraint.table.clone(),
+                kind: DifferenceKind::Constraint(constraint.name.clone()),
+            });
+        }
+    }
+    Ok(findings)
+}
+
+fn keep_newest(history: &mut PaymentHistorySample) {
+    let mut sampled = std::mem::take(&mut history.operations);
+    sampled.sort_by_key(|operation| std::cmp::Reverse(operation.detail.record.created_at));
+    for step in RehearsedRecoveryStep::ALL {
+        let own = sampled
+            .iter()
+            .filter(|operation| operation.outcome == step.resulting_payment_outcome());
+        history
+            .operations
+            .extend(own.take(NEWEST_PAYMENTS).cloned());
+    }
+}
+
+fn usual_difference(
+    found: &RehearsalDifference,
+    history: &PaymentHistorySample,
+) -> Option<Difference> {
+    let step = found.step?;
+    let compared = history
+        .operations_with_outcome(step.resulting_payment_outcome())
+        .count();
+    let kind = match found.column.as_deref()? {
+        "*" => DifferenceKind::Row,
+        _ if found.payments < MIN_DIFFERING_PAYMENTS.max(compared.div_ceil(2)) => return None,
+        column => DifferenceKind::Column(column.to_owned()),
+    };
+    Some(Difference {
+        step: step.as_str().to_owned(),
+        table: found.table.clone(),
+        kind,
+    })
+}
