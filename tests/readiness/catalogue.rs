@@ -46,6 +46,10 @@ async fn the_statement_that_a_warning_names_ends_it() {
             ),
             "uses payment_status",
         ),
+        (
+            trigger("counts", ON_UPDATE, "PERFORM nextval('outbox_id_seq')"),
+            "uses outbox_id_seq",
+        ),
         (secure("payments"), "row security on payments"),
         (secure("outbox"), "row security on outbox"),
         (
@@ -65,14 +69,25 @@ async fn the_statement_that_a_warning_names_ends_it() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn columns_and_constraints_that_reject_the_writes_are_named() {
     let shop = Shop::installed().await;
+    shop.run("CREATE FUNCTION count_history() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM history'").await;
     for (migration, words, undo) in [
+        (
+            "outbox ADD number bigint DEFAULT count_history()",
+            "the default of outbox.number uses history",
+            "outbox DROP number",
+        ),
+        (
+            "outbox ADD tenant text; ALTER TABLE outbox ALTER tenant SET DEFAULT current_setting('app.tenant')",
+            "the setting app.tenant",
+            "outbox DROP tenant",
+        ),
         (
             "payments RENAME paid_at TO captured_at",
             "no column paid_at",
             "payments RENAME captured_at TO paid_at",
         ),
         (
-            "outbox ADD version int NOT NULL DEFAULT 1, ALTER version DROP DEFAULT",
+            "outbox ADD version int NOT NULL DEFAULT 1; ALTER TABLE outbox ALTER version DROP DEFAULT",
             "needs a value for version",
             "outbox DROP version",
         ),

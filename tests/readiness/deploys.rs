@@ -48,3 +48,35 @@ async fn what_was_left_out_from_the_start_is_a_remark() {
     );
     assert!(shop.is_quiet().contains("leaves out public.tickets"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_column_warns_only_if_neither_the_checkout_nor_a_trigger_sets_it() {
+    let mut shop = Shop::installed().await;
+    shop.configure(&CONFIGURATION.replace("1h", "24h"));
+    shop.run(
+        "UPDATE payments SET created_at = now() - interval '15 hours' WHERE status = 'open';
+         ALTER TABLE payments ADD locale text, ADD fee int, ADD revision int NOT NULL DEFAULT 0;
+         CREATE FUNCTION revise() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.revision := OLD.revision + 1; RETURN NEW; END';
+         CREATE TRIGGER revise BEFORE UPDATE ON payments FOR EACH ROW EXECUTE FUNCTION revise()",
+    ).await;
+    shop.sell(&format!(
+        "{EVENT}; UPDATE payments SET locale = 'de', fee = 30 WHERE id = $id"
+    ))
+    .await;
+    let line = shop.is_quiet();
+    assert!(
+        line.contains("now writes public.payments.fee, public.payments.locale."),
+        "{line}"
+    );
+    shop.run(
+        "INSERT INTO orders VALUES (3, 'pending'), (4, 'pending');
+         INSERT INTO payments VALUES (3, 3, 903, 'EUR', 'open', NULL, NULL, now(), 'de'), (4, 4, 904, 'EUR', 'open', NULL, NULL, now(), 'de')",
+    )
+    .await;
+    let plan = shop.monitor.run(&["resume", "--all", "--json"]).output;
+    assert!(
+        plan.contains("now sets public.payments.fee") && !plan.contains("locale"),
+        "{plan}"
+    );
+    shop.warns("resume_incomplete", "payments.fee");
+}

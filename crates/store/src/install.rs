@@ -282,6 +282,29 @@ pub async fn execute_install_script_accepting(
     Ok(())
 }
 
+/// Stores open items as the installing user, whom the guard of an operator's calls would refuse.
+pub(crate) async fn save_open_items(
+    options: &StoreOptions,
+    order: serde_json::Value,
+) -> Result<(), StoreError> {
+    const SAVE_ITEMS_SQL: &str = "SELECT d.why FROM unstuck.do_save_open_items($1) d";
+    let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
+    let connection = &mut session.connection;
+    let work = async {
+        connection.execute(BEGIN_READ_WRITE_SQL).await?;
+        let call = sqlx::query_scalar(SAVE_ITEMS_SQL)
+            .persistent(false)
+            .bind(order);
+        let refusal: Option<String> = call.fetch_one(&mut *connection).await?;
+        connection.execute("COMMIT").await.map(|_| refusal)
+    };
+    let refusal = work
+        .await
+        .map_err(|error| convert_sqlx_error(&error, "install"))?;
+    session.close().await;
+    refusal.map_or(Ok(()), |why| Err(StoreError::CannotAnswer { why }))
+}
+
 /// Returns the error that the script itself raised, whose message says how to proceed.
 fn error_raised_by_script(error: &sqlx::Error) -> Option<StoreError> {
     let raised = sqlstate(error).as_deref() == Some("P0001");

@@ -10,7 +10,6 @@ use super::options::StoreClientKind;
 use super::postgres::PgStore;
 use super::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
-    open_console_session,
 };
 use super::stored_items::StoredItems;
 use mapping::named_query::NamedQuery;
@@ -84,15 +83,14 @@ impl PgStore {
         items: &OpenItems<T>,
         progress: Option<(&str, &ReconciliationState)>,
     ) -> Result<(), StoreError> {
-        let mut line = if self.options.lifetime == StoreClientKind::Installer {
-            open_console_session(&self.options).await?
-        } else {
-            open_write_session(self).await?
-        };
+        let stored = StoredItems::of(items);
+        let order = json!({ "subject": subject, "compared_to": stored.compared_to, "entries": stored.entries });
+        if self.options.lifetime == StoreClientKind::Installer {
+            return crate::install::save_open_items(&self.options, order).await;
+        }
+        let mut line = open_write_session(self).await?;
         let mut saved = Ok(());
         if !items.is_empty() {
-            let items = StoredItems::of(items);
-            let order = json!({ "subject": subject, "compared_to": items.compared_to, "entries": items.entries });
             saved = expect_done(
                 call_guarded_function(self, &mut line, "do_save_open_items", order).await,
             );

@@ -18,7 +18,7 @@ use mapping::install::GeneratedInstallSql;
 use mapping::named_query::NamedQuery;
 use mapping::readiness::constraints::CheckConstraint;
 use mapping::readiness::values_that_types_reject;
-use mapping::readiness::writes::{WRITE_FACTS_SQL, WriteFacts, table_uses};
+use mapping::readiness::writes::{FilledColumn, WRITE_FACTS_SQL, WriteFacts, table_uses};
 use monitor::readiness::{Readiness, ReadinessProblem};
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
@@ -44,6 +44,15 @@ pub struct InstalledWrites {
     pub shared_items: Option<StoredItems>,
     pub now: Instant,
     constraints: Vec<CheckConstraint>,
+    filled: Vec<FilledColumn>,
+}
+
+impl InstalledWrites {
+    pub fn is_left_to_triggers(&self, table: &str, column: &str) -> bool {
+        self.filled
+            .iter()
+            .any(|filled| filled.table == table && filled.name == column)
+    }
 }
 
 impl PgStore {
@@ -130,6 +139,7 @@ impl PgStore {
                 shared_items,
                 now: reading.now,
                 constraints: facts.constraints,
+                filled: facts.filled,
             }))
         };
         self.read_interactive_with_prefetch(

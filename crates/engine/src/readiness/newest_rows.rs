@@ -20,6 +20,9 @@ const NEWEST_PAYMENTS: usize = 10;
 /// A column differs only if it does so for half of the payments, and for this many. Fewer may have been edited by hand.
 const MIN_DIFFERING_PAYMENTS: usize = 3;
 
+/// With fewer unfinished payments, the rehearsal does not see every change, so it refutes none.
+const MIN_UNFINISHED_PAYMENTS: usize = 2;
+
 pub(super) async fn compare(
     store: &Arc<PgStore>,
     context: &OperatorContext,
@@ -41,17 +44,21 @@ pub(super) async fn compare(
             RehearsedLookUpResult::look_up_failed("the provider was not asked".to_owned());
             stored_ids.len()
         ];
-    rehearsal.find_footprint(&session, |_, _| {}).await?;
-    let report = Box::pin(rehearsal.build_report(&session)).await?;
-    let history = &rehearsal.history;
-    let mut findings = Findings {
-        differences: report
+    let mut findings = find_differences(&mut rehearsal, &session, writes).await?;
+    if !findings.differences.is_empty()
+        && let Some(mut recent) = without_old_unfinished_rows(&rehearsal)
+    {
+        let confirmed = find_differences(&mut recent, &session, writes)
+            .await?
+            .differences;
+        if recent.history.unfinished.len() < MIN_UNFINISHED_PAYMENTS {
+            findings.doubtful = &findings.differences - &confirmed;
+        }
+        findings
             .differences
-            .iter()
-            .filter_map(|found| usual_difference(found, history))
-            .collect(),
-        not_compared: report.not_compared,
-    };
+            .retain(|difference| confirmed.contains(difference));
+    }
+    let history = &rehearsal.history;
     for step in RehearsedRecoveryStep::ALL {
         let inputs = RecoveryStepRehearsal::new(history, step, &vec![None; stored_ids.len()])
             .resume_sql_function_inputs();
@@ -64,6 +71,54 @@ pub(super) async fn compare(
         }
     }
     Ok(findings)
+}
+
+async fn find_differences(
+    rehearsal: &mut Rehearsal,
+    session: &OperatorSession,
+    writes: &InstalledWrites,
+) -> Result<Findings, StoreError> {
+    Box::pin(rehearsal.find_footprint(session, |_, _| {})).await?;
+    let report = Box::pin(rehearsal.build_report(session)).await?;
+    Ok(Findings {
+        differences: report
+            .differences
+            .iter()
+            .filter_map(|found| usual_difference(found, &rehearsal.history, writes))
+            .collect(),
+        not_compared: report.not_compared,
+        ..Findings::default()
+    })
+}
+
+/// Unfinished rows show what the checkout writes. Those from before a deploy would make whatever it has added to the
+/// checkout look like a part of the finish. Returns `None` if none is that old.
+fn without_old_unfinished_rows(rehearsal: &Rehearsal) -> Option<Rehearsal> {
+    let newest = rehearsal
+        .history
+        .operations
+        .iter()
+        .take(MIN_DIFFERING_PAYMENTS);
+    let since = newest
+        .map(|operation| operation.detail.record.created_at)
+        .min()?;
+    if rehearsal
+        .history
+        .unfinished
+        .iter()
+        .all(|operation| operation.created_at >= since)
+    {
+        return None;
+    }
+    let mut recent = rehearsal.clone();
+    recent
+        .history
+        .unfinished
+        .retain(|operation| operation.created_at >= since);
+    for table in recent.history.tables.values_mut() {
+        table.unfinished.retain(|row| row.created_at >= since);
+    }
+    Some(recent)
 }
 
 fn keep_newest(history: &mut PaymentHistorySample) {
@@ -82,6 +137,7 @@ fn keep_newest(history: &mut PaymentHistorySample) {
 fn usual_difference(
     found: &RehearsalDifference,
     history: &PaymentHistorySample,
+    writes: &InstalledWrites,
 ) -> Option<Difference> {
     let step = found.step?;
     let compared = history
@@ -90,6 +146,7 @@ fn usual_difference(
     let kind = match found.column.as_deref()? {
         "*" => DifferenceKind::Row,
         _ if found.payments < MIN_DIFFERING_PAYMENTS.max(compared.div_ceil(2)) => return None,
+        column if writes.is_left_to_triggers(&found.table, column) => return None,
         column => DifferenceKind::Column(column.to_owned()),
     };
     Some(Difference {

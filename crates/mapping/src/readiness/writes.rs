@@ -1,6 +1,6 @@
-//! Finds in the catalogue what would stop the installed functions: lost privileges, row security and triggers.
-//!
-//! Nothing is written for a trial. A trigger function is judged by the names in its source.
+//! Finds in the catalogue what would stop the installed functions: lost privileges, row security, triggers and defaults.
+
+mod callers;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize};
 use strum::VariantArray as _;
 
 use super::constraints::CheckConstraint;
-use super::{row_security_tables_sql, trigger_condition};
+use super::row_security_tables_sql;
 use crate::Schema;
 use crate::finish::{self, ConfiguredRowValues, DirectWriteAction, DuplicateRowCheck};
+use callers::{MissingSetting, UnusableObject};
 
 /// The query for the [`WriteFacts`]. It asks about row security as the installed functions do, but for their role.
 pub static WRITE_FACTS_SQL: LazyLock<String> = LazyLock::new(|| {
@@ -76,36 +77,35 @@ pub struct WriteFacts {
     /// The tables whose policies may reject a written row.
     guarded: Vec<String>,
     pub constraints: Vec<CheckConstraint>,
-    triggers: Vec<FailingTrigger>,
+    pub filled: Vec<FilledColumn>,
+    settings: Vec<MissingSetting>,
+    functions: Vec<UnusableObject>,
 }
 
+/// A column that a trigger sets, for a resume as for the service.
 #[derive(Debug, Deserialize)]
-struct FailingTrigger {
-    /// The position of the [`TableUse`] that fires it.
-    statement: usize,
-    name: String,
-    table: String,
-    function: String,
-    condition: Option<String>,
-    /// The table, function or type that it cannot use.
-    object: String,
-    role: String,
-    /// Whether the search path leads to the object, so that only a privilege is missing.
-    is_found: bool,
-    /// The schemas that the function needs on its search path.
-    schemas: Vec<String>,
+pub struct FilledColumn {
+    /// The table as the mapping names it.
+    pub table: String,
+    pub name: String,
 }
 
 impl WriteFacts {
     pub fn obstacles(&self, uses: &[TableUse]) -> Vec<ReadinessProblem> {
         let mut problems = Vec::from_iter(self.lost_privileges());
         problems.extend(self.row_security());
-        let mut named = BTreeSet::new();
-        for trigger in &self.triggers {
-            if trigger.may_fire(uses) && named.insert(&trigger.function) {
-                problems.push(trigger.problem(&self.writer));
-            }
-        }
+        problems.extend(
+            self.settings
+                .iter()
+                .filter_map(|setting| setting.problem(uses)),
+        );
+        problems.extend(
+            self.functions
+                .iter()
+                .filter_map(|object| object.problem(uses, &self.writer)),
+        );
+        let mut fixes = BTreeSet::new();
+        problems.retain(|problem| fixes.insert(problem.fix.clone()));
         problems
     }
 
@@ -148,44 +148,5 @@ impl WriteFacts {
                 policies.join("; ")
             ),
         })
-    }
-}
-
-impl FailingTrigger {
-    fn may_fire(&self, uses: &[TableUse]) -> bool {
-        let Some((condition, statement)) = self.condition.as_ref().zip(uses.get(self.statement))
-        else {
-            return true;
-        };
-        !trigger_condition::is_never_true(condition, &statement.row)
-    }
-
-    fn problem(&self, writer: &str) -> ReadinessProblem {
-        let Self {
-            name,
-            table,
-            function,
-            object,
-            role,
-            ..
-        } = self;
-        let why = if self.is_found {
-            format!("on which the role {role} lacks a privilege")
-        } else {
-            "which is not on the search path of a resume".to_owned()
-        };
-        let fix = if self.is_found && role != writer {
-            format!("grant {role} the privileges that {function} needs on {object}")
-        } else {
-            format!(
-                "have the owner run: ALTER FUNCTION {function} SECURITY DEFINER SET search_path = {}, pg_temp; \
-                 REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC",
-                self.schemas.join(", ")
-            )
-        };
-        ReadinessProblem {
-            what: format!("the trigger {name} on {table} uses {object}, {why}"),
-            fix,
-        }
     }
 }

@@ -48,8 +48,17 @@ guarded AS (
         AND EXISTS (SELECT 1 FROM unnest(y.polroles) AS r (id) WHERE CASE r.id WHEN 0 THEN true ELSE pg_has_role(w.id, r.id, 'USAGE') END)
     ) p)
 ),
+-- The defaults that an inserted row gets.
+defaults AS (
+  SELECT s.nth, s.id, a.attname, a.attnotnull, d.oid, pg_get_expr(d.adbin, d.adrelid) AS expression
+  FROM statements s
+  JOIN pg_catalog.pg_attribute a ON a.attrelid = s.id AND a.attname <> ALL (s.columns)
+  JOIN pg_catalog.pg_attrdef d ON d.adrelid = s.id AND d.adnum = a.attnum
+  WHERE s.privilege = 'INSERT'
+),
+-- The team's functions that a statement runs.
 fired AS (
-  SELECT DISTINCT s.nth, s.id, g.tgname, g.tgfoid, g.tgtype & 3 = 3 AS may_change_row,
+  SELECT 'trigger' AS kind, s.nth, s.id, g.tgname, g.tgfoid, encode(g.tgargs, 'escape') AS arguments,
     CASE WHEN g.tgqual IS NOT NULL THEN substring(pg_get_triggerdef(g.oid) FROM ' WHEN (\(.*\)) EXECUTE FUNCTION ') END AS condition
   FROM statements s JOIN tables t ON t.nth = s.nth JOIN pg_catalog.pg_trigger g ON g.tgrelid = t.id
   WHERE NOT g.tgisinternal AND g.tgenabled IN ('O', 'A') AND CASE s.privilege
@@ -57,13 +66,19 @@ fired AS (
     WHEN 'UPDATE' THEN g.tgtype & 16 <> 0 AND (cardinality(g.tgattr::int2[]) = 0 OR EXISTS (
       SELECT 1 FROM pg_catalog.pg_attribute a WHERE a.attrelid = t.id AND a.attnum = ANY (g.tgattr) AND a.attname = ANY (s.columns)))
     END
+  UNION
+  SELECT 'default', f.nth, f.id, f.attname, d.refobjid, '', NULL
+  FROM defaults f
+  JOIN pg_catalog.pg_depend d ON d.classid = 'pg_catalog.pg_attrdef'::regclass AND d.objid = f.oid AND d.refclassid = 'pg_catalog.pg_proc'::regclass
 ),
--- The source of a function is without its comments, and without its strings unless it may run them.
+-- The source of a function is without its comments, and without its strings unless it may run them. The name of a
+-- sequence or of a required setting stays, without its quotes.
 functions AS NOT MATERIALIZED (
   SELECT f.oid, f.proname, CASE WHEN f.prosecdef THEN f.proowner END AS definer,
     (SELECT string_to_array(translate(substr(c.setting, 13), '" ', ''), ',') FROM unnest(f.proconfig) AS c (setting)
       WHERE starts_with(c.setting, 'search_path=')) COLLATE "C" AS path,
-    regexp_replace(f.prosrc, '--[^\n]*|/\*(?:[^*]|\*+[^*/])*\*+/|\mdistinct\s+from\M'
+    regexp_replace(regexp_replace(f.prosrc, '\m(nextval|current_setting)\s*\(\s*''([^'']+)''(?:::\w+)?\s*\)', '\1 \2 ', 'gi'),
+      '--[^\n]*|/\*(?:[^*]|\*+[^*/])*\*+/|\mdistinct\s+from\M'
       || CASE WHEN f.prosrc ~* '\mexecute\M' THEN '' ELSE '|''[^'']*''' END, ' ', 'gi') COLLATE "C" AS source
   FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_language l ON l.oid = f.prolang AND l.lanname IN ('sql', 'plpgsql')
   WHERE f.pronamespace NOT IN ('pg_catalog'::regnamespace, 'information_schema'::regnamespace, (SELECT home FROM writer))
@@ -82,7 +97,8 @@ mentions AS MATERIALIZED (
     CASE WHEN starts_with(m.part[1], '"') THEN btrim(m.part[1], '"') ELSE lower(m.part[1]) END AS schema
   FROM calls c,
     (VALUES ('INSERT', '\minsert\s+into\s+', ''), ('UPDATE', '\mupdate\s+(?:only\s+)?', ''), ('DELETE', '\mdelete\s+from\s+(?:only\s+)?', ''),
-      ('SELECT', '\m(?:from|join)\s+', ''), ('EXECUTE', '', '\s*\('), ('USAGE', '::\s*', '')) AS k (privilege, before, after),
+      ('SELECT', '\m(?:from|join)\s+', ''), ('EXECUTE', '', '\s*\('), ('USAGE', '\mnextval ', ''),
+      ('type', '::\s*', ''), ('type', '', '%rowtype')) AS k (privilege, before, after),
     regexp_matches(c.source, k.before || '(?:(\w+|"[^"]+")\.)?(\w+|"[^"]+")' || k.after, 'gi') AS m (part),
     LATERAL (SELECT (CASE WHEN starts_with(m.part[2], '"') THEN btrim(m.part[2], '"') ELSE lower(m.part[2]) END)::name) AS n (name)
 ),
@@ -95,17 +111,40 @@ unusable AS (
       CASE m.privilege WHEN 'DELETE' THEN has_table_privilege(m.role, c.oid, m.privilege) ELSE has_any_column_privilege(m.role, c.oid, m.privilege) END
       AND (m.privilege <> 'INSERT' OR NOT EXISTS (SELECT 1 FROM sequences q WHERE q.owner = c.oid AND NOT has_sequence_privilege(m.role, q.id, 'USAGE, UPDATE')))
       AS is_allowed
-    FROM pg_catalog.pg_class c WHERE m.privilege NOT IN ('EXECUTE', 'USAGE') AND c.relname = m.name AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+    FROM pg_catalog.pg_class c WHERE m.privilege NOT IN ('EXECUTE', 'USAGE', 'type') AND c.relname = m.name AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
     UNION ALL
     SELECT f.pronamespace, has_function_privilege(m.role, f.oid, 'EXECUTE') FROM pg_catalog.pg_proc f WHERE m.privilege = 'EXECUTE' AND f.proname = m.name
     UNION ALL
-    SELECT t.typnamespace, true FROM pg_catalog.pg_type t WHERE m.privilege = 'USAGE' AND t.typname = m.name
+    SELECT t.typnamespace, true FROM pg_catalog.pg_type t WHERE m.privilege = 'type' AND t.typname = m.name
+    UNION ALL
+    SELECT c.relnamespace, has_sequence_privilege(m.role, c.oid, 'USAGE, UPDATE')
+    FROM pg_catalog.pg_class c WHERE m.privilege = 'USAGE' AND c.relname = m.name AND c.relkind = 'S'
   ) o
   JOIN pg_catalog.pg_namespace n ON n.oid = o.home AND n.nspname = coalesce(m.schema, n.nspname) AND n.nspname NOT IN ('unstuck', 'information_schema')
   CROSS JOIN LATERAL (SELECT m.schema IS NOT NULL OR n.nspname = 'pg_catalog'
     OR n.nspname = ANY (array_replace(m.path, '$user', pg_get_userbyid(m.role)::text))) AS v (is_found)
   GROUP BY m.root, m.role, m.path, m.privilege, m.schema, m.name
   HAVING NOT bool_or(v.is_found AND o.is_allowed AND has_schema_privilege(m.role, n.oid, 'USAGE'))
+),
+-- The settings that only the service's own sessions have. A function that sets one or catches errors is left out.
+settings AS (
+  SELECT g.kind, g.nth, g.id, g.tgname, g.condition, m.word[1] AS name
+  FROM fired g JOIN calls c ON c.root = g.tgfoid, regexp_matches(c.source, '\mcurrent_setting (\w+\.[\w.]+)', 'gi') AS m (word)
+  WHERE NOT EXISTS (SELECT 1 FROM calls o WHERE o.root = c.root AND o.source ~* '\mset_config\M|\mexception\s+when\M')
+    AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_proc f WHERE f.oid = c.root AND strpos(f.proconfig::text, m.word[1] || '=') > 0)
+  UNION
+  SELECT 'default', f.nth, f.id, f.attname, NULL, m.word[1]
+  FROM defaults f, regexp_matches(f.expression, '\mcurrent_setting\(''(\w+\.[\w.]+)''::text(, true)?\)', 'g') AS m (word)
+  WHERE m.word[2] IS NULL OR (f.attnotnull AND f.expression !~ '\m(COALESCE|CASE)\M')
+),
+-- The columns that [finish] leaves to a trigger, which assigns them or takes their name as an argument.
+filled AS (
+  SELECT DISTINCT s.id, s.mapped AS "table", a.attname AS name
+  FROM statements s JOIN pg_catalog.pg_attribute a ON a.attrelid = s.id AND a.attnum > 0
+  WHERE NOT EXISTS (SELECT 1 FROM statements o WHERE o.id = s.id AND a.attname = ANY (o.columns)) AND (
+    EXISTS (SELECT 1 FROM fired g WHERE g.id = s.id AND a.attname = ANY (string_to_array(g.arguments, '\000')))
+    OR lower(a.attname) IN (
+      SELECT lower(coalesce(m.word[1], m.word[2])) FROM calls c, regexp_matches(c.source, '(\w+)"?\s*:?=|\minto\s+new\."?(\w+)', 'gi') AS m (word)))
 ),
 -- A constraint is left out if it calls a team's function, or if the server or a trigger may fill one of its columns.
 checks AS (
@@ -117,9 +156,7 @@ checks AS (
       WHERE d.classid = 'pg_catalog.pg_constraint'::regclass AND d.objid = k.oid AND d.refclassid = 'pg_catalog.pg_proc'::regclass)
     AND NOT EXISTS (
       SELECT 1 FROM pg_catalog.pg_attribute a
-      WHERE a.attrelid = s.id AND a.attnum = ANY (k.conkey) AND (a.attgenerated <> '' OR EXISTS (
-        SELECT 1 FROM fired g JOIN calls c ON c.root = g.tgfoid
-        WHERE g.id = s.id AND g.may_change_row AND strpos(lower(c.source), lower(a.attname)) > 0)))
+      WHERE a.attrelid = s.id AND a.attnum = ANY (k.conkey) AND (a.attgenerated <> '' OR (s.id, a.attname) IN (SELECT id, name FROM filled)))
 ),
 shape AS (
   SELECT concat_ws(' ', a.attrelid, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.atthasdef) AS line
@@ -137,9 +174,13 @@ SELECT jsonb_build_object(
   'hidden', ({hidden tables}),
   'guarded', ARRAY(SELECT name FROM guarded),
   'constraints', ARRAY(SELECT to_jsonb(k.*) FROM checks k ORDER BY k.name),
-  'triggers', ARRAY(
-    SELECT jsonb_build_object('statement', g.nth, 'name', g.tgname, 'table', g.id::regclass::text, 'function', g.tgfoid::regprocedure::text,
-      'condition', g.condition, 'object', u.name, 'role', u.role, 'is_found', u.is_found,
+  'filled', ARRAY(SELECT to_jsonb(f.*) FROM filled f),
+  'settings', ARRAY(
+    SELECT jsonb_build_object('kind', g.kind, 'statement', g.nth, 'name', g.tgname, 'table', g.id::regclass::text, 'condition', g.condition, 'setting', g.name)
+    FROM settings g WHERE coalesce(current_setting(g.name, true), '') = '' ORDER BY g.tgname, g.name),
+  'functions', ARRAY(
+    SELECT jsonb_build_object('kind', g.kind, 'statement', g.nth, 'name', g.tgname, 'table', g.id::regclass::text, 'condition', g.condition,
+      'function', g.tgfoid::regprocedure::text, 'object', u.name, 'role', u.role, 'is_found', u.is_found,
       'schemas', ARRAY(
         SELECT o.schema FROM unusable o WHERE o.root = u.root
         UNION SELECT quote_ident(p.name) FROM functions f, unnest(f.path) AS p (name) WHERE f.oid = u.root AND p.name NOT IN ('', 'pg_temp')))

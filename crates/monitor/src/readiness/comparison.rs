@@ -39,6 +39,8 @@ pub enum DifferenceKind {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Findings {
     pub differences: BTreeSet<Difference>,
+    /// What the checkout may write as well as the finish, because too few recent payments are unfinished.
+    pub doubtful: BTreeSet<Difference>,
     /// The tables of which it is not known whether the service writes them.
     pub not_compared: Vec<String>,
 }
@@ -89,7 +91,8 @@ impl Comparison {
         let is_asked_for = match next.occasion {
             Occasion::Install | Occasion::Audit | Occasion::Doctor => true,
             Occasion::Check => last.occasion == Occasion::Install,
-            Occasion::Plan => false,
+            // The payment that is to be resumed shows what the checkout writes.
+            Occasion::Plan => last.occasion != Occasion::Plan && self.new_doubts().next().is_some(),
         };
         let warns = self
             .findings
@@ -109,21 +112,23 @@ impl Comparison {
         self.has_ended = false;
     }
 
-    pub fn end(&mut self, findings: Findings) {
+    pub fn end(&mut self, mut findings: Findings) {
         let baseline = self
             .baseline
-            .get_or_insert_with(|| findings.differences.clone());
+            .get_or_insert_with(|| &findings.differences | &findings.doubtful);
         // Once a column agrees, its next difference is new. A row that only some payments have comes and goes.
         baseline.retain(|known| {
             known.kind == DifferenceKind::Row
                 || findings.differences.contains(known)
-                || findings.lacks(&known.table)
+                || findings.cannot_judge(known)
         });
-        // What another login has seen does not end because this one cannot read the table.
-        let mut unseen = std::mem::take(&mut self.findings.differences);
-        unseen.retain(|difference| !difference.is_refusal() && findings.lacks(&difference.table));
+        for earlier in std::mem::take(&mut self.findings.differences) {
+            if findings.cannot_judge(&earlier) {
+                findings.doubtful.remove(&earlier);
+                findings.differences.insert(earlier);
+            }
+        }
         self.findings = findings;
-        self.findings.differences.extend(unseen);
         self.has_ended = true;
     }
 
@@ -134,6 +139,13 @@ impl Comparison {
                 .iter()
                 .flatten()
                 .any(|known| known == difference)
+    }
+
+    fn new_doubts(&self) -> impl Iterator<Item = &Difference> {
+        self.findings
+            .doubtful
+            .iter()
+            .filter(|difference| self.warns_of(difference))
     }
 
     pub fn add_to(&self, readiness: &mut Readiness) {
@@ -157,6 +169,13 @@ impl Comparison {
                 list(&Vec::from_iter(left_out))
             ));
         }
+        let doubts: BTreeSet<String> = self.new_doubts().map(Difference::place).collect();
+        if !doubts.is_empty() {
+            readiness.remarks.push(format!(
+                "Your service now writes {}. If it does so when it finishes a payment, add that to [finish]",
+                list(&Vec::from_iter(doubts))
+            ));
+        }
         if !self.findings.not_compared.is_empty() {
             readiness.remarks.push(format!(
                 "[finish] was not compared with {}. To see why, run unstuck rehearse",
@@ -173,18 +192,27 @@ impl Comparison {
 }
 
 impl Findings {
-    /// The mapping may name a table without its schema.
-    fn lacks(&self, table: &str) -> bool {
-        self.not_compared.iter().any(|name| {
+    fn cannot_judge(&self, difference: &Difference) -> bool {
+        let table = difference.table.as_str();
+        // The mapping may name a table without its schema.
+        let is_unread = self.not_compared.iter().any(|name| {
             name == table
                 || name
                     .split_once('.')
                     .is_some_and(|(_, short)| short == table)
-        })
+        });
+        self.doubtful.contains(difference) || (is_unread && !difference.is_refusal())
     }
 }
 
 impl Difference {
+    fn place(&self) -> String {
+        match &self.kind {
+            DifferenceKind::Column(column) => format!("{}.{column}", self.table),
+            DifferenceKind::Row | DifferenceKind::Constraint(_) => self.table.clone(),
+        }
+    }
+
     fn is_refusal(&self) -> bool {
         matches!(self.kind, DifferenceKind::Constraint(_))
     }
@@ -237,7 +265,7 @@ mod tests {
         };
         Findings {
             differences: [difference].into(),
-            not_compared: Vec::new(),
+            ..Findings::default()
         }
     }
 
