@@ -402,3 +402,23 @@ async fn vendure_shows_cancelled_orders_and_refunds() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_preset_resends_its_event_where_one_endpoint_takes_it() {
+    let application = pretix();
+    let shop = Shop::open(&application, "").await;
+    shop.stripe.add(json!({"id": "we_1", "created": 1, "status": "enabled", "enabled_events": ["charge.succeeded"]}));
+    shop.init(&["--finish"]);
+    assert!(
+        shop.config().contains("\nresend = \"we_1\""),
+        "{}",
+        shop.config()
+    );
+    let planned = shop.json(&["resume", "payment", application.stuck_payment]);
+    assert!(
+        planned["steps"][0]["detail"]
+            .to_string()
+            .contains("may retry until"),
+        "{planned}"
+    );
+}
