@@ -84,7 +84,9 @@ async fn find_differences(
         differences: report
             .differences
             .iter()
-            .filter_map(|found| usual_difference(found, &rehearsal.history, writes))
+            .filter_map(|found| {
+                usual_difference(found, &report.left_out, &rehearsal.history, writes)
+            })
             .collect(),
         not_compared: report.not_compared,
         ..Findings::default()
@@ -136,6 +138,7 @@ fn keep_newest(history: &mut PaymentHistorySample) {
 
 fn usual_difference(
     found: &RehearsalDifference,
+    left_out: &[String],
     history: &PaymentHistorySample,
     writes: &InstalledWrites,
 ) -> Option<Difference> {
@@ -144,7 +147,8 @@ fn usual_difference(
         .operations_with_outcome(step.resulting_payment_outcome())
         .count();
     let kind = match found.column.as_deref()? {
-        "*" => DifferenceKind::Row,
+        "*" if left_out.contains(&found.table) => DifferenceKind::Row,
+        "*" => DifferenceKind::Outcome,
         _ if found.payments < MIN_DIFFERING_PAYMENTS.max(compared.div_ceil(2)) => return None,
         column if writes.is_left_to_triggers(&found.table, column) => return None,
         column => DifferenceKind::Column(column.to_owned()),

@@ -30,6 +30,8 @@ pub struct Difference {
 pub enum DifferenceKind {
     /// The service writes a row, and a resume would not.
     Row,
+    /// The rehearsal objects to the step's result as a whole.
+    Outcome,
     /// A resume would leave another value in this column.
     Column(String),
     /// This constraint would reject the row.
@@ -153,14 +155,16 @@ impl Comparison {
         for difference in &self.findings.differences {
             match difference.kind {
                 DifferenceKind::Constraint(_) => readiness.obstacles.push(difference.problem()),
-                DifferenceKind::Row | DifferenceKind::Column(_) if self.warns_of(difference) => {
+                DifferenceKind::Row | DifferenceKind::Outcome | DifferenceKind::Column(_)
+                    if self.warns_of(difference) =>
+                {
                     readiness.omissions.push(difference.problem());
                 }
                 DifferenceKind::Row => {
                     left_out.insert(difference.table.clone());
                 }
                 // Without the provider's charges, only a change proves that a value is wrong.
-                DifferenceKind::Column(_) => {}
+                DifferenceKind::Outcome | DifferenceKind::Column(_) => {}
             }
         }
         if !left_out.is_empty() {
@@ -209,7 +213,9 @@ impl Difference {
     fn place(&self) -> String {
         match &self.kind {
             DifferenceKind::Column(column) => format!("{}.{column}", self.table),
-            DifferenceKind::Row | DifferenceKind::Constraint(_) => self.table.clone(),
+            DifferenceKind::Row | DifferenceKind::Outcome | DifferenceKind::Constraint(_) => {
+                self.table.clone()
+            }
         }
     }
 
@@ -223,6 +229,10 @@ impl Difference {
             DifferenceKind::Row => ReadinessProblem {
                 what: format!("your service now writes a row of {table} that [finish.{step}] does not"),
                 fix: "add that write and run unstuck install --apply, or list the table in ignored_tables".to_owned(),
+            },
+            DifferenceKind::Outcome => ReadinessProblem {
+                what: format!("[finish.{step}] no longer leaves {table} as your service does"),
+                fix: "run unstuck rehearse, and follow its advice".to_owned(),
             },
             DifferenceKind::Column(column) => ReadinessProblem {
                 what: format!("your service now sets {table}.{column} differently from [finish.{step}]"),

@@ -46,7 +46,7 @@ pub struct FoundViolation {
 #[serde(try_from = "StoredViolation")]
 pub struct RememberedViolation {
     pub rule: String,
-    /// When its row last changed, or else the end of `period`.
+    /// The end of `period`, or without one the time at which its row last changed.
     pub at: Instant,
     /// The period whose check has found it. Only the rules that select a row by `at` need none.
     #[serde(skip_serializing_if = "Option::is_none")]
