@@ -73,8 +73,10 @@ async fn a_stuck_row_is_found_by_the_column_of_its_checkout() {
     let place = with_section(place, "razorpay", "user_env = 'KEY_ID'", &server)
         .with("SECRET", "made-up-secret")
         .with("KEY_ID", "rzp_live_madeUp");
+    let text = init(&place);
+    assert!(text.contains(r#"transaction_id = "{found_ref}""#), "{text}");
     assert_has_lines(
-        &init(&place),
+        &text,
         r#"provider_ref = { sql = "coalesce(nullif(transaction_id::text, ''), nullif(razorpay_order_id::text, ''))" }"#,
     );
     assert_eq!(triage(&place, "1004")["verdict"], "charged_once");

@@ -400,3 +400,102 @@ async fn numbered_statuses_are_read_from_the_charges() {
         failed = ["9"]"#,
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ref_is_the_id_that_the_row_had_while_it_was_open() {
+    let shop = Shop::start(
+        "ALTER TABLE payments ADD session_id text; UPDATE payments SET session_id = 'cs_' || id",
+    )
+    .await;
+    let mapping = MAPPING.replace(
+        r#"ref = "charge_id""#,
+        r#"ref = { sql = "coalesce(charge_id, session_id)" }"#,
+    );
+    // No open row has its charge yet, then one has, and then no row is open.
+    for change in [
+        "SELECT 1",
+        "UPDATE payments SET charge_id = 'gw-10' WHERE id = 10",
+        "DELETE FROM payments WHERE id >= 10",
+    ] {
+        shop.execute(change).await;
+        let (_, report) = shop.rehearse(&mapping);
+        assert_eq!(columns(&report), ["charge_id"], "{change}: {report}");
+        assert!(report.to_string().contains("{found_ref}"), "{report}");
+        let (code, report) = shop.rehearse(&mapping.replace("{ref}", "{found_ref}"));
+        assert_eq!(code, 0, "{change}: {report}");
+    }
+}
+
+const SEATS: &str = "
+    CREATE TABLE seats (pledge_id int REFERENCES pledges, proof text, booked timestamptz NOT NULL DEFAULT now());
+    INSERT INTO seats SELECT pledge_id, NULL, created_at FROM payments";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_row_of_the_checkout_that_holds_the_charge_is_suspect() {
+    let shop = Shop::start(SEATS).await;
+    assert_eq!(shop.rehearse(MAPPING).0, 0);
+    shop.execute(
+        "UPDATE seats s SET proof = p.charge_id FROM payments p WHERE p.pledge_id = s.pledge_id",
+    )
+    .await;
+    assert_eq!(
+        shop.rehearse(MAPPING).1["left_out"],
+        json!(["public.seats"])
+    );
+}
+
+fn touch_payment(id: i32) -> String {
+    format!("UPDATE payments SET currency = currency WHERE id = {id}")
+}
+
+/// Gives each statement its own transaction. They run in one call, so that other tests rarely take an id in between.
+fn in_turn(first: &str, second: &str) -> String {
+    format!("DO $$ BEGIN SET LOCAL synchronous_commit = off; {first}; COMMIT; {second}; END $$")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_row_of_the_checkout_that_changes_after_the_payment_is_suspect() {
+    let shop = Shop::start(SEATS).await;
+    for id in 1..=8 {
+        let confirm = format!("UPDATE seats SET proof = 'paid' WHERE pledge_id = 4 + {id}");
+        shop.execute(&in_turn(&touch_payment(id), &confirm)).await;
+    }
+    assert_eq!(
+        shop.rehearse(MAPPING).1["left_out"],
+        json!(["public.seats"])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stock_that_changes_just_before_is_suspect_unless_the_checkout_reserves_it() {
+    let goods = "CREATE TABLE goods (id int PRIMARY KEY, stock int NOT NULL);
+        INSERT INTO goods SELECT g, 10 FROM generate_series(1, 30) g;
+        ALTER TABLE lines ADD good_id int REFERENCES goods; UPDATE lines SET good_id = pledge_id - 4";
+    let shop = Shop::start(goods).await;
+    for (payments, left_out) in [(1..=8, json!(["public.goods"])), (9..=11, json!([]))] {
+        for id in payments {
+            // Other work keeps the stock apart from the previous payment.
+            for _ in 0..4 {
+                shop.execute("SELECT pg_current_xact_id()").await;
+            }
+            let take = format!("UPDATE goods SET stock = stock - 1 WHERE id = {id}");
+            let finish = format!(
+                "{}; UPDATE pledges SET status = status WHERE id = 4 + {id}",
+                touch_payment(id)
+            );
+            shop.execute(&in_turn(&take, &finish)).await;
+        }
+        assert_eq!(shop.rehearse(MAPPING).1["left_out"], left_out);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_time_that_the_service_never_touches_is_not_proposed() {
+    let shop = Shop::start("UPDATE payments SET updated_at = created_at").await;
+    shop.init();
+    let text = configuration(&shop.place);
+    assert!(
+        text.contains(r#"payments = { status = "succeeded", charge_id = "{ref}" }"#),
+        "{text}"
+    );
+}

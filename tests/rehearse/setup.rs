@@ -60,7 +60,10 @@ async fn a_step_with_a_value_that_no_rule_gives_stays_off() {
 async fn only_a_person_turns_finish_on_or_calls_a_worker_guarded() {
     let shop = Shop::start("").await;
     shop.configure("");
-    init_with_answers(&shop.place, &[""]);
+    let ran = init_with_answers(&shop.place, &[""]);
+    for condition in ["only if these rows are all", "  deleted rows, e-mails"] {
+        assert!(ran.output.contains(condition), "{ran:?}");
+    }
     assert!(configuration(&shop.place).contains("\n# [schemas."));
 
     let ran = init_with_answers(&shop.place, &["yes", "soon", "guarded"]);

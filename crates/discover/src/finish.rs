@@ -209,7 +209,7 @@ impl CompletedPaymentExample {
                 "currency_lower": charge.money.currency.to_lowercase(),
                 "order": charge.order.as_ref().or(operation.detail.record.order.as_ref()),
             }),
-            None => json!(stored.map(|stored| json!({ "ref": stored }))),
+            None => json!(stored.map(|stored| ids_without_charge(&json!(stored), stored_before))),
         };
         let money = operation.detail.record.money.as_ref();
         Self {
@@ -253,6 +253,14 @@ impl CompletedPaymentExample {
 
     pub(super) fn has_charge(&self) -> bool {
         self.charge.is_some()
+    }
+}
+
+/// Returns the placeholders that the rows alone show. An id that replaced an earlier one is that of the charge.
+fn ids_without_charge(stored: &Value, before: Option<Value>) -> Value {
+    match before {
+        Some(before) if before != *stored => json!({ "ref": before, "found_ref": stored }),
+        Some(_) | None => json!({ "ref": stored }),
     }
 }
 
@@ -451,7 +459,7 @@ impl<'a> CompletedExampleRows<'a> {
                 self.placeholder_unless_always_null(column, "{payment}")
             }
             Some("payment_id") => self.placeholder_unless_always_null(column, FILL_IN_MARKER),
-            Some("updated_at") => Some("{now}".into()),
+            Some("updated_at") => (!self.repeats_creation_time(column)).then(|| "{now}".into()),
             _ if self.roles.column("expires_at") == Some(&column.name)
                 && self.has_value_in_every_row(column) =>
             {
@@ -505,7 +513,7 @@ impl<'a> CompletedExampleRows<'a> {
             {
                 self.placeholder_unless_always_null(column, "{ref}")
             }
-            Some("updated_at") => Some("{now}".into()),
+            Some("updated_at") => (!self.repeats_creation_time(column)).then(|| "{now}".into()),
             Some(_) | None => {
                 self.value_written_on_completion(PaymentOperationRowKind::Payment, column)
             }
@@ -636,6 +644,22 @@ impl<'a> CompletedExampleRows<'a> {
             })
             .peekable();
         with_charge.peek().is_some() && with_charge.all(is_own)
+    }
+
+    /// Whether several finished rows show that the service does not touch a time after its INSERT.
+    fn repeats_creation_time(&self, column: &CatalogueColumn) -> bool {
+        let Some(created) = self
+            .roles
+            .column("created_at")
+            .filter(|name| *name != column.name)
+        else {
+            return false;
+        };
+        self.rows.len() >= 3
+            && self
+                .rows
+                .iter()
+                .all(|(_, row)| row.get(&column.name) == row.get(created))
     }
 
     fn holds_checkout_session_ids(&self, column: &CatalogueColumn) -> bool {

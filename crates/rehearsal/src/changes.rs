@@ -118,6 +118,9 @@ impl InferredColumnChanges {
         history: &PaymentHistorySample,
         operation: &SampledPaymentOperation,
     ) -> Option<Value> {
+        if let Some(id) = &operation.ref_before_finish {
+            return Some(id.as_str().into());
+        }
         let stored = |part| {
             let mut columns = history.tables.get(&part)?.columns.iter();
             let column = columns.find(|one| one.role.as_deref() == Some("provider_ref"))?;

@@ -3,6 +3,7 @@
 //! A row belongs to a payment's finish if that transaction wrote it, or if it names the payment and has the time of the
 //! finish. Unfinished payments are the control: what they have too was written at the checkout.
 
+mod checkout_rows;
 mod delivery;
 mod names;
 mod next_statement;

@@ -54,6 +54,8 @@ pub struct SampledPaymentOperation {
     /// The transaction that last wrote each row, where the server tells it.
     pub xmins: BTreeMap<PaymentOperationRowKind, String>,
     pub order_since: OrderSincePayment,
+    /// What an expression for `provider_ref` gave before the payment was finished, such as the id of its checkout.
+    pub ref_before_finish: Option<String>,
 }
 
 /// A payment or an idempotency record that the service has not finished.

@@ -200,7 +200,7 @@ impl<'h> RehearsalReportBuilder<'h> {
             ));
         }
         self.add_inconclusive_note(
-            "e-mails and calls to other services, which leave no row. A resume sends none"
+            "deleted rows, e-mails and calls to other services, which leave no trace. A resume deletes and sends nothing"
                 .to_owned(),
         );
     }

@@ -337,13 +337,21 @@ impl<'h> RecoveryStepRehearsal<'h> {
         else {
             return;
         };
+        let hint = if mismatches
+            .iter()
+            .all(|(case, mismatch)| case.lacks_found_id(mismatch))
+        {
+            " Your service writes the id of the charge, which is {found_ref}. {ref} is the id that the open row has."
+        } else {
+            ""
+        };
         let difference = RehearsalDifference {
             detail: format!(
                 "For {}, a resume would write {ours} to {place}, and your service wrote {theirs}.",
                 case.operation.label()
             ),
             fix: format!(
-                "{}: change the value of {column}.",
+                "{}: change the value of {column}.{hint}",
                 self.history.config_location(row.line)
             ),
             ..self.new_difference_for_table(&row.table, Some(column))
@@ -362,6 +370,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
 }
 
 impl RehearsedOperation<'_> {
+    fn lacks_found_id(&self, mismatch: &ValueMismatch) -> bool {
+        self.charge
+            .is_some_and(|charge| mismatch.theirs == json!(charge.provider_ref))
+    }
+
     fn value_comparer(&self) -> WrittenValueComparer {
         WrittenValueComparer {
             finished_at: self.finished_at,

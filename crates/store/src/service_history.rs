@@ -1,6 +1,7 @@
 //! Reads a service's history for a rehearsal.
 
 mod crash;
+mod earlier_ref;
 mod footprint;
 mod planned;
 
@@ -170,6 +171,15 @@ impl PgStore {
             history.gaps.push(format!(
                 "whether a crash loses a payment's order or record, which could not be checked: {why}"
             ));
+        }
+        if let Err(why) = self.find_refs_before_finish(schema, &mut history).await {
+            history.gaps.push(format!(
+                "the provider's id that an open payment has, which could not be computed: {why}"
+            ));
+            let payments = history.tables.get(&PaymentOperationRowKind::Payment);
+            history
+                .unread
+                .extend(payments.map(|table| table.name.clone()));
         }
         Ok(history)
     }
@@ -383,6 +393,7 @@ fn operation_from_sample(
         utc_offset: 0,
         xmins: BTreeMap::new(),
         order_since: OrderSincePayment::NotKnown,
+        ref_before_finish: None,
     })
 }
 

@@ -49,6 +49,11 @@ pub async fn print_next_steps(
     out.print_line("For a second person who approves, and for people who only read, put in their database users:");
     out.print_line(&format!("  {}", grant("approver", "APPROVER")));
     out.print_line(&format!("  {}", grant("reader", "SUPPORT")));
+    if !suffix.is_empty() {
+        out.print_line(&format!(
+            "The roles end in {suffix} while another database on this server has the plain names. install prints the final name."
+        ));
+    }
     if environment.kind == EnvironmentKind::Production {
         print_approval_limit(history, out);
     }

@@ -254,7 +254,7 @@ fn describe_amount_column(found: &DiscoveredDatabase, payments: &ProposedTableMa
     let unit = if payments.column("amount_unit") == Some("minor") {
         "minor units, such as cents"
     } else {
-        "major units, such as euros"
+        "probably major units, such as euros"
     };
     format!("{kind}: {unit}")
 }

@@ -469,7 +469,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
 
     /// Returns the template for a fixed text around an id, such as `/payments/{payment}` or `order:{order}`.
     fn template_around_id(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
-        let ids = ["{ref}", "{payment}", "{order}", "{key}"];
+        let ids = ["{ref}", "{found_ref}", "{payment}", "{order}", "{key}"];
         let mut facts = self.facts.iter().filter(|fact| {
             ids.contains(&fact.placeholder.as_str())
                 || (samples.len() >= 3 && fact.senses.is_empty())

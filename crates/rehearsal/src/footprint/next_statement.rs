@@ -19,7 +19,7 @@ use crate::value::StoredTime;
 
 /// The distances from a finish, in transactions, at which a row that the payment refers to is suspect. Other sessions
 /// take ids in between.
-const SOON_AFTER: RangeInclusive<i64> = 1..=64;
+pub(super) const SOON_AFTER: RangeInclusive<i64> = 1..=64;
 
 /// The distances that count where less ties the row to the payment.
 const JUST_AFTER: RangeInclusive<i64> = 1..=3;
@@ -105,7 +105,7 @@ impl NextStatementSearch {
 
     /// The transactions whose rows have to be read.
     pub fn transactions(&self, table: &Table) -> BTreeSet<i64> {
-        if !self.applies_to(table) {
+        if !self.applies_to(table) && !refers_to(table, &self.own) {
             return BTreeSet::new();
         }
         let writes = self.finishes.values().chain(&self.checkouts);
@@ -154,19 +154,63 @@ impl NextStatementSearch {
                 });
             }
         }
-        tests
-            .iter()
-            .find_map(|test| self.apply(test, &trail))
-            .unwrap_or_default()
+        if let Some(matches) = tests.iter().find_map(|test| self.apply(test, &trail)) {
+            return matches;
+        }
+        if named.len() >= SEVERAL || !self.may_hold_stock(table) {
+            return Matches::new();
+        }
+        self.stock_before_finish(&trail).unwrap_or_default()
     }
 
-    fn apply(&self, test: &Test, trail: &Trail<'_>) -> Option<Matches> {
+    /// Dated rows that merely refer to a product, such as those of a cart, precede every payment.
+    fn may_hold_stock(&self, table: &Table) -> bool {
+        table.columns.iter().any(is_counter)
+            && (self.parents.contains(&table.name) || table.clock().is_none())
+    }
+
+    /// Finds a counter that the payment does not name, and that changes just before it. On a quiet database the checkout
+    /// comes just before the finish too, so such rows have to be clearly rarer around unfinished payments.
+    fn stock_before_finish(&self, trail: &Trail<'_>) -> Option<Matches> {
+        let test = Test {
+            distance: JUST_BEFORE,
+            tie: Tie::None,
+            least: SEVERAL,
+        };
+        let matches = self.near_finishes(&test, trail);
+        // The stock of a single product shows only the newest payment.
+        let (newest, _) = self
+            .finishes
+            .iter()
+            .max_by_key(|(_, write)| write.started)?;
+        if matches.len() < test.least && !matches.contains_key(newest) {
+            return None;
+        }
+        let found: BTreeSet<usize> = matches.values().flatten().copied().collect();
+        let around = Test {
+            distance: *JUST_BEFORE.start()..=*JUST_AFTER.end(),
+            ..test
+        };
+        let alike = self
+            .checkouts
+            .iter()
+            .filter(|write| !trail.rows_near(write, &around).is_subset(&found))
+            .count();
+        (2 * alike * self.finishes.len() <= matches.len() * self.checkouts.len()).then_some(matches)
+    }
+
+    fn near_finishes(&self, test: &Test, trail: &Trail<'_>) -> Matches {
         let mut matches: Matches = self
             .finishes
             .iter()
             .map(|(nth, write)| (*nth, trail.rows_near(write, test)))
             .collect();
         matches.retain(|_, rows| !rows.is_empty());
+        matches
+    }
+
+    fn apply(&self, test: &Test, trail: &Trail<'_>) -> Option<Matches> {
+        let matches = self.near_finishes(test, trail);
         let found: BTreeSet<usize> = matches.values().flatten().copied().collect();
         let transactions: BTreeSet<i64> = trail
             .rows
@@ -305,7 +349,7 @@ fn is_counter(column: &Column) -> bool {
     matches!(column.kind, Kind::Integer | Kind::Decimal) && !column.may_hold_ids()
 }
 
-fn is_stamp(column: &Column) -> bool {
+pub(super) fn is_stamp(column: &Column) -> bool {
     let name = column.name().to_lowercase();
     column.is_time()
         && (column.definition.default.is_some()

@@ -6,6 +6,7 @@ use chrono::TimeDelta;
 use payments::time::Instant;
 use serde_json::Value;
 
+use super::checkout_rows::CheckoutRows;
 use super::delivery::{WrittenRow, undo_delivery};
 use super::names::{Name, Subject, for_each_token};
 use super::next_statement::NextStatementSearch;
@@ -105,6 +106,16 @@ impl FootprintSearch {
 
     pub fn ids(&self) -> Vec<String> {
         self.by_value.keys().cloned().collect()
+    }
+
+    /// The provider's ids that the finished payments have, or had while they were open.
+    pub fn provider_ids(&self) -> Vec<String> {
+        self.witnesses
+            .iter()
+            .flat_map(|witness| witness.early_ref.iter().chain(&witness.late_ref))
+            .filter(|id| !id.is_empty())
+            .cloned()
+            .collect()
     }
 
     /// Records that a table cannot be judged. `why` follows "because".
@@ -291,9 +302,20 @@ impl<'s> Traces<'s> {
             "at the same moment".clone_into(&mut sign);
         }
         let mut change = self.change(&matches);
+        if matches.is_empty() {
+            let checkout_rows = CheckoutRows {
+                table: self.table,
+                rows: self.rows,
+                witnesses: &self.search.witnesses,
+                offsets: &self.search.offsets,
+            };
+            matches = checkout_rows.updated_by(step, least);
+            change = Change::Updated;
+            "it seems: the row is from the checkout, and was changed without a new time"
+                .clone_into(&mut sign);
+        }
         if matches.is_empty() && step == RehearsedRecoveryStep::Adopt {
             matches = self.search.next_statement.find(self.table, self.rows);
-            change = Change::Updated;
             "it seems, in a transaction next to the payment's".clone_into(&mut sign);
         }
         Ok((!matches.is_empty()).then(|| Part {

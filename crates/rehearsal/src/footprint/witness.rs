@@ -3,9 +3,10 @@
 use chrono::TimeDelta;
 use payments::time::Instant;
 
-use super::names::{Name, names_of_finished, names_of_unfinished};
+use super::names::{Name, names_of_finished, names_of_unfinished, scalar_text};
 use super::table::Table;
 use crate::changes::InferredColumnChanges;
+use crate::crash::KeptOrLostInCrash;
 use crate::history::{
     PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledOperationOutcome,
 };
@@ -26,6 +27,10 @@ pub(super) struct Witness {
     pub window: (Instant, Instant),
     /// The transaction that finished the payment, if its row still shows that.
     pub xmin: Option<String>,
+    /// The provider's id that the payment had while it was open, or may have had.
+    pub early_ref: Option<String>,
+    /// The provider's id that the payment got only with its finish, as unfinished payments show.
+    pub late_ref: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,7 +68,23 @@ pub(super) fn witnesses(history: &PaymentHistorySample, tables: &[Table]) -> Vec
                 PaymentOperationRowKind::Payment,
                 PaymentOperationRowKind::Record,
             ];
+            let stored = operation
+                .detail
+                .record
+                .provider_ref
+                .as_ref()
+                .map(ToString::to_string);
+            let before = changes.id_stored_before_completion(history, operation);
+            let mut early_ref = before.as_ref().and_then(scalar_text);
+            if early_ref.is_none()
+                && (history.unfinished.is_empty()
+                    || history.crash.provider_id == KeptOrLostInCrash::Kept)
+            {
+                early_ref.clone_from(&stored);
+            }
             all.push(Witness {
+                late_ref: stored.filter(|id| early_ref.as_ref() != Some(id)),
+                early_ref,
                 role: Role::Finished { step, nth },
                 names: names_of_finished(history, operation, tables),
                 started,
@@ -89,6 +110,8 @@ pub(super) fn witnesses(history: &PaymentHistorySample, tables: &[Table]) -> Vec
         moments: Vec::new(),
         window: (one.created_at + opens, one.created_at + closes),
         xmin: None,
+        early_ref: None,
+        late_ref: None,
     });
     all.extend(unfinished);
     all

@@ -71,8 +71,8 @@ impl PgStore {
             .await
     }
 
-    /// Reads the rows that have the transaction or the time of a sampled payment, or the newest rows of a table that
-    /// has no times.
+    /// Reads the rows that have the transaction, the time or the provider's id of a sampled payment, or the newest
+    /// rows of a table that has no times.
     pub async fn read_traces(
         &self,
         table: &Table,
@@ -87,6 +87,7 @@ impl PgStore {
             SqlParameter::Texts(search.transactions(table)),
             SqlParameter::Texts(search.ids()),
             SqlParameter::Text(table.name.clone()),
+            SqlParameter::Texts(search.provider_ids()),
         ];
         #[expect(
             clippy::disallowed_methods,
@@ -103,7 +104,7 @@ impl PgStore {
     }
 }
 
-/// `$1` holds the periods, `$2` the transactions, `$3` the ids and `$4` the table's name.
+/// `$1` holds the periods, `$2` the transactions, `$3` the ids, `$4` the table's name and `$5` the provider's ids.
 fn traces_sql(table: &Table) -> String {
     let name = &table.name;
     let scans = scans(table);
@@ -134,7 +135,7 @@ fn traces_sql(table: &Table) -> String {
     );
     let values: Vec<String> = table.columns.iter().map(bounded_value_sql).collect();
     format!(
-        "WITH given AS MATERIALIZED (SELECT $1::text::tstzmultirange AS periods, $2::text[] AS transactions, $3::text[] AS ids, \
+        "WITH given AS MATERIALIZED (SELECT $1::text::tstzmultirange AS periods, $2::text[] AS transactions, $3::text[] AS ids, $5::text[] AS provider_ids, \
          pg_relation_size($4::text::regclass) / current_setting('block_size')::bigint AS pages) \
          SELECT jsonb_build_object('since', {since}, 'is_empty', NOT EXISTS (SELECT 1 FROM {name}), 'rows', (\
          SELECT coalesce(jsonb_agg(jsonb_build_object('xmin', t.unstuck_xmin, 'values', (SELECT to_jsonb(v.*) FROM (SELECT {}) v))), '[]') \
@@ -206,9 +207,15 @@ fn filter_sql(table: &Table) -> String {
     }
     let times = table.columns.iter().filter(|column| column.is_time());
     let in_period = times.map(|column| format!(" OR {} <@ given.periods", instant_sql(column)));
+    let texts = table
+        .columns
+        .iter()
+        .filter(|column| column.kind == Kind::Text);
+    let has_provider_id =
+        texts.map(|column| format!(" OR t.{}::text = ANY (given.provider_ids)", column.written));
     format!(
         "t.unstuck_xmin IN (SELECT unnest(transactions) FROM given){}",
-        in_period.collect::<String>()
+        in_period.chain(has_provider_id).collect::<String>()
     )
 }
 

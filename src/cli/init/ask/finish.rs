@@ -175,6 +175,12 @@ pub fn ask_to_enable_resume_writes(
         .map_or(sections, |(_, steps)| steps);
     out.print_lines(steps);
     out.print_line("");
+    print_wrapped(
+        "",
+        "Answer yes only if these rows are all that your service changes when it finishes a payment. Check that in its \
+         code, because history shows no deleted rows, e-mails or calls to other services.",
+        out,
+    );
     let question = "Turn [finish] on, so that unstuck resume can write these values, also in corrections that an approver allows?";
     let answer = answers.ask_choice(question, "no", &["yes", "y", "no", "n"], out);
     answer.is_some_and(|answer| answer.starts_with('y'))
