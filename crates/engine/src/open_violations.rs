@@ -22,6 +22,9 @@ const QUICK_CHECK: Duration = Duration::from_secs(1);
 /// The time after which one run stops catching up. The next run continues.
 const CATCHING_UP_TIME_LIMIT: Duration = Duration::from_secs(20);
 
+/// The rule that one charge pays only one row. Each of two such rows agrees with the provider, so no comparison finds them.
+const SHARED_CHARGE_RULE: &str = "I4";
+
 pub struct ViolationMemory {
     store: Arc<PgStore>,
     storage: ItemStorage<RememberedViolation>,
@@ -156,6 +159,9 @@ impl ViolationMemory {
         let start = items.compared_to.unwrap_or(end).min(end);
         let (mut from, mut position, mut length) = (start, start, FIRST_PERIOD);
         let (mut found, mut failures) = (Vec::new(), BTreeMap::new());
+        if items.compared_to.is_none() && rules.iter().any(|rule| rule == SHARED_CHARGE_RULE) {
+            found = self.find_shared_charges(end).await;
+        }
         let elapsed = clock::stopwatch();
         while (from < end || !checks.is_empty()) && elapsed() < CATCHING_UP_TIME_LIMIT {
             let period = TimeWindow {
@@ -203,6 +209,34 @@ impl ViolationMemory {
             },
             position,
         })
+    }
+
+    /// Checks the window that a first run compares with the provider. The result claims nothing about that window, so
+    /// a table that is too large for one query is left to `--audit`.
+    async fn find_shared_charges(&self, end: Instant) -> Vec<FoundViolation> {
+        let period = TimeWindow {
+            from: self.store.policy().compare_back.before(end),
+            to: end,
+        };
+        let check = RuleCheck {
+            rule: SHARED_CHARGE_RULE.to_owned(),
+            period,
+        };
+        let mut results = self
+            .store
+            .check_rules(std::slice::from_ref(&check))
+            .await
+            .unwrap_or_default();
+        let Some(Ok(violations)) = results.pop() else {
+            return Vec::new();
+        };
+        violations
+            .into_iter()
+            .map(|violation| FoundViolation {
+                check: check.clone(),
+                violation,
+            })
+            .collect()
     }
 
     /// Stores the violations that the snapshot has ended with.
