@@ -153,7 +153,8 @@ async fn only_the_events_of_unrecorded_charges_are_a_cause() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_charge_without_a_row_is_resent_with_an_approver() {
     let shop = WebhookShop::open(IDEMPOTENT).await;
-    for name in ["a", "b", "foreign", "refunded"] {
+    shop.sell("b", 4 * DAY, Row::Missing).await;
+    for name in ["a", "foreign", "refunded"] {
         shop.sell(name, HOUR, Row::Missing).await;
     }
     shop.stripe
@@ -259,4 +260,51 @@ async fn init_chooses_the_only_endpoint_and_never_declares_its_handler_idempoten
     shop.add_endpoint("we_books", &["*"]);
     let (text, ran) = init();
     assert!(!text.contains("\nresend") && ran.code == 1, "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_order_needs_an_approver() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", HOUR, Row::Pending).await;
+    shop.sql("UPDATE orders SET status = 'expired' WHERE id = 'ord_a'")
+        .await;
+    assert_step(&shop, "a", "adopt", "\"needs_approval\":true");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_longer_window_is_compared_at_once() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", 10 * DAY, Row::Missing).await;
+    shop.sell("older", 12 * DAY, Row::Pending).await;
+    shop.sql("UPDATE payments SET status = 'paid'; UPDATE orders SET status = 'paid' WHERE id = 'ord_older'").await;
+    let ran = shop.place.run(&["resume", "--all"]);
+    assert!(ran.output.contains("raise compare_back"), "{ran:?}");
+
+    let file = shop.place.path().join("unstuck.toml");
+    let longer = std::fs::read_to_string(&file)
+        .unwrap()
+        .replace("[policy]", "[policy]\ncompare_back = '30d'");
+    std::fs::write(file, longer).unwrap();
+    assert_eq!(shop.json(&["resume", "--all"])["steps"][0]["key"], "pi_a");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn init_dates_an_open_payment_by_its_order_if_it_has_only_a_time_of_payment() {
+    let shop = WebhookShop::open(RESEND).await;
+    shop.sell("a", HOUR, Row::Pending).await;
+    shop.sql(
+        "ALTER TABLE orders ADD created_at timestamptz;
+         UPDATE orders o SET created_at = p.created_at FROM payments p WHERE p.order_id = o.id;
+         ALTER TABLE payments ALTER created_at DROP NOT NULL;
+         ALTER TABLE payments RENAME created_at TO paid_at;
+         UPDATE payments SET paid_at = NULL WHERE status = 'pending'",
+    )
+    .await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert_eq!(
+        shop.json(&["resume", "--all"])["steps"][0]["step"],
+        "adopt",
+        "{ran:?}"
+    );
 }

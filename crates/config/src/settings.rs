@@ -256,6 +256,14 @@ impl Settings {
         if let (Some(mapping), [only]) = (&mut mapping, providers.as_slice()) {
             mapping.set_default_provider(only.name.as_str());
         }
+        if mapping
+            .as_ref()
+            .and_then(Mapping::resend_endpoint)
+            .is_some()
+            && policy.compare_back == Policy::default().compare_back
+        {
+            policy.compare_back = payments::application::RESEND_COMPARES_BACK;
+        }
         let kept_for = mapping.as_ref().and_then(Mapping::record_retention);
         policy.rules.retention_s = policy.rules.retention_s.or(kept_for.map(|kept| kept.0));
         Ok(Self {

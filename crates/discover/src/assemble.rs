@@ -164,13 +164,35 @@ fn map_amount_and_time_from_order(
         payments.set_field_mapping("amount", from_order(amount), Guess);
         payments::set_amount_unit(payments, amount);
     }
-    if payments.field_mapping_for_role("created_at").is_none()
-        && table.written != order.table.written
-        && let Some((created, _)) =
-            best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[])
-    {
-        payments.set_field_mapping("created_at", from_order(created), Guess);
+    let Some((created, _)) =
+        best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[])
+    else {
+        return;
+    };
+    if table.written == order.table.written {
+        return;
     }
+    if payments.field_mapping_for_role("created_at").is_none() {
+        payments.set_field_mapping("created_at", from_order(created), Guess);
+    } else if payments
+        .column("created_at")
+        .is_some_and(is_time_of_success)
+        && let Some(own) = payments.mapped_field_sql(table, "created_at")
+    {
+        let of_order = order.order_field_sql_for_payment(
+            &OwnOrParentTableColumn::from_column_without_join(created),
+        );
+        let source = ColumnRoleSource::Sql(format!("coalesce({own}, {of_order})"));
+        payments.set_field_mapping("created_at", source, Guess);
+    }
+}
+
+/// Whether a column is named for a time that an open payment does not have yet.
+fn is_time_of_success(column: &str) -> bool {
+    let name = column.to_lowercase();
+    ["paid", "completed", "confirmed", "captured", "succeeded"]
+        .iter()
+        .any(|word| name.contains(word))
 }
 
 /// One column of the generated SELECT that stands in for the payments table. It has one SQL expression for a payment

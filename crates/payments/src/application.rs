@@ -28,8 +28,8 @@ pub use event::{
     format_retry_end,
 };
 pub use resend::{
-    EndpointState, RESEND_TIMEOUT, ResendCommand, ResendRoute, STRIPE_CLI, STRIPE_CLI_MISSING,
-    WebhookEndpoint, is_stripe_id,
+    EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, ResendCommand, ResendRoute, STRIPE_CLI,
+    STRIPE_CLI_MISSING, WebhookEndpoint, is_stripe_id,
 };
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};

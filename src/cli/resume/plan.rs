@@ -235,6 +235,11 @@ impl ResumePlanner<'_> {
             } else {
                 "No payment is stuck, so there is no plan."
             });
+            if is_all_clear && !self.session.providers.is_empty() {
+                let back =
+                    payments::time::format_duration(self.session.context.policy.compare_back);
+                out.print_line(&format!("To look for charges that are older than {back}, raise compare_back in [policy]."));
+            }
         }
         report::print_charged_left_out(&self.charged_left_out, out);
         rowless::print(&self.rowless, out);

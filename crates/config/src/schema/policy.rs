@@ -69,7 +69,7 @@ pub(super) fn policy_section_keys() -> Vec<TomlKeySpec> {
             "compare_back",
             Duration,
             "How far back live reconciliation compares charges with payments, from `10m` to \
-             `90d`.",
+             `90d`. With `resend` in `[finish]`, three days become seven.",
         )
         .with_default_duration(policy.compare_back),
         describe_key(

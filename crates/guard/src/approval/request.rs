@@ -18,6 +18,7 @@ use payments::ids::{
 use payments::money::Money;
 use payments::policy::Policy;
 use payments::record::Record;
+use payments::terms::OrderStatusCategory;
 use payments::time::Instant;
 
 /// Whether a change needs approval.
@@ -180,6 +181,14 @@ fn doubt_about_application_step(
         && terms.second_delivery() == SecondDelivery::MayRepeatWork
     {
         doubts.push("The handler is not declared idempotent, so the approver has to check that no earlier delivery did part of its work.");
+    }
+    let is_expired = terms
+        .rows
+        .order
+        .as_ref()
+        .is_some_and(|order| order.standing == OrderStatusCategory::Expired);
+    if is_expired && record.detail.resends_to().is_some() {
+        doubts.push("The order has expired and the handler may revive it, so the approver has to check that it can still be served.");
     }
     (!doubts.is_empty()).then(|| doubts.join(" "))
 }

@@ -218,6 +218,7 @@ impl<'r> ReconciliationRound<'r> {
         let start = CHARGE_LISTING_OVERLAP.after(window.from);
         state.compared_to = (state.compared_to.or(state.items.compared_to)).or(Some(start));
         state.round_at = Some(now);
+        state.round_back = Some(scope.back);
         state.requests = 0;
         if state.phase == LiveReconciliationPhase::NotStarted {
             state.phase = LiveReconciliationPhase::CatchingUp;

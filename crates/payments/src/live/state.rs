@@ -188,6 +188,9 @@ pub struct ReconciliationState {
     /// took.
     pub(super) round_at: Option<Instant>,
     pub(super) requests: usize,
+    /// The length of that round's window. A longer one makes the next round due at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) round_back: Option<Seconds>,
     /// The report of the last calibration (a test search for known paid payments) that did not fail. A failure is
     /// stored in `phase` instead.
     pub(super) calibration: Option<ProviderCalibrationReport>,
@@ -359,6 +362,11 @@ impl ReconciliationState {
             .filter(|last| *last <= RECONCILIATION_START_TOLERANCE.after(now))?;
         let pause = match &self.phase {
             LiveReconciliationPhase::NotStarted | LiveReconciliationPhase::CatchingUp => {
+                return None;
+            }
+            LiveReconciliationPhase::Current
+                if self.round_back.is_some_and(|back| back < scope.back) =>
+            {
                 return None;
             }
             LiveReconciliationPhase::Current if !self.history_gaps(scope, last).is_empty() => {

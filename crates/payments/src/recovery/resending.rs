@@ -198,8 +198,8 @@ impl RecoveryInputs<'_> {
         }
         Some(RecoveryStep::Wait {
             why: format!(
-                "{} Repair the endpoint, and that retry finishes the payment. A resend would not stop it, so resending now needs \
-                 idempotent_handler = true in [finish].",
+                "{} Repair the endpoint, and that retry finishes the payment. A resend would not stop it, so your handler \
+                 could serve the customer twice. Set idempotent_handler in [finish] only if it cannot.",
                 found.describe_late_retry(self.now)?
             ),
             look_again: found.may_arrive_until(self.now)?,

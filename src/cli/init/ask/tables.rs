@@ -230,7 +230,9 @@ pub async fn ask_about_guesses(
         let removed = before
             .entries
             .iter()
-            .filter(|entry| after.field_mapping_for_role(entry.role).is_none());
+            .filter(|entry| after.field_mapping_for_role(entry.role).is_none())
+            // A payment needs these, so without a column of its own it takes the order's.
+            .filter(|entry| name != "payments" || !["created_at", "amount"].contains(&entry.role));
         found
             .declined
             .extend(removed.map(|entry| format!("{name}.{}", entry.role)));
