@@ -161,7 +161,8 @@ impl LogGuard {
 
 impl Drop for LogGuard {
     fn drop(&mut self) {
-        if !std::thread::panicking() {
+        // An earlier release, with which the simulator can compare, sends statements that are no longer on the list.
+        if !std::thread::panicking() && std::env::var_os("UNSTUCK_EARLIER_BINARY").is_none() {
             self.look(|_| ());
         }
     }
