@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use engine::lookup::look_up_idempotency_records;
 use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::ids::{Operator, RecordId};
 use payments::query::ProviderLookUpQuery;
+use payments::time::Seconds;
 use serde_json::{Value, json};
 
 use super::{Shop, charges};
@@ -112,4 +114,29 @@ async fn a_busy_shop_is_not_listed_for_a_few_payments() {
         assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
         assert!(!evidence.is_from_saved_evidence(), "{evidence:?}");
     }
+}
+
+#[tokio::test]
+async fn a_lookup_after_a_slow_read_is_not_in_the_future_of_its_record() {
+    let (shop, account) = after_a_crash().await;
+    let id = RecordId::new("payment", "10");
+    let mut record = shop
+        .store
+        .load_record_with_history(&id)
+        .await
+        .unwrap()
+        .unwrap();
+    record.at = Seconds(600).before(record.at);
+
+    let operator = Operator::new("kim");
+    let mut all = look_up_idempotency_records(
+        &shop.store,
+        &[account],
+        &operator,
+        vec![record],
+        EvidenceFreshness::Saved,
+    )
+    .await;
+    let record = all.remove(0).into_record();
+    assert!(record.evidence[0].started_at <= record.at, "{record:?}");
 }

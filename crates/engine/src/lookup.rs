@@ -18,6 +18,7 @@ use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
+use payments::time::Seconds;
 use store::postgres::PgStore;
 
 /// The reason why a provider look-up could not be made.
@@ -74,6 +75,12 @@ pub struct RecordWithLookup {
 }
 
 impl RecordWithLookup {
+    fn is_lookup_ahead(&self, skew: Seconds) -> bool {
+        self.evidence
+            .as_ref()
+            .is_ok_and(|evidence| evidence.started_at > skew.after(self.record.at))
+    }
+
     /// Returns the idempotency record with this provider look-up as its newest evidence. If no look-up was made, all
     /// its evidence is removed, so that an older look-up is not mistaken for a current one.
     pub fn into_record(mut self) -> RecordWithHistory {
@@ -149,7 +156,19 @@ pub async fn look_up_idempotency_records(
         record.at = record.at.checked_add_signed(passed).unwrap_or(record.at);
         RecordWithLookup { record, evidence }
     };
-    records.into_iter().zip(results).map(advance).collect()
+    let mut all: Vec<RecordWithLookup> = records.into_iter().zip(results).map(advance).collect();
+    // A record has the time at which its read began, and a slow read is not part of `passed`. Only the database's
+    // clock tells that from a clock of ours that is ahead.
+    if all
+        .iter()
+        .any(|pair| pair.is_lookup_ahead(store.policy().skew))
+        && let Ok(now) = Box::pin(store.database_time()).await
+    {
+        for pair in &mut all {
+            pair.record.at = pair.record.at.max(now);
+        }
+    }
+    all
 }
 
 async fn look_up_in_settlement_reports(

@@ -111,6 +111,12 @@ impl PgStore {
         lock_ignoring_poison(&self.shared_state).attention
     }
 
+    pub async fn database_time(&self) -> Result<payments::time::Instant, StoreError> {
+        let work = async |reading: &mut ReadOnlyConnection| Ok(reading.now);
+        self.run_interactive_read(self.options.read_within, "reading the clock", work)
+            .await
+    }
+
     /// Sets how closely the user is watching this database, and returns the previous level.
     pub fn set_user_attention_level(
         &self,
