@@ -1,5 +1,5 @@
 # The demo in about two minutes. First, a pod died after the provider had charged the customer, so the record is still processing.
-# The operator reads the checklist, tries to delete the record, opens its purchase and resumes it. Then four customers were charged
+# The operator reads the dashboard, tries to delete the record, opens its purchase and resumes it. Then four customers were charged
 # twice, and the refund list says which charges to refund. Last, 400 payments are stuck, one plan finishes them all, and the report
 # says "Closed". The refund sheet and the report are written to the current directory.
 #
@@ -25,17 +25,17 @@ Sleep 1s
 
 # Skip ahead until the dead pod's records count as stuck.
 Hide
-Wait+Screen /2 Stuck 6/
+Wait+Screen /!! 6 record/
 Wait+Screen /F +resume 5:/
 Show
 
-# The checklist has one line for each state, with its money and its key. DO is the next step.
+# Below the four signals, the checklist has one line for each state, with its money and its key. Next names the next step.
 Sleep 7s
 Screenshot docs/overview.png
 
 # The stuck records, oldest first.
 Type "2"
-Wait+Screen /\[2 Stuck 6\]/
+Wait+Screen /\[2 Stuck/
 Sleep 3s
 Screenshot docs/stuck.png
 
@@ -45,13 +45,13 @@ Wait+Screen /Deleting is not possible here/
 Sleep 5s
 Screenshot docs/no-delete.png
 Escape
-Wait+Screen /\[2 Stuck 6\]/
+Wait+Screen /\[2 Stuck/
 Sleep 1s
 
 # The page of the purchase asks the provider when it opens. This is a GET and charges nothing.
 Enter
-Wait+Screen /due EUR 75.95 +booked nothing +kept EUR 75.95/
-Wait+Screen /NEXT +resume/
+Wait+Screen /due EUR 75.95 +recorded nothing +net captured EUR 75.95/
+Wait+Screen /Next +resume/
 Sleep 7s
 Screenshot docs/record.png
 
@@ -86,7 +86,7 @@ Enter
 
 # One stuck record fewer, and less money at risk.
 Type "1"
-Wait+Screen /(?s)2 Stuck 5.*DONE 1 marked/
+Wait+Screen /(?s)!! 5 record.*Done +1 marked/
 Sleep 4s
 
 Type "q"
@@ -98,7 +98,7 @@ Enter
 Wait+Screen /1 Overview/
 Hide
 Wait+Screen /Enter +list the refunds of \d+ double charges/
-Wait+Screen /2 Stuck [4-9]/
+Wait+Screen /!! [4-9] record/
 Show
 Sleep 4s
 Enter
@@ -120,7 +120,7 @@ Type "unstuck demo flash-sale"
 Enter
 Wait+Screen /1 Overview/
 Hide
-Wait+Screen /2 Stuck 400/
+Wait+Screen /!! 400 record/
 Wait+Screen /F +resume 400:/
 Show
 Sleep 6s
@@ -147,7 +147,7 @@ Enter
 Wait+Screen /400 +done/
 Sleep 4s
 Enter
-Wait+Screen /2 Stuck 0/
+Wait+Screen /ok 0 records/
 Wait+Screen /e +write the incident report/
 Sleep 3s
 

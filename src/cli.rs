@@ -15,6 +15,7 @@ pub mod init;
 pub mod install;
 pub mod list;
 pub mod log;
+mod order_number;
 pub mod out;
 pub mod provider;
 pub mod query_files;
@@ -144,7 +145,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     crate::shell::terminal::install_panic_hook();
     let (mut plain, mut errors) = (std::io::stdout(), std::io::stderr());
     let mut out = Out::new(&mut plain, &mut errors);
-    let matches = help::group_commands_by_task(Cli::command()).try_get_matches_from(words);
+    let matches = help::arrange(Cli::command()).try_get_matches_from(words);
     match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => {
             let ended = run_in_async_runtime(&cli, &mut out);

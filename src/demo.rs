@@ -16,6 +16,7 @@ use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
+use approver::SimulatedApprover;
 use config::settings;
 use console::data::lesson::PracticeDrillCatalogue;
 use console::data::team::TeamSettings;
@@ -41,6 +42,7 @@ use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
+mod approver;
 mod drill;
 mod join;
 pub mod lab;
@@ -104,7 +106,7 @@ pub async fn run(
         poll: common.poll,
         practice,
     };
-    let demo = Demo::start(args, incident, seat).await?;
+    let demo = with_progress(Demo::start(args, incident, seat), out).await?;
     out.print_line(&demo.greeting());
     if !terminal {
         Box::pin(demo.run_headless(incident, out)).await?;
@@ -133,6 +135,7 @@ struct Demo {
     _second: SecondOperatorFile,
     world: DemoEnvironment,
     console: ConsoleSetupAndConnections,
+    approver: SimulatedApprover,
 }
 
 impl Demo {
@@ -169,8 +172,22 @@ impl Demo {
             provider.keys,
             ApproverConsoleAvailability::Free(join),
         )?;
+        let (store, account) = connect(
+            StoreOptions::new(world.approver_connect_options()),
+            world.provider_url(),
+            provider.keys,
+        )?;
+        let context = OperatorContext {
+            operator: Operator::new(approver::NAME),
+            ..console.setup.context.clone()
+        };
         Ok(Self {
             _second: second,
+            approver: SimulatedApprover {
+                store,
+                account,
+                context,
+            },
             world,
             console,
         })
@@ -193,7 +210,7 @@ impl Demo {
             Some(_) => self.greeting(),
             None => DRILLS_HINT_MESSAGE.to_owned(),
         };
-        let link = link::connect(&self.world);
+        let link = link::connect(&self.world, &self.approver);
         let left =
             open::run_consoles(vec![self.console], Some(greeting), Some(link), recording).await;
         let debrief = left
@@ -251,41 +268,23 @@ impl DemoConsoleSettings {
     /// Builds a console for the demo. `keys` says whether its provider honours idempotency keys.
     fn build_console(
         self,
-        mut store: StoreOptions,
+        store: StoreOptions,
         provider_url: String,
         keys: IdempotencySupport,
         second: ApproverConsoleAvailability,
     ) -> Result<ConsoleSetupAndConnections, Failure> {
-        let name = ProviderName::new(demo::service::DEMO_PROVIDER_NAME);
-        let adapter = provider::built_in_adapter("lab").ok_or_else(|| {
-            Failure::with_not_known_exit_code(
-                "The demo's provider adapter is missing from this build.",
-            )
-        })?;
-        let mut adapter = adapter
-            .with_provider_name(name.clone())
-            .with_base_address(provider_url);
-        if keys == IdempotencySupport::Ignored {
-            adapter.terms.key_retention = None;
-        }
-        let provider = HttpProvider::open(adapter, &|_| None, ProviderRequestLimits::default())?;
-        let environment = Environment {
-            name: world::DEMO_ENVIRONMENT_NAME.to_owned(),
-            kind: EnvironmentKind::Demo,
-        };
-        store.policy = Policy {
-            compare_every: COMPARISON_INTERVAL,
-            ..demo_policy()
-        };
-        store.environment = Some(environment.clone());
+        let (store, account) = connect(store, provider_url, keys)?;
         let context = OperatorContext {
-            environment,
+            environment: environment(),
             operator: self.operator,
             role: String::new(),
             policy: demo_policy(),
-            terms: [(name, provider.key_retention_and_delays())]
-                .into_iter()
-                .collect(),
+            terms: [(
+                account.name().clone(),
+                account.provider().key_retention_and_delays(),
+            )]
+            .into_iter()
+            .collect(),
         };
         let setup = ConsoleSettings {
             context,
@@ -297,15 +296,7 @@ impl DemoConsoleSettings {
             practice: self.practice,
             team: TeamSettings::default(),
         };
-        let provider = Arc::new(provider);
-        let store = Arc::new(PgStore::new(store));
         let mut sources = ExternalDataSources::default();
-        let in_memory = account::ProviderAccountSetup::in_memory(
-            provider,
-            world::DEMO_ENVIRONMENT_NAME,
-            Arc::clone(&store),
-        );
-        let account = ProviderAccountContext::new(in_memory);
         if account.provider().can_list_charges_by_time() {
             let reconciler =
                 Reconciler::new(Arc::clone(&account), ReconciliationRunMode::Continuous);
@@ -316,6 +307,62 @@ impl DemoConsoleSettings {
             providers: vec![account],
             observer: Observer::new(store, sources),
         })
+    }
+}
+
+fn environment() -> Environment {
+    Environment {
+        name: world::DEMO_ENVIRONMENT_NAME.to_owned(),
+        kind: EnvironmentKind::Demo,
+    }
+}
+
+/// Returns one person's way to the demo's database and to its provider.
+fn connect(
+    mut store: StoreOptions,
+    provider_url: String,
+    keys: IdempotencySupport,
+) -> Result<(Arc<PgStore>, Arc<ProviderAccountContext>), Failure> {
+    let name = ProviderName::new(demo::service::DEMO_PROVIDER_NAME);
+    let adapter = provider::built_in_adapter("lab").ok_or_else(|| {
+        Failure::with_not_known_exit_code("The demo's provider adapter is missing from this build.")
+    })?;
+    let mut adapter = adapter
+        .with_provider_name(name)
+        .with_base_address(provider_url);
+    if keys == IdempotencySupport::Ignored {
+        adapter.terms.key_retention = None;
+    }
+    let provider = HttpProvider::open(adapter, &|_| None, ProviderRequestLimits::default())?;
+
+    store.policy = Policy {
+        compare_every: COMPARISON_INTERVAL,
+        ..demo_policy()
+    };
+    store.environment = Some(environment());
+    let store = Arc::new(PgStore::new(store));
+    let in_memory = account::ProviderAccountSetup::in_memory(
+        Arc::new(provider),
+        world::DEMO_ENVIRONMENT_NAME,
+        Arc::clone(&store),
+    );
+    Ok((store, ProviderAccountContext::new(in_memory)))
+}
+
+/// Waits for the demo to start. A terminal is shown what takes the time.
+async fn with_progress<T>(starting: impl Future<Output = T>, out: &mut Out<'_>) -> T {
+    let mut starting = Box::pin(starting);
+    let elapsed = clock::stopwatch();
+    loop {
+        if out.is_stderr_terminal() {
+            out.print_progress(&format!(
+                "Starting a temporary PostgreSQL server, a shop and its provider ({} s)",
+                elapsed().as_secs()
+            ));
+        }
+        if let Some(started) = clock::with_timeout(Duration::from_secs(1), &mut starting).await {
+            return started;
+        }
     }
 }
 

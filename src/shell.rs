@@ -4,10 +4,11 @@
 //! results as messages.
 
 pub mod act;
+pub mod document;
 pub mod export;
 #[cfg(debug_assertions)]
 mod fault;
-mod group;
+pub(crate) mod group;
 pub mod input;
 pub mod open;
 pub mod poll;

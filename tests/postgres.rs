@@ -4,6 +4,7 @@ mod acting;
 mod approving;
 mod certificates;
 mod connecting;
+mod dashboard;
 mod disputed_lookups;
 mod forged_calls;
 mod hostile_logins;

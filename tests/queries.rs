@@ -108,6 +108,8 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
             "get_accepted_rights",
             "get_open_items",
             "get_log",
+            "get_log_page",
+            "get_documents",
             "get_chain",
             "get_outcome",
             "get_applied",

@@ -639,6 +639,32 @@ EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available 
 END
 $body$;
 
+-- Logs that an operator has written a refund sheet or an incident report, so that every console can show it. The
+-- database cannot verify this, and no check or change relies on it.
+CREATE OR REPLACE FUNCTION unstuck.do_document(o jsonb)
+RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  named text := CASE o #>> '{document,kind}' WHEN 'refund_sheet' THEN 'refund sheet' WHEN 'closed_report' THEN 'report' WHEN 'open_report' THEN 'report' END;
+BEGIN
+  IF named IS NULL THEN
+    outcome := 'refused';
+    why := 'Only a refund sheet or a report can be logged.';
+  ELSE
+    log_id := unstuck.append('event', pg_catalog.jsonb_build_object('action', named, 'operator', o ->> 'operator'),
+      'written', o ->> 'why', NULL, o -> 'document');
+    outcome := 'done';
+  END IF;
+  RETURN NEXT;
+EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
+  outcome := 'conflict';
+  why := pg_catalog.format('The audit log is locked%s.', unstuck.log_holder());
+  log_id := NULL;
+  RETURN NEXT;
+END
+$body$;
+
 -- Closes an intent that has no outcome. If its change is still on its way, it finds this outcome
 -- and does nothing. Anybody may call this, because it can only prevent a change, and the audit log
 -- records who did.

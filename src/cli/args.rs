@@ -33,6 +33,9 @@ pub struct CommonArgs {
     /// Draw with ASCII characters only
     #[arg(long, global = true)]
     pub ascii: bool,
+    /// Leave the mouse to the terminal, so that it selects text
+    #[arg(long, global = true)]
+    pub no_mouse: bool,
     /// Colour theme: a built-in one such as dark or light, or themes/NAME.toml next to the
     /// configuration file
     #[arg(long, value_name = "NAME", global = true)]
@@ -58,6 +61,7 @@ impl CommonArgs {
             environment: self.environment.clone(),
             act: self.act,
             ascii: self.ascii,
+            no_mouse: self.no_mouse,
             theme: self.theme.clone(),
             poll: self.poll,
         }
@@ -161,11 +165,12 @@ pub enum CheckFormat {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ShowArgs {
-    /// The scope of the idempotency key, such as a tenant, user or client. With your own tables,
-    /// write "payment" before a payment id, or "key" before a key that has no scope
+    /// An order number, or the scope of the idempotency key, such as a tenant, user or client. With your
+    /// own tables, write "payment" before a payment id, or "key" before a key that has no scope
+    #[arg(value_name = "ORDER_OR_SCOPE")]
     pub scope: String,
     /// The idempotency key, or the payment id
-    pub key: String,
+    pub key: Option<String>,
     /// Print one JSON object; unknown values are null
     #[arg(long)]
     pub json: bool,

@@ -11,6 +11,7 @@ use super::check::summary_json;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::triage::write_new_file;
 use crate::cli::{connect, refund_file};
+use crate::shell::document;
 use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::refund_sheet;
 use config::settings::Settings;
@@ -201,7 +202,7 @@ pub async fn list_findings(
         }
     }
     if let Some(file) = &args.refunds {
-        let sheet = Box::pin(write_refunds(&compared, file)).await?;
+        let sheet = Box::pin(write_refunds(&compared, file, out)).await?;
         let summary = format!(
             "{}: {}",
             file.display(),
@@ -249,19 +250,36 @@ pub(super) async fn find_double_charges(
 async fn write_refunds(
     compared: &[ReconciledDatabase],
     file: &Path,
+    out: &mut Out<'_>,
 ) -> Result<RefundSheet, Failure> {
+    let mut to_log = Vec::new();
     let mut sheet = RefundSheet::default();
     for database in compared {
         let console = &database.console;
         let (store, context) = (console.observer.store(), &console.setup.context);
         let records = database.double_charges().await;
         let found = refunds::find_due_refunds(store, &console.providers, context, &[], &records);
-        sheet.merge(found.await.map_err(Failure::for_undetermined_result)?);
+        let found = found.await.map_err(Failure::for_undetermined_result)?;
+        if console.setup.acting == WriteMode::On {
+            to_log.push((console, document::of_sheet(&found)));
+        }
+        sheet.merge(found);
     }
     write_new_file(
         file,
         &refund_sheet::build_refund_export_table(&sheet).masked_csv(),
     )?;
+    for (console, part) in to_log {
+        if let Err(why) = document::log(
+            console.observer.store(),
+            &console.setup.context.operator,
+            &part,
+        )
+        .await
+        {
+            out.print_error(&why);
+        }
+    }
     Ok(sheet)
 }
 

@@ -1,4 +1,4 @@
-//! The main help page, which groups the commands by task.
+//! The help pages. The main one groups the commands by task, and a command's own has examples.
 
 use std::fmt::Write as _;
 
@@ -22,8 +22,74 @@ const COMMANDS_BY_TASK: [(&str, &[&str]); 6] = [
 
 const COMMAND_NAME_COLUMN_WIDTH: usize = 15;
 
+/// Command lines without the name of the program. Each is shown in the help of its first word.
+const EXAMPLES: &[&str] = &[
+    "list stuck",
+    "list unknown --json",
+    "show R104209",
+    "show payment 4711",
+    "show shop-eu 7Q4K-91DM-X2PZ --json",
+    "resume --all",
+    "resume R104209",
+    "resume --apply 0123456789abcdef --act --reason 'the webhook was down' --ticket INC-77",
+    "resume --approve 0123456789abcdef --act",
+    "report --since 6h",
+    "report --ticket INC-77 --customers customers.csv",
+    "ticket -e prod",
+    "triage R104209 --lookup",
+    "triage ana@example.com --lookup",
+    "check",
+    "check --audit",
+    "findings",
+    "findings --refunds refunds.csv",
+    "acknowledge ch_123 --act --reason 'paid at the till' --ticket INC-77",
+    "reconcile --provider stripe payout.csv",
+    "audit verify",
+    "audit export",
+    "init",
+    "init --yes --print",
+    "rehearse",
+    "install --print",
+    "install --apply --kind production -e prod",
+    "doctor --verbose",
+    "uninstall --print",
+    "demo",
+    "demo --list",
+    "demo --drill flash-sale",
+    "lab verify",
+    "replay incident.cast",
+    "provider list",
+    "config-schema --adapter",
+    "completions bash",
+];
+
+/// Arranges all help pages. The options that every command accepts come after a command's own.
+pub fn arrange(command: Command) -> Command {
+    group_commands_by_task(command)
+        .mut_args(|arg| arg.help_heading("Options of every command"))
+        .mut_subcommands(add_examples)
+}
+
+fn add_examples(command: Command) -> Command {
+    let mut text = "Examples:".to_owned();
+    for example in examples_of(command.get_name()) {
+        let _ = write!(text, "\n  unstuck {example}");
+    }
+    if let Some(more) = command.get_after_help() {
+        let _ = write!(text, "\n\n{more}");
+    }
+    command.after_help(text)
+}
+
+fn examples_of(name: &str) -> impl Iterator<Item = &'static str> {
+    EXAMPLES
+        .iter()
+        .copied()
+        .filter(move |example| example.split(' ').next() == Some(name))
+}
+
 /// Replaces the flat list of commands in the help of `command`.
-pub fn group_commands_by_task(command: Command) -> Command {
+fn group_commands_by_task(command: Command) -> Command {
     let mut groups = String::new();
     for (task, names) in COMMANDS_BY_TASK {
         let _ = writeln!(groups, "{task}:");
@@ -53,6 +119,51 @@ mod tests {
 
     use super::*;
     use crate::cli::Cli;
+
+    #[test]
+    fn every_command_has_examples_that_parse() {
+        for command in Cli::command().get_subcommands() {
+            assert!(
+                examples_of(command.get_name()).next().is_some(),
+                "{command}"
+            );
+        }
+        for example in EXAMPLES {
+            // Every second part stands between quotes, and is one word.
+            let mut words = vec!["unstuck"];
+            for (nth, part) in example.split('\'').enumerate() {
+                if nth % 2 == 0 {
+                    words.extend(part.split_whitespace());
+                } else {
+                    words.push(part);
+                }
+            }
+            assert_eq!(
+                Cli::command()
+                    .try_get_matches_from(words)
+                    .err()
+                    .map(|error| error.to_string()),
+                None,
+                "{example}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_commands_own_options_come_first() {
+        let help = arrange(Cli::command())
+            .try_get_matches_from(["unstuck", "resume", "--help"])
+            .unwrap_err()
+            .to_string();
+        let places = [
+            "Print one JSON object",
+            "--config",
+            "Examples:",
+            "Exit codes:",
+        ]
+        .map(|text| help.find(text).unwrap());
+        assert!(places.is_sorted(), "{help}");
+    }
 
     #[test]
     fn every_command_belongs_to_one_task() {

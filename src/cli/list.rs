@@ -75,6 +75,14 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
     };
     let list = match answer {
         DatabaseQueryOutcome::Known { value, .. } => value,
+        DatabaseQueryOutcome::Off { why }
+            if args.which == BacklogListKind::Stuck && backlog.unknown.value().is_some() =>
+        {
+            let why = why.trim_end_matches('.');
+            return Err(Failure::for_undetermined_result(format!(
+                "{why}. For the payments that the console counts as stuck, run unstuck list unknown"
+            )));
+        }
         DatabaseQueryOutcome::NotKnown { why } | DatabaseQueryOutcome::Off { why } => {
             return Err(Failure::for_undetermined_result(why));
         }

@@ -9,14 +9,17 @@ use clap::Args;
 use super::args::values::{TimeRangeStart, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
+use crate::shell::document;
 use crate::shell::{export, report};
 use config::Config;
 use config::settings::CommandLineOverrides;
 use config::settings::Settings;
+use console::WriteMode;
 use engine::live::ReconciliationRunMode;
 use engine::observer::SnapshotDetailLevel;
 use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::session::OperatorSession;
+use monitor::document::Document;
 use monitor::report::GivenPeriod;
 use payments::time;
 use pgconnect::EnvVarReader;
@@ -90,6 +93,16 @@ pub async fn run(
         out.print_json(&report::incident_report_json(&report));
     } else {
         out.print_lines(&report::incident_report_markdown(&report));
+    }
+    if settings.acting == WriteMode::On
+        && let Err(why) = document::log(
+            &session.store,
+            &session.context.operator,
+            &Document::of_report(&report),
+        )
+        .await
+    {
+        out.print_error(&why);
     }
     if let Some(file) = &args.customers {
         export::write_new_private_file(file, &report::affected_customers_csv(&report)).map_err(|why| {

@@ -30,7 +30,7 @@ pub(super) use report::MARK_AS_PAID_EXPLANATION;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
-    override_usage = "unstuck resume SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
+    override_usage = "unstuck resume ORDER | SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--watch TIME] [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
@@ -40,14 +40,14 @@ pub(super) use report::MARK_AS_PAID_EXPLANATION;
     group = ArgGroup::new("what").required(true).args(["scope", "all", "apply", "approve"])
 )]
 pub struct ResumeArgs {
-    /// The scope of the key, such as a tenant, user or client, or the word "payment"
-    #[arg(requires = "key")]
+    /// An order number, or the scope of the key, such as a tenant, user or client, or the word "payment"
+    #[arg(value_name = "ORDER_OR_SCOPE")]
     pub scope: Option<String>,
     /// The idempotency key, or the payment id
     pub key: Option<String>,
     /// The order that this record belongs to, for cases where neither your rows nor the provider's
     /// charge name an order
-    #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = parse_order_id)]
+    #[arg(long, value_name = "ORDER", requires = "key", conflicts_with_all = ["all", "apply", "approve"], value_parser = parse_order_id)]
     pub order: Option<OrderId>,
     /// Look up everything that is stuck or has an unknown outcome; the plan leaves out every step
     /// that may lead to a charge

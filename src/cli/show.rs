@@ -1,4 +1,4 @@
-//! `unstuck show SCOPE KEY`: prints the page of a payment's purchase and everything about its record, for a ticket or a script. It calls
+//! `unstuck show ORDER | SCOPE KEY`: prints the page of a payment's purchase and everything about its record, for a ticket or a script. It calls
 //! no provider and changes nothing.
 
 mod text;
@@ -7,6 +7,7 @@ use payments::next_step::NextStep;
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
+use super::order_number::{self, IfSeveral};
 use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
 use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
@@ -22,9 +23,8 @@ use triage::verdict::SupportCaseVerdict;
 
 /// Reads one payment or idempotency record and prints it.
 pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> CommandResult {
-    let id = RecordId::new(args.scope.as_str(), args.key.as_str());
     let ask =
-        async |settings: &Settings| match Box::pin(read_record_and_verdict(&id, settings)).await {
+        async |settings: &Settings| match Box::pin(read_record_and_verdict(args, settings)).await {
             Ok(read) => read.map_or(DatabaseSearchResult::Nothing, DatabaseSearchResult::Here),
             Err(failure) => DatabaseSearchResult::NotKnown(failure.why),
         };
@@ -42,6 +42,10 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         DatabaseSearchResult::Here(place) => place,
         DatabaseSearchResult::NotKnown(why) => return Err(Failure::for_undetermined_result(why)),
         DatabaseSearchResult::Nothing => {
+            let Some(key) = &args.key else {
+                return Err(order_number::not_found(&args.scope));
+            };
+            let id = RecordId::new(&args.scope, key);
             let why = format!(
                 "There is no record {id}. Check both the scope and the key: unstuck show \
                  SCOPE KEY"
@@ -80,10 +84,15 @@ struct RecordWithVerdict {
 /// Reads the idempotency record and the triage case of its order. If the table mapping cannot provide a triage case,
 /// there is no verdict.
 async fn read_record_and_verdict(
-    id: &RecordId,
+    args: &ShowArgs,
     settings: &Settings,
 ) -> Result<Option<RecordWithVerdict>, Failure> {
     let store = &connect::build_store_for_command(settings)?;
+    let named = match &args.key {
+        Some(key) => Some(RecordId::new(&args.scope, key)),
+        None => order_number::find_payment(store, &args.scope, IfSeveral::ShowNewest).await?,
+    };
+    let Some(id) = &named else { return Ok(None) };
     let (record_facts, warning) = (
         store.load_record_with_history(id).await?,
         store.ensure_all_rows_visible().await.err(),

@@ -151,7 +151,7 @@ pub async fn run(
     let code = match &args.refunds {
         Some(file) => {
             let known = Box::pin(super::findings::find_double_charges(settings, variable));
-            refunds::write_refunds_file(args, file, &gathered, known, out).await?
+            refunds::write_refunds_file(args, file, &gathered, known, settings.acting, out).await?
         }
         None if args.others => others::list_affected_orders(args, &gathered, out).await?,
         None => {

@@ -10,12 +10,14 @@ use tokio::task::JoinSet;
 #[cfg(debug_assertions)]
 use super::fault::InjectedPanic;
 use super::group::{BulkPaymentTaskRunner, StopSignal};
-use super::{export, refund_sheet, report};
+use super::{document, export, refund_sheet, report};
 use console::effect::{
-    BulkPaymentTask, DialogRunNumber, Effect, RefundPurpose, RefundScope, SupportScreenRequest,
+    BulkPaymentTask, DialogRunNumber, Effect, ExportFile, PanelRequest, RefundPurpose, RefundScope,
+    SupportScreenRequest,
 };
 use console::msg::{
-    Msg, OperatorActionResult, PlanDialogResponse, RefundList, ReportStatus, TicketScreenResponse,
+    Msg, OperatorActionResult, PanelResponse, PlanDialogResponse, RefundList, ReportStatus,
+    TicketScreenResponse,
 };
 use engine::account::ProviderAccountContext;
 use engine::clock;
@@ -25,6 +27,7 @@ use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
 use monitor::alarm::AlarmThresholds;
+use monitor::document::Document;
 use monitor::report::GivenPeriod;
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
@@ -62,7 +65,7 @@ impl EffectRunner {
         }
     }
 
-    /// Starts a side effect that the console has requested. Quitting, redrawing, copying and the demo's refunds are
+    /// Starts a side effect that the console has requested. Quitting, redrawing, copying and the demo's parts are
     /// left to the terminal loop.
     pub fn start_effect(&mut self, effect: Effect, keeping: LookupStorage) {
         while self.writes.try_join_next().is_some() {}
@@ -108,7 +111,13 @@ impl EffectRunner {
             Effect::Group(_, BulkPaymentTask::Stop) => self.stop.request_stop(),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
             Effect::Report(thresholds, snapshot) => self.spawn_read(async move {
-                Box::pin(write_incident_report(&worker, &thresholds, &snapshot)).await
+                Box::pin(write_incident_report(
+                    &worker,
+                    &thresholds,
+                    &snapshot,
+                    keeping,
+                ))
+                .await
             }),
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
                 let entry = worker.read_outcome_from_audit_log(intent).await;
@@ -136,15 +145,21 @@ impl EffectRunner {
                     Outcome::Unknown { why, .. } => format!("{why} See the audit log in tab 8."),
                 })
             }),
-            Effect::Ticket(request) => {
-                self.spawn_read(handle_support_screen_request(worker, request));
-            }
-            Effect::Export(files) => {
-                self.spawn_write(
-                    async move { Msg::Notice(export::write_export_files(files).await) },
+            Effect::Panel(request) => {
+                self.spawn_read(
+                    async move { Msg::Panel(Box::pin(read_panel(&worker, request)).await) },
                 );
             }
-            Effect::Quit | Effect::Redraw | Effect::Copy(_) | Effect::SimulateRefunds(_) => {}
+            Effect::Ticket(request) => {
+                self.spawn_read(handle_support_screen_request(worker, request, keeping));
+            }
+            Effect::Export(files) => {
+                self.spawn_write(async move {
+                    let (Ok(text) | Err(text)) = export::write_export_files(files).await;
+                    Msg::Notice(text)
+                });
+            }
+            Effect::Quit | Effect::Redraw | Effect::Copy(_) | Effect::Simulate(_) => {}
         }
     }
 
@@ -233,6 +248,7 @@ async fn write_incident_report(
     worker: &Worker,
     thresholds: &AlarmThresholds,
     snapshot: &Snapshot,
+    keeping: LookupStorage,
 ) -> Msg {
     let gathered = async {
         gather_incident_report(
@@ -251,7 +267,13 @@ async fn write_incident_report(
             } else {
                 ReportStatus::Open
             };
-            let written = export::write_export_files(report::incident_report_files(&made)).await;
+            let written = write_document(
+                worker,
+                report::incident_report_files(&made),
+                &Document::of_report(&made),
+                keeping,
+            )
+            .await;
             let sentence = made.status_sentence();
             Msg::Reported(status, format!("{sentence} {written}"))
         }
@@ -262,7 +284,11 @@ async fn write_incident_report(
     }
 }
 
-async fn handle_support_screen_request(worker: Worker, request: SupportScreenRequest) -> Msg {
+async fn handle_support_screen_request(
+    worker: Worker,
+    request: SupportScreenRequest,
+    keeping: LookupStorage,
+) -> Msg {
     match request {
         SupportScreenRequest::Find(search_number, term) => {
             Msg::Ticket(TicketScreenResponse::Found(
@@ -288,7 +314,7 @@ async fn handle_support_screen_request(worker: Worker, request: SupportScreenReq
             worker.find_affected_customers(cause, since).await,
         )),
         SupportScreenRequest::Refunds(scope, purpose) => {
-            let list = Box::pin(list_refunds(&worker, &scope, purpose)).await;
+            let list = Box::pin(list_refunds(&worker, &scope, purpose, keeping)).await;
             Msg::Ticket(TicketScreenResponse::Refunds(purpose, list))
         }
     }
@@ -298,12 +324,46 @@ async fn list_refunds(
     worker: &Worker,
     scope: &RefundScope,
     purpose: RefundPurpose,
+    keeping: LookupStorage,
 ) -> Result<RefundList, StoreError> {
     let (sheet, reach) = worker.find_refunds(&scope.ids, scope.cause).await?;
     let mut summary = refund_sheet::refund_summary_sentence(&sheet, &reach);
     if purpose == RefundPurpose::WriteSheet {
         let files = refund_sheet::refund_export_files(&sheet, clock::now());
-        summary = format!("{summary} {}", export::write_export_files(files).await);
+        let written = write_document(worker, files, &document::of_sheet(&sheet), keeping).await;
+        summary = format!("{summary} {written}");
     }
     Ok(RefundList { sheet, summary })
+}
+
+/// Writes the files of a sheet or a report, logs that if this console may write, and returns what to tell its author.
+async fn write_document(
+    worker: &Worker,
+    files: Vec<ExportFile>,
+    document: &Document,
+    keeping: LookupStorage,
+) -> String {
+    let written = match export::write_export_files(files).await {
+        Ok(written) => written,
+        Err(why) => return why,
+    };
+    if keeping == LookupStorage::Database
+        && let Ok(store) = worker.connected_store()
+        && let Err(why) = document::log(&store, worker.operator(), document).await
+    {
+        return format!("{written} {why}");
+    }
+    written
+}
+
+async fn read_panel(worker: &Worker, request: PanelRequest) -> PanelResponse {
+    let store = worker.connected_store();
+    match request {
+        PanelRequest::Traffic(request) => {
+            PanelResponse::Traffic(async { store?.traffic(request).await }.await)
+        }
+        PanelRequest::LogPage(ids) => {
+            PanelResponse::LogPage(ids.clone(), async { store?.log_page(ids).await }.await)
+        }
+    }
 }

@@ -13,26 +13,17 @@ pub const MAILING_LIST_SUFFIX: &str = "-customers.csv";
 const MAX_FILE_NAME_ATTEMPTS: u32 = 100;
 
 /// Writes the export files to the current directory, and returns a message that says where they are or what failed.
-pub async fn write_export_files(files: Vec<ExportFile>) -> String {
-    let folder = match std::env::current_dir() {
-        Ok(folder) => folder,
-        Err(why) => {
-            return format!(
-                "Nothing was written, because the current directory does not exist ({why})."
-            );
-        }
-    };
+pub async fn write_export_files(files: Vec<ExportFile>) -> Result<String, String> {
+    let folder = std::env::current_dir().map_err(|why| {
+        format!("Nothing was written, because the current directory does not exist ({why}).")
+    })?;
     // A slow disk must not delay the console's other tasks.
-    match tokio::task::spawn_blocking(move || write_files_to_folder(&folder, &files)).await {
-        Ok(message) => message,
-        Err(_) => "The export crashed, so its result is NOT KNOWN. For details, see the log file \
-         (--log FILE)."
-            .to_owned(),
-    }
+    let written = tokio::task::spawn_blocking(move || write_files_to_folder(&folder, &files)).await;
+    written.map_err(|_| "The export crashed, so its result is NOT KNOWN. For details, see the log file (--log FILE).")?
 }
 
 /// Writes the files into a directory, and stops at the first that fails.
-pub fn write_files_to_folder(folder: &Path, files: &[ExportFile]) -> String {
+pub fn write_files_to_folder(folder: &Path, files: &[ExportFile]) -> Result<String, String> {
     let mut written = Vec::new();
     for file in files {
         match write_under_unused_name(folder, file) {
@@ -43,7 +34,7 @@ pub fn write_files_to_folder(folder: &Path, files: &[ExportFile]) -> String {
                 } else {
                     written_files_message(folder, &written)
                 };
-                return format!("{before}; {} cannot be written: {why}.", file.name);
+                return Err(format!("{before}; {} cannot be written: {why}.", file.name));
             }
         }
     }
@@ -55,10 +46,10 @@ pub fn write_files_to_folder(folder: &Path, files: &[ExportFile]) -> String {
     } else {
         ""
     };
-    format!(
+    Ok(format!(
         "{}. Only you can read it, and customers' details are masked{except}.",
         written_files_message(folder, &written)
-    )
+    ))
 }
 
 fn written_files_message(folder: &Path, written: &[PathBuf]) -> String {

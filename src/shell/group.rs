@@ -12,6 +12,7 @@ use engine::executor::LookupStorage;
 use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob};
 use engine::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
+use guard::approval::ApprovalRequest;
 use guard::saved_plan::{
     ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, DraftPlan,
     ProposedRecoveryStep,
@@ -226,18 +227,25 @@ fn draw_plan(
     DraftPlan::new(origin, proposals, gaps, context, clock::now())
 }
 
-async fn load_approval_requests(
+pub async fn approval_requests(
     session: &OperatorSession,
     subject: &ReviewSubject,
-) -> Result<BulkTaskResponse, StoreError> {
-    let requests = match subject {
+) -> Result<Vec<ApprovalRequest>, StoreError> {
+    Ok(match subject {
         ReviewSubject::Plan(id) => session.store.approval_requests_for_plan(id).await?,
         ReviewSubject::Request(id, number) => {
             let record = session.store.load_record_with_history(id).await?;
             let requests = record.into_iter().flat_map(|record| record.approvals);
             requests.filter(|one| one.number == *number).collect()
         }
-    };
+    })
+}
+
+async fn load_approval_requests(
+    session: &OperatorSession,
+    subject: &ReviewSubject,
+) -> Result<BulkTaskResponse, StoreError> {
+    let requests = approval_requests(session, subject).await?;
     Ok(ApprovalReview::new(requests).map_or_else(
         |refused| BulkTaskResponse::Failed(refused.to_string()),
         BulkTaskResponse::Requests,

@@ -3,10 +3,15 @@
 
 use std::time::Duration;
 
-use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use crossterm::event::{
+    self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent,
+    MouseEventKind,
+};
+use ratatui::layout::Position;
 use tokio::sync::mpsc;
 
 use console::keys::key::{Chord, Key, KeyModifier};
+use console::keys::keymap::Motion;
 use console::msg::Msg;
 
 /// The meaning of one terminal event.
@@ -16,6 +21,8 @@ pub enum TerminalInput {
     Msg(Box<Msg>),
     /// Ctrl-z: in raw mode it is a key, not a signal.
     Suspend,
+    /// The left mouse button was pressed here.
+    Click(Position),
     Nothing,
 }
 
@@ -42,7 +49,24 @@ pub fn translate_terminal_event(event: Event) -> TerminalInput {
         Event::Paste(text) => TerminalInput::Msg(Box::new(Msg::Paste(text))),
         Event::FocusGained => TerminalInput::Msg(Box::new(Msg::Focus)),
         Event::Resize(columns, rows) => TerminalInput::Msg(Box::new(Msg::Resized(columns, rows))),
-        Event::FocusLost | Event::Mouse(_) => TerminalInput::Nothing,
+        Event::Mouse(mouse) => translate_mouse_event(mouse),
+        Event::FocusLost => TerminalInput::Nothing,
+    }
+}
+
+fn translate_mouse_event(event: MouseEvent) -> TerminalInput {
+    match event.kind {
+        MouseEventKind::Down(MouseButton::Left) => {
+            TerminalInput::Click(Position::new(event.column, event.row))
+        }
+        MouseEventKind::ScrollDown => TerminalInput::Msg(Box::new(Msg::Scroll(Motion::Down))),
+        MouseEventKind::ScrollUp => TerminalInput::Msg(Box::new(Msg::Scroll(Motion::Up))),
+        MouseEventKind::Down(_)
+        | MouseEventKind::Up(_)
+        | MouseEventKind::Drag(_)
+        | MouseEventKind::Moved
+        | MouseEventKind::ScrollLeft
+        | MouseEventKind::ScrollRight => TerminalInput::Nothing,
     }
 }
 

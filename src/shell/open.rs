@@ -13,11 +13,12 @@ use super::recording::RecordingFile;
 use super::run::ConsoleEventLoop;
 use super::terminal::Screen;
 use console::data::team::ConsoleUserRole;
+use console::effect::Simulation;
 use console::multi_database::MultiDatabaseConsole;
+use console::ui::Mouse;
 use console::{ConsoleSettings, Model, Msg};
 use engine::account::ProviderAccountContext;
 use engine::observer::Observer;
-use payments::ids::ProviderRef;
 
 /// The number of messages of one database that may be queued. A full queue blocks the sending task,
 /// never the event loop.
@@ -33,8 +34,8 @@ pub struct ConsoleSetupAndConnections {
 /// The connection between a demo and the console that it has opened.
 pub struct DemoLink<'d> {
     pub events: BoxStream<'d, Msg>,
-    /// Takes the charges to refund at the simulated provider.
-    pub refunds: mpsc::UnboundedSender<Vec<ProviderRef>>,
+    /// Takes the requests to play somebody else's part.
+    pub simulations: mpsc::UnboundedSender<Simulation>,
 }
 
 /// Runs the consoles until the operator quits, and returns their final models. It fails only if the
@@ -47,7 +48,10 @@ pub async fn run_consoles(
     demo: Option<DemoLink<'_>>,
     mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
-    let screen = Screen::take_over_terminal()?;
+    let mouse = consoles
+        .first()
+        .map_or(Mouse::Terminal, |console| console.setup.look.mouse);
+    let screen = Screen::take_over_terminal(mouse)?;
     let fleet = MultiDatabaseConsole::new(
         consoles
             .iter()
@@ -101,14 +105,14 @@ pub async fn run_consoles(
                 .boxed(),
         );
     }
-    let (demo_events, demo_refunds) = demo.map(|demo| (demo.events, demo.refunds)).unzip();
+    let (demo_events, simulations) = demo.map(|demo| (demo.events, demo.simulations)).unzip();
     received.extend(demo_events.map(|events| events.map(|msg| (0, msg)).boxed()));
     ConsoleEventLoop {
         fleet,
         screen,
         runners,
         recording,
-        demo_refunds,
+        simulations,
     }
     .run(stream::select_all(received))
     .await

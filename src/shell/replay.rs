@@ -16,6 +16,7 @@ use super::terminal::Screen;
 use console::keys::key::Chord;
 use console::keys::keymap::{self, AppCommand, Command, KeyBindingScope, ReplayCommand};
 use console::msg::Msg;
+use console::ui::Mouse;
 use console::ui::widgets::footer;
 use console::ui::{Appearance, Canvas, Line, StyleRole};
 
@@ -29,7 +30,7 @@ const MAX_TERMINAL_SIZE: (u16, u16) = (500, 200);
 /// Plays a recording until the user quits. It fails only if the terminal does.
 pub async fn play(recording: ConsoleRecording, look: &Appearance) -> io::Result<()> {
     let mut player = RecordingPlayer::new(recording);
-    let mut screen = Screen::take_over_terminal()?;
+    let mut screen = Screen::take_over_terminal(Mouse::Terminal)?;
     let mut ending = TerminationSignals::listen()?;
     let mut input = input::spawn_input_reader();
     let mut seen = Instant::now();
@@ -51,7 +52,7 @@ pub async fn play(recording: ConsoleRecording, look: &Appearance) -> io::Result<
                     // Time spent paused does not advance the recording.
                     seen = Instant::now();
                 }
-                Some(TerminalInput::Nothing) => {}
+                Some(TerminalInput::Click(_) | TerminalInput::Nothing) => {}
                 // The terminal is gone.
                 None => return Ok(()),
             },

@@ -14,11 +14,11 @@ use super::recording::RecordingWriter;
 use super::signals::{self, TerminationSignals};
 use super::terminal::{ClipboardCopyResult, Screen};
 use console::data::team::ConsoleUserRole;
+use console::effect::Simulation;
 use console::model::QuitState;
 use console::multi_database::MultiDatabaseConsole;
 use console::{Effect, Model, Msg, WriteMode};
 use engine::clock;
-use payments::ids::ProviderRef;
 use payments::time::Now;
 
 /// The shortest time between two frames.
@@ -30,8 +30,8 @@ pub struct ConsoleEventLoop {
     /// The effect runner of each console, in the order of the consoles.
     pub runners: Vec<EffectRunner>,
     pub recording: Option<RecordingWriter>,
-    /// Where a demo takes the charges to refund at its simulated provider.
-    pub demo_refunds: Option<mpsc::UnboundedSender<Vec<ProviderRef>>>,
+    /// Where a demo takes the requests to play somebody else's part.
+    pub simulations: Option<mpsc::UnboundedSender<Simulation>>,
 }
 
 impl ConsoleEventLoop {
@@ -97,6 +97,9 @@ impl ConsoleEventLoop {
             .is_none_or(|console| console.data.setup.team.seat == ConsoleUserRole::OnCall);
         match event {
             Some(TerminalInput::Msg(msg)) => Ok(*msg),
+            Some(TerminalInput::Click(position)) => {
+                Ok(self.fleet.target_at(position).map_or(Msg::Wake, Msg::Click))
+            }
             Some(TerminalInput::Suspend) if has_shell => self
                 .screen
                 .release_terminal_during(signals::suspend_process)
@@ -154,9 +157,9 @@ impl ConsoleEventLoop {
                     };
                     self.handle_message(place, Msg::Notice(note));
                 }
-                (Effect::SimulateRefunds(charges), _) if let Some(demo) = &self.demo_refunds => {
+                (Effect::Simulate(part), _) if let Some(demo) = &self.simulations => {
                     // This fails only when the demo has ended.
-                    let _ = demo.send(charges);
+                    let _ = demo.send(part);
                 }
                 (effect, Some((runner, model))) => {
                     runner.start_effect(effect, choose_lookup_result_storage(model));

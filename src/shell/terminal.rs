@@ -7,10 +7,12 @@ use std::mem::ManuallyDrop;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{panic, thread};
 
+use console::ui::Mouse;
 use crossterm::clipboard::CopyToClipboard;
 use crossterm::event::{
     DisableBracketedPaste, DisableFocusChange, EnableBracketedPaste, EnableFocusChange,
 };
+use crossterm::style::Print;
 use crossterm::terminal::{
     BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen,
     disable_raw_mode, enable_raw_mode,
@@ -28,24 +30,30 @@ static TERMINAL_IN_FULLSCREEN_MODE: AtomicBool = AtomicBool::new(false);
 /// texts.
 pub const MAX_CLIPBOARD_BYTES: usize = 8 * 1024;
 
+/// Asks for clicks and the wheel. Crossterm's own command also asks for every movement, which would fill a slow line.
+const REPORT_MOUSE: &str = "\x1b[?1000h\x1b[?1006h";
+const RELEASE_MOUSE: &str = "\x1b[?1006l\x1b[?1000l";
+
 /// The terminal while the console uses it. Dropping this restores the terminal.
 pub struct Screen {
     /// The ratatui terminal, which is never dropped: if the terminal was closed, dropping it prints an error, and
     /// printing to a closed terminal panics.
     inner: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
+    mouse: Mouse,
 }
 
 impl Screen {
     /// Switches the terminal to raw mode and the alternate screen for the console.
-    pub fn take_over_terminal() -> io::Result<Self> {
+    pub fn take_over_terminal(mouse: Mouse) -> io::Result<Self> {
         if is_dumb_terminal() {
             return Err(io::Error::other("TERM is dumb"));
         }
         // Our own themes handle NO_COLOR; crossterm would also drop bold and reverse.
         crossterm::style::force_color_output(true);
-        enter_fullscreen_raw_mode()?;
+        enter_fullscreen_raw_mode(mouse)?;
         let backend = CrosstermBackend::new(BufWriter::with_capacity(64 * 1024, io::stdout()));
         Ok(Self {
+            mouse,
             inner: ManuallyDrop::new(
                 ratatui::Terminal::new(backend).inspect_err(|_| restore_terminal())?,
             ),
@@ -96,7 +104,7 @@ impl Screen {
     pub fn release_terminal_during(&mut self, pause: impl FnOnce()) -> io::Result<()> {
         restore_terminal();
         pause();
-        enter_fullscreen_raw_mode()?;
+        enter_fullscreen_raw_mode(self.mouse)?;
         self.clear()
     }
 }
@@ -121,7 +129,7 @@ pub fn is_dumb_terminal() -> bool {
     std::env::var_os("TERM").is_some_and(|name| name == "dumb")
 }
 
-fn enter_fullscreen_raw_mode() -> io::Result<()> {
+fn enter_fullscreen_raw_mode(mouse: Mouse) -> io::Result<()> {
     enable_raw_mode()?;
     TERMINAL_IN_FULLSCREEN_MODE.store(true, Ordering::SeqCst);
     let entered = execute!(
@@ -129,6 +137,11 @@ fn enter_fullscreen_raw_mode() -> io::Result<()> {
         EnterAlternateScreen,
         EnableBracketedPaste,
         EnableFocusChange,
+        Print(if mouse == Mouse::Console {
+            REPORT_MOUSE
+        } else {
+            ""
+        }),
         cursor::Hide
     );
     if entered.is_err() {
@@ -147,6 +160,7 @@ pub fn restore_terminal() {
         out,
         EndSynchronizedUpdate,
         DisableFocusChange,
+        Print(RELEASE_MOUSE),
         DisableBracketedPaste,
         LeaveAlternateScreen,
         cursor::Show

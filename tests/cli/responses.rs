@@ -78,7 +78,7 @@ async fn check_and_doctor_report_the_counts_of_a_file() {
     assert_eq!(answer["responses"]["lines"]["unparsed"], 1);
     assert_has(
         &answer["alarms"].to_string(),
-        &["demo/422", "one key of acme"],
+        &["demo/422", "One key of acme"],
     );
     let summary = "access.log; 13 in the last 5 min, of which 3 were 409";
     assert_has(

@@ -86,7 +86,7 @@ fn look_up(pty: &mut Pty) {
 
 #[track_caller]
 fn open_the_record(pty: &mut Pty, order: &str) {
-    pty.wait_for("2 Stuck 1");
+    pty.wait_for("!! 1 record");
     pty.press(Key::Char('2'));
     step(pty, "(?i)rows stay in place");
     pty.press(Key::Enter);
@@ -144,7 +144,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
 #[track_caller]
 fn open_the_request(pty: &mut Pty, hash: &str) {
     pty.press(Key::Char('1'));
-    pty.wait_for("8 Log 1");
+    pty.wait_for("8 Log!");
     pty.press(Key::Char(':'));
     pty.type_text(&format!("approve {hash}"));
     pty.press(Key::Enter);
@@ -261,7 +261,7 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         // Absent twice, two seconds apart, and settled.
         loop {
             look_up(&mut kim);
-            kim.wait_for("NEXT");
+            kim.wait_for("Next");
             kim.wait_quiet(Duration::from_millis(300));
             if kim.screen().contains("let the service retry") {
                 break;

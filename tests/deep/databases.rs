@@ -60,12 +60,12 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     );
     console.press(Key::Down);
     console.press(Key::Enter);
-    step(&mut console, "6 PAYMENTS STUCK");
+    step(&mut console, "6 payments stuck");
     console.press(Key::Char('2'));
     console.press(Key::Enter);
-    step(&mut console, "NEXT");
+    step(&mut console, "Next");
     console.press(Key::Char('l'));
-    step(&mut console, "NEXT +resume");
+    step(&mut console, "Next +resume");
     console.press(Key::Char('a'));
     step(&mut console, "r +Resume");
     console.press(Key::Char('r'));

@@ -19,9 +19,13 @@ fn the_debrief_of_an_abandoned_drill_lists_the_checklist() {
     let launch = Launch::unstuck(&["demo", "--drill", "oom-kill", "--debrief", name]);
     let mut pty = place.at_home(launch).size(110, 32).start();
     wait_for_console(&mut pty);
-    pty.wait_for("2 Stuck 6");
+    pty.wait_for("!! 6 record");
     step(&mut pty, r"COACH \d\d:\d\d  Press F to resume 5");
+    pty.press(Key::Char('5'));
+    step(&mut pty, "Press 1 for the Overview");
     still::keep("drill", &pty.view());
+    pty.press(Key::Char('1'));
+    step(&mut pty, "Press F to resume 5");
     pty.press(Key::Delete);
     pty.wait_for("Deleting is not possible here");
     pty.press(Key::Escape);

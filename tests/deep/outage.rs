@@ -364,7 +364,7 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
     let terminal = Terminal::at(&cluster, &shop, &login).expect("a port of our own");
     let on = tokio::task::spawn_blocking(move || {
         let mut pty = terminal.sit();
-        pty.wait_for("2 Stuck 2");
+        pty.wait_for("!! 2 record");
         (pty, terminal)
     });
     let (mut pty, terminal) = on.await.unwrap();
@@ -383,17 +383,17 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
         tokio::task::block_in_place(|| pty.wait_for("NOT KNOWN"));
         assert_eq!(pty.ended(), None);
         locked.rollback().await.unwrap();
-        tokio::task::block_in_place(|| pty.wait_for("2 Stuck 2"));
+        tokio::task::block_in_place(|| pty.wait_for("!! 2 record"));
     }
     // The server is killed in the middle of it, stays away for a while, and is there again.
     cluster.kill_with_sigkill().unwrap();
     tokio::task::block_in_place(|| away(&mut pty));
     cluster.restart().await.unwrap();
     tokio::task::block_in_place(|| {
-        pty.wait_for("2 Stuck 2");
+        pty.wait_for("!! 2 record");
         pty.wait_for(r"data \d s old");
         pty.press(Key::Char('2'));
-        pty.wait_for(r"\[2 Stuck 2");
+        pty.wait_for("2 records stuck");
         pty.press(Key::Char('a'));
         pty.wait_for(NOTHING_SENT_NOTICE);
         assert!(

@@ -20,14 +20,12 @@ fn says_what_it_knows(pty: &mut Pty) {
     pty.wait_for(DATABASE_LOST_BANNER);
     pty.wait_for(r"as of \d\d:\d\d:\d\dZ");
     assert!(
-        ["3 Unkn 1", "3 Unknown 1"]
-            .iter()
-            .any(|tab| pty.screen().contains(tab)),
+        pty.screen().contains("!! 1 payment"),
         "the last picture stays:\n{}",
         pty.screen()
     );
     pty.press(Key::Char('3'));
-    pty.wait_for(r"\[3 Unkn(own)? 1\]");
+    pty.wait_for(r"\[3 Unknown");
     pty.press(Key::Char('a'));
     pty.wait_for("(?i)lost|not respond|old");
     pty.press(Key::Escape);
@@ -55,7 +53,7 @@ async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
     let mut pty = Launch::unstuck(&[])
         .env("UNSTUCK_DATABASE_URL", demo.operator_database_url())
         .start();
-    pty.wait_for("3 Unkn(own)? 1");
+    pty.wait_for("!! 1 payment +│");
     pty.wait_for(r"data \d s old");
 
     cluster.kill_with_sigkill().expect("a server of ours");

@@ -41,7 +41,7 @@ fn a_demo_is_recorded_and_played_without_it() {
         )
         .start();
     wait_for_console(&mut pty);
-    pty.wait_for(r"2 Stuck [1-9]");
+    pty.wait_for(r"!! [1-9] record");
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Enter);

@@ -29,10 +29,12 @@ fn read(pty: &Pty, pattern: &str) -> String {
     found[1].to_owned()
 }
 
-/// How many records are stuck, by the tab.
+/// How many records are stuck, by the tile or the tab.
 #[track_caller]
 fn stuck(pty: &Pty) -> usize {
-    read(pty, r"2 Stuck (\d+)").parse().expect("a number")
+    read(pty, r"│ (?:!!|ok) (\d+) record")
+        .parse()
+        .expect("a number")
 }
 
 /// Waits for a step of a dialog, and reads it.
@@ -62,12 +64,12 @@ fn phrase(pty: &Pty) -> String {
 /// The sentence says how bad, how much money, since when and what next; gives the key it names.
 #[track_caller]
 fn sentence_says_where_to_go(pty: &mut Pty) -> char {
-    pty.wait_for("2 Stuck 6");
+    pty.wait_for("!! 6 record");
     pty.wait_quiet(Duration::from_millis(150));
-    read(pty, r"!! (\d+ PAYMENTS STUCK)");
+    read(pty, r"!! (\d+ payments stuck)");
     read(pty, r"((?:EUR|JPY|KWD) [\d.,]+)");
-    read(pty, r"since (\d\d:\d\d:\d\dZ)");
-    pty.wait_for(r"DO +F  resume \d:");
+    read(pty, r"since (\d\d:\d\dZ)");
+    pty.wait_for(r"Next +F  resume \d:");
     '2'
 }
 
@@ -135,7 +137,7 @@ fn the_job(pty: &mut Pty) {
     let (order, charges_before) = finish_the_oldest(pty, screen);
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
-    pty.wait_for(&format!("2 Stuck {}\\b", before - 1));
+    pty.wait_for(&format!("!! {} record", before - 1));
     let charges = Provider::from_pid(pty.pid()).charges_that_may_move_money(&order);
     assert_eq!(
         (charges_before, charges),

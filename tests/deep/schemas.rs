@@ -130,7 +130,7 @@ async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_sc
     let launch =
         crate::support::launch::Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &shop.url);
     // The screen may wrap the sentence at any space.
-    let wrapped = guess.replace(' ', r"\s+");
+    let wrapped = guess.replace(' ', r"[\s│]+");
     launch.folder(shop.place.path()).start().wait_for(&wrapped);
 }
 

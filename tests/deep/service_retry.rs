@@ -134,7 +134,7 @@ fn invite_approver(pty: &mut Pty) -> String {
 /// The record whose call never arrived: the one in Kuwait.
 #[track_caller]
 fn open_the_absent_one(pty: &mut Pty) -> String {
-    pty.wait_for("2 Stuck 6");
+    pty.wait_for("!! 6 record");
     pty.press(Key::Char('2'));
     step(pty, "(?i)rows stay in place");
     pty.press(Key::Char('G'));
@@ -183,7 +183,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     );
     loop {
         look_up(&mut first);
-        first.wait_for("NEXT");
+        first.wait_for("Next");
         first.wait_quiet(Duration::from_millis(300));
         if first.screen().contains("let the service retry") {
             break;
@@ -234,13 +234,16 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.wait_for("ok yes +done, stored response 201");
     first.press(Key::Enter);
     look_up(&mut first);
-    first.wait_for(r"ok yes +one charge: ch_\w+, KWD( 33\.000| *\n.* 33\.000)");
+    first.wait_for(r"ok yes +one charge: ch_\w+, KWD( 33\.000|[ │]*\n.* 33\.000)");
     assert_eq!(
         provider.charges_that_may_move_money(&order),
         1,
         "one charge, by the provider's own count"
     );
-    second.wait_for("2 Stuck 5");
+    second.press(Key::Enter);
+    step(&mut second, "q quit");
+    second.press(Key::Char('1'));
+    second.wait_for("!! 5 record");
 
     first.press(Key::Char('1'));
     first.wait_for(r"\[1 Overview\]");

@@ -398,7 +398,7 @@ async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_n
     console.press(Key::Char('1'));
     std::fs::write(&offset, "-2h").unwrap();
     console.wait_for_within(
-        r"clocks\s+of\s+this\s+machine\s+and",
+        r"clocks[\s│]+of[\s│]+this[\s│]+machine[\s│]+and",
         Duration::from_mins(7),
     );
     for digit in "2345683452".chars() {

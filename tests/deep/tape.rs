@@ -287,6 +287,12 @@ fn the_demo_tape_is_valid_and_its_recording_is_short() {
 /// A screen without what a clock decides: times, ages, numbers that count what happened so far, and hashes over them.
 fn timeless(screen: &str) -> String {
     let moving = [
+        // Invariants and rates are read in their own turn, and so are their tiles and the signs on their tabs.
+        (r"╭─ Stuck ─+╮╭[^╰]*╰.*", ""),
+        (r"(Invariants|409/422)[!?]+", "$1"),
+        (r"\bsince [^╮\n]*╮", ""),
+        // The panels below the checklist show live traffic.
+        (r"(?s)╭─ (Payments per minute|Responses).*", ""),
         // Before the ages: a hash may look like one (`12345d`).
         (r"\b(plan|version|on|->)\s+[0-9a-f]{6}\b", "$1 H"),
         // Whether the list behind a dialog was polled since its record left it.
@@ -307,15 +313,16 @@ fn timeless(screen: &str) -> String {
             "N",
         ),
         // Seconds in front of a drawing whose head is covered.
-        (r"(?m)^ +\d+\.\d  ", ""),
+        (r"(?m)^[ │]+\d+\.\d  ", ""),
         // The drawing of what happened: the client's retries race with the kill, and equal neighbours are one line.
         (r"(?s)\bs +client +pod-.*", ""),
         // What the traffic beside the story came to so far.
         (
-            r"\d+(\.\d+)?%|\bof \d+\b|\b\d+ (ms|queries)\b|\btransaction \w+|(409 key|422 other|503 outcome|Answers /min).*",
+            r"\d+(\.\d+)?%|\bof \d+\b|\b\d+ (ms|queries)\b|\btransaction \w+|(!!|!|ok) +(409|422)\b",
             "N",
         ),
-        (r"[▁▂▃▄▅▆▇█⠀-⣿]+", "~"),
+        // Trends move, and borders are as long as the titles leave room for.
+        (r"[▁▂▃▄▅▆▇█─]+", " "),
     ];
     let mut text = screen.to_owned();
     for (pattern, word) in moving {
@@ -380,10 +387,10 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         })
         .collect();
     for wanted in [
-        "2 Stuck 6",
+        "!! 6 record",
         "ok DONE",
         "Verified: .*SUCCEEDED",
-        "(?s)2 Stuck 5.*DONE 1 marked",
+        "(?s)!! 5 record.*Done +1 marked",
         "Press e to write the refund sheet",
         "400 +done",
         r"i Closed\.",
@@ -409,7 +416,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     // The later incidents are left out, because their screens depend on the machine's speed.
     let first_incident = waits
         .iter()
-        .position(|wait| *wait == "(?s)2 Stuck 5.*DONE 1 marked")
+        .position(|wait| *wait == "(?s)!! 5 record.*Done +1 marked")
         .unwrap()
         + 1;
     for ((line, first), (_, second)) in one

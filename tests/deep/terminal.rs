@@ -54,7 +54,7 @@ fn assert_taken_over(pty: &Pty) {
         modes.alternate_screen() && modes.bracketed_paste() && modes.focus_reports(),
         "{modes:?}"
     );
-    assert!(!modes.cursor_visible() && !modes.mouse(), "{modes:?}");
+    assert!(!modes.cursor_visible() && modes.mouse(), "{modes:?}");
 }
 
 /// The program has ended: terminal, processes and folder are as they were.
@@ -310,7 +310,7 @@ pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(demo: &DemoEnvi
 
     let mut pty = team.at_home(Launch::shell()).start();
     enter(&pty, "ulimit -f 0; unstuck");
-    step(&mut pty, "6 PAYMENTS STUCK");
+    step(&mut pty, "6 payments stuck");
     pty.type_text("2e");
     pty.wait_for(r"File\s+too\s+large");
     pty.press(Key::Char('q'));
@@ -355,7 +355,7 @@ pub async fn no_escape_of_a_database_reaches_the_clipboard(demo: &DemoEnvironmen
     .await;
     let team = Team::for_demo(demo).await;
     let mut pty = team.console(&[]).start();
-    step(&mut pty, "6 PAYMENTS STUCK");
+    step(&mut pty, "6 payments stuck");
     pty.press(Key::Char('y'));
     pty.wait_for("Copied, if your terminal");
     let copied = pty.output().copied.concat();

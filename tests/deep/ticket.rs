@@ -66,7 +66,7 @@ async fn twice(shop: &Shop) {
 #[track_caller]
 fn output(pty: &Pty, label: &str) -> String {
     let screen = pty.screen();
-    let row = Regex::new(&format!(r"(?m)^ *{label} +(\S.*)$")).expect("a pattern");
+    let row = Regex::new(&format!(r"(?m)^│ *{label} +([^\s│][^│]*)")).expect("a pattern");
     row.captures(&screen)
         .unwrap_or_else(|| panic!("{label} is not on the screen:\n{screen}"))[1]
         .to_owned()
@@ -81,7 +81,7 @@ fn answer(pty: &mut Pty, what: &str) -> String {
     step(pty, "Enter searches");
     pty.type_text(what);
     pty.press(Key::Enter);
-    step(pty, "NEXT +");
+    step(pty, "Next +");
     output(pty, r"(?:!!|!|\?|ok)")
 }
 
@@ -129,7 +129,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
         pty.screen()
     );
     assert!(
-        output(&pty, "NEXT").starts_with("refund ch_"),
+        output(&pty, "Next").starts_with("refund ch_"),
         "{}",
         pty.screen()
     );

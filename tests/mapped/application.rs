@@ -125,7 +125,7 @@ async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
         .env("UNSTUCK_DATABASE_URL", service.ground.url())
         .env("UNSTUCK_PROVIDER_KEY", "read_only")
         .start();
-    console.wait_for("2 Stuck 1");
+    console.wait_for("!! 1 record");
     console.press(Key::Char('2'));
     step(&mut console, "rows stay in place");
     console.press(Key::Enter);

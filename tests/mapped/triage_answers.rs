@@ -335,3 +335,40 @@ async fn the_report_leaves_out_a_bank_debit_that_is_still_processing() {
         "{report:#}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_address_with_capitals_is_not_called_unused() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run("UPDATE shop.orders SET email = 'cleo3@example.org' WHERE id = 3")
+        .await;
+    let answer: Value =
+        serde_json::from_str(&place.run(&["triage", "Cleo3@Example.org", "--json"]).output)
+            .unwrap();
+    assert!(answer.to_string().contains("KQ7C"), "{answer:#}");
+    assert_eq!(answer["unused_terms"], json!([]), "{answer:#}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn show_and_resume_take_an_order_number_and_never_a_row_id_in_its_place() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground.run("INSERT INTO shop.payments VALUES (17, 5, 'stripe', 3500, 'pending', NULL), (18, 3, 'stripe', 2000, 'failed', NULL)").await;
+    let json = |words: &[&str]| -> Value {
+        let ran = place.run(words);
+        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+    };
+    assert_eq!(json(&["show", "KQ7A", "--json"])["record"]["payment"], "11");
+    assert_eq!(
+        json(&["resume", "KQ7E", "--json"])["steps"][0]["payment"],
+        "17"
+    );
+    for (words, refusal) in [
+        (["resume", "KQ7C"], "payment 13, payment 18"),
+        (["resume", "17"], "No payment has the order number 17"),
+        (["show", "5"], "No payment has the order number 5"),
+        (["list", "stuck"], "unstuck list unknown"),
+    ] {
+        let ran = format!("{:?}", place.run(&words));
+        assert!(ran.contains(refusal), "{ran}");
+    }
+}

@@ -101,11 +101,11 @@ async fn a_record_that_says_unknown_is_listed_at_once_beside_a_young_payment() {
 
 /// Looks the only stuck record up and resumes it, up to the result page.
 fn resume_in(console: &mut Pty) {
-    console.wait_for("2 Stuck 1");
+    console.wait_for("!! 1 record");
     console.press(Key::Char('2'));
     step(console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +resume");
+    console.wait_for("Next +resume");
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));
@@ -145,13 +145,13 @@ async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
     assert!(!untrue.is_match(&console.screen()), "{}", console.screen());
 
     console.press(Key::Enter);
-    console.wait_for("NEXT +wait for your service");
+    console.wait_for("Next +wait for your service");
     console.press(Key::Char('2'));
     console.wait_for("k-1 .*waiting for your service");
     console.press(Key::Char('1'));
-    console.wait_for("1 PAYMENT WAITING FOR YOUR SERVICE");
+    console.wait_for("1 payment waiting for your service");
 
     service.record_as_paid("k-1", "ch_1").await;
     console.wait_for("is finished: your");
-    console.wait_gone("WAITING FOR YOUR SERVICE");
+    console.wait_gone("payment waiting for your service");
 }

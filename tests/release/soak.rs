@@ -203,7 +203,8 @@ async fn first_operator(
     console: &Pty,
     until: Instant,
 ) -> Vec<(usize, usize)> {
-    let good = Regex::new(r"(?s)data (\d+) s old.*ok +Nothing stuck").unwrap();
+    let good =
+        Regex::new(r"(?s)data (\d+) s old.*─ (?:All clear|No alarm) .*Nothing stuck").unwrap();
     let (mut sizes, mut calm, mut red) = (Vec::new(), 0, 0);
     while Instant::now() < until {
         let seen_at = ask(demo, "SELECT now()").await.remove(0);

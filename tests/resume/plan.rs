@@ -92,7 +92,7 @@ fn a_wrong_command_line_is_a_usage_error() {
     let place = crate::support::command::Place::new();
     for words in [
         &["resume"][..],
-        &["resume", "acme"],
+        &["resume", "acme", "--order", "A1"],
         &["resume", "acme", "k-1", "--all"],
         &["resume", "--apply", "0123456789abcdef", "--act"],
         &super::apply_arguments("../../etc/passwd"),

@@ -133,7 +133,7 @@ pub fn finish_the_oldest(pty: &mut Pty, order: &str) {
 /// Opens the oldest stuck record and asks the provider.
 #[track_caller]
 pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
-    pty.wait_for("2 Stuck 1");
+    pty.wait_for("!! 1 record");
     pty.press(Key::Char('2'));
     step(pty, "(?i)rows stay in place");
     pty.press(Key::Enter);
@@ -146,7 +146,7 @@ pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
 /// From the answer of a look-up to the phrase and its Enter.
 #[track_caller]
 pub fn send_the_resume(pty: &mut Pty) {
-    pty.wait_for("NEXT +resume");
+    pty.wait_for("Next +resume");
     pty.press(Key::Char('a'));
     step(pty, r"r +Resume +mark as paid, no new charge");
     pty.press(Key::Char('r'));

@@ -12,6 +12,7 @@ use crate::account;
 use crate::{Config, EnvironmentConfig, Pooling};
 use console::data::WriteMode;
 use console::data::team::TeamSettings;
+use console::ui::Mouse;
 use console::ui::theme::ThemeError;
 use console::ui::{Appearance, Theme};
 use engine::responses::ResponseCountsConfig;
@@ -43,6 +44,7 @@ pub struct CommandLineOverrides {
     pub environment: Option<String>,
     pub act: bool,
     pub ascii: bool,
+    pub no_mouse: bool,
     pub theme: Option<String>,
     /// The number of seconds between two polls of the database.
     pub poll: Option<u64>,
@@ -412,7 +414,11 @@ pub fn resolve_theme_and_charset(
     } else {
         Charset::Unicode
     };
-    Ok(Appearance::new(theme, charset))
+    let mut look = Appearance::new(theme, charset);
+    if overrides.no_mouse {
+        look.mouse = Mouse::Terminal;
+    }
+    Ok(look)
 }
 
 /// Whether the locale is UTF-8. If no locale is set, UTF-8 is assumed.

@@ -17,7 +17,9 @@ use guard::saved_plan::PlanId;
 use guard::server::DatabaseServerInfo;
 use monitor::alarm::{AlarmAssessment, AlarmThresholds};
 use monitor::cause::RecordsWithSameCause;
+use monitor::document::Document;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
+use monitor::traffic::Traffic;
 use monitor::trend::SignalCountHistory;
 use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
@@ -33,6 +35,7 @@ pub mod lookup;
 pub mod marks;
 pub mod open_payments;
 pub mod retry_requests;
+pub mod signals;
 pub mod team;
 
 use latest_poll::{DataFreshness, LatestPoll};
@@ -119,6 +122,10 @@ pub struct ConsoleData {
     pub on_sheets: BTreeSet<RecordId>,
     /// What this console's last incident report said, and the database's time when it was written.
     pub report: Option<(ReportStatus, Instant)>,
+    /// The payments per minute and the latest ones, as far as the Overview has shown them.
+    pub traffic: Traffic,
+    /// Why the last read of the traffic failed.
+    pub traffic_error: Option<String>,
     /// The size of the terminal, in columns and rows.
     pub size: (u16, u16),
 }
@@ -141,6 +148,8 @@ impl ConsoleData {
             look_up: None,
             on_sheets: BTreeSet::new(),
             report: None,
+            traffic: Traffic::default(),
+            traffic_error: None,
             size: (80, 24),
         }
     }
@@ -286,6 +295,21 @@ impl ConsoleData {
     ) -> Option<String> {
         self.action_blocked_reason(request, now)
             .or_else(|| self.server.as_ref()?.closed.get(&request).cloned())
+    }
+
+    /// Returns what the team's newest incident report said, and when. A read-only console cannot log its own.
+    pub fn newest_report(&self) -> Option<(ReportStatus, Instant)> {
+        let snapshot = self.snapshot()?;
+        let logged = snapshot
+            .details
+            .work
+            .documents(snapshot.db_now)
+            .filter_map(|logged| match logged.document {
+                Document::ClosedReport => Some((ReportStatus::Closed, logged.at)),
+                Document::OpenReport => Some((ReportStatus::Open, logged.at)),
+                Document::RefundSheet { .. } => None,
+            });
+        logged.chain(self.report).max_by_key(|(_, at)| *at)
     }
 
     /// Returns how many rows of a list fit on the screen at once.

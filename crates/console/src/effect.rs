@@ -5,6 +5,8 @@
 //! guard's checks can create. All other effects read, look up, copy or quit, except the one that only a
 //! demo carries out.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 
 use guard::acknowledgement::Acknowledgement;
@@ -14,6 +16,7 @@ use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Snapshot;
+use monitor::traffic::TrafficRequest;
 use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
@@ -156,9 +159,24 @@ pub enum Effect {
     Export(Vec<ExportFile>),
     /// Log that the console refused something.
     Refused(RefusedActionEvent),
-    /// Have the demo refund these charges at its simulated provider. No other console can carry this out. The response
-    /// is `Msg::Notice`.
-    SimulateRefunds(Vec<ProviderRef>),
+    /// Read what only one panel needs. The response is `Msg::Panel`.
+    Panel(PanelRequest),
+    /// Have the demo play somebody else's part. No other console can carry this out. The response is `Msg::Notice`.
+    Simulate(Simulation),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PanelRequest {
+    Traffic(TrafficRequest),
+    LogPage(RangeInclusive<LogId>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Simulation {
+    /// Somebody refunds these charges at the simulated provider.
+    Refunds(Vec<ProviderRef>),
+    /// The demo's approver reviews these requests, with a database user of its own.
+    Approval(ReviewSubject),
 }
 
 impl Effect {
@@ -169,7 +187,7 @@ impl Effect {
             Self::Act(..)
             | Self::ApprovalAction(..)
             | Self::Acknowledge(_)
-            | Self::SimulateRefunds(_)
+            | Self::Simulate(_)
             | Self::Group(_, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_)) => true,
             Self::Group(
                 _,
@@ -191,6 +209,7 @@ impl Effect {
             | Self::Copy(_)
             | Self::Ticket(_)
             | Self::Export(_)
+            | Self::Panel(_)
             | Self::Refused(_) => false,
         }
     }

@@ -94,6 +94,8 @@ impl<Id: Clone + PartialEq> ListState<Id> {
 pub trait Cursor {
     /// Moves the cursor; `page` is how many rows are on screen.
     fn go(&mut self, motion: Motion, page: usize);
+    /// Moves the cursor to the row at this position, if there is one.
+    fn go_to(&mut self, index: usize);
 
     /// Returns true if the row under the cursor has been removed from the list. The call resets this flag, so each
     /// removal is reported once.
@@ -101,6 +103,12 @@ pub trait Cursor {
 }
 
 impl<Id: Clone + PartialEq> Cursor for ListState<Id> {
+    fn go_to(&mut self, index: usize) {
+        if let Some(id) = self.order.get(index) {
+            self.cursor = Some(id.clone());
+        }
+    }
+
     fn take_gone(&mut self) -> bool {
         std::mem::take(&mut self.gone)
     }

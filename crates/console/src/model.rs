@@ -14,6 +14,7 @@ use crate::keys::keymap::KeyBindingScope;
 use crate::navigation::{ConsolePage, NavigationHistory, ScreenId};
 use crate::notice::Notice;
 use crate::screen::Screens;
+use crate::update::panels::PanelSchedule;
 use crate::update::pending_tab::PendingTabSwitch;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
@@ -79,6 +80,7 @@ pub struct Model {
     /// The number of refund sheets and reports that are being prepared.
     pub files_in_progress: usize,
     pub drill: Option<Drill>,
+    pub panels: PanelSchedule,
 }
 
 impl Model {
@@ -108,6 +110,7 @@ impl Model {
             last_outcome: None,
             last_summary: None,
             files_in_progress: 0,
+            panels: PanelSchedule::default(),
         };
         // Open the box before the first key, because an id without its first letters may match
         // another customer.

@@ -1,17 +1,22 @@
 //! The messages that update the model.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 
 use super::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
 use crate::keys::key::Chord;
+use crate::keys::keymap::Motion;
+use crate::ui::regions::Target;
 use guard::log::{LogEntry, Outcome};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ApprovalReview, BulkTaskProgress, DraftPlan, PlanStepReport};
 use guard::server::DatabaseServerInfo;
 pub use monitor::snapshot::SnapshotPollResult;
 use monitor::store_error::StoreError;
+use monitor::traffic::TrafficReading;
 use payments::evidence::Evidence;
-use payments::ids::RecordId;
+use payments::ids::{LogId, RecordId};
 use payments::time::Instant;
 use triage::candidates::PaymentSearchMatch;
 use triage::case::SupportCase;
@@ -29,6 +34,11 @@ pub enum Msg {
     Key(Chord),
     /// Text was pasted in one piece.
     Paste(String),
+    /// The left mouse button was pressed on something that the last frame shows.
+    Click(Target),
+    /// The mouse wheel was turned.
+    Scroll(Motion),
+    Panel(PanelResponse),
     /// The window got focus.
     Focus,
     /// The process was stopped (ctrl-z) and continued.
@@ -152,4 +162,11 @@ pub struct PaymentLookUpResult {
     /// The idempotency record and the result of its provider look-up, or the reason why the look-up failed. A look-up
     /// result that has no id was not stored.
     pub result: Result<(RecordWithHistory, Evidence), String>,
+}
+
+/// The result of a read that only one panel needs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PanelResponse {
+    Traffic(Result<TrafficReading, StoreError>),
+    LogPage(RangeInclusive<LogId>, Result<Vec<LogEntry>, StoreError>),
 }

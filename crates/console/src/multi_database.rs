@@ -4,6 +4,7 @@
 //! console's database, so an action cannot reach another database.
 
 use ratatui::Frame;
+use ratatui::layout::Position;
 
 use crate::effect::Effect;
 use crate::keys::input::{AccidentalKeyFilter, KeyPressFilterResult};
@@ -13,6 +14,8 @@ use crate::list::position_after_motion;
 use crate::model::Model;
 use crate::msg::Msg;
 use crate::navigation::{ConsolePage, ScreenId};
+use crate::ui::regions::{Regions, Target};
+use crate::update::panels;
 use crate::update::pending_tab::{self, PendingTabSwitch};
 use crate::update::update;
 use monitor::snapshot::OperatorAttentionLevel;
@@ -40,6 +43,8 @@ pub struct MultiDatabaseConsole {
     /// Whether the operator is active or idle, which applies to every database's console that is polled at the full
     /// rate. The other consoles are `OperatorAttentionLevel::Distant`.
     near: OperatorAttentionLevel,
+    /// What the last frame shows.
+    regions: Regions,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,6 +69,7 @@ impl MultiDatabaseConsole {
             touched,
             drawn,
             near,
+            regions: Regions::default(),
         };
         fleet.switch_view(shown);
         fleet
@@ -129,7 +135,10 @@ impl MultiDatabaseConsole {
     /// Passes a message to the console with the index `place`, and returns that console's effects. Terminal input goes
     /// to the selected console, whose index is in the field `at`.
     pub fn update(&mut self, place: usize, msg: Msg, now: Now) -> Vec<Effect> {
-        if matches!(msg, Msg::Key(_) | Msg::Resized(..)) {
+        if matches!(
+            msg,
+            Msg::Key(_) | Msg::Resized(..) | Msg::Click(_) | Msg::Scroll(_)
+        ) {
             self.touched = now.0;
         }
         if matches!(msg, Msg::Drawn) {
@@ -163,7 +172,22 @@ impl MultiDatabaseConsole {
             {
                 self.switch_view(MultiDatabaseView::All);
             }
-            (Msg::Paste(_), MultiDatabaseView::All) => {}
+            (Msg::Click(Target::Row(index)), MultiDatabaseView::All)
+                if *index < self.consoles.len() =>
+            {
+                self.at = *index
+            }
+            (Msg::Scroll(motion), MultiDatabaseView::All) => {
+                self.at = position_after_motion(self.at, *motion, 1, self.consoles.len() - 1);
+            }
+            (Msg::Paste(_) | Msg::Click(_), MultiDatabaseView::All) => {}
+            (Msg::Drawn, MultiDatabaseView::One)
+                if let Some(console) = self.consoles.get_mut(place) =>
+            {
+                let mut effects = update(console, msg, now);
+                effects.extend(panels::due_read(console, &self.regions, now));
+                return effects;
+            }
             _ => {
                 return self
                     .consoles
@@ -241,13 +265,20 @@ impl MultiDatabaseConsole {
         effects
     }
 
-    pub fn draw(&self, frame: &mut Frame<'_>, now: Now) {
+    /// Returns what the last frame shows at a position of the mouse.
+    pub fn target_at(&self, position: Position) -> Option<Target> {
+        self.regions.target_at(position).cloned()
+    }
+
+    pub fn draw(&mut self, frame: &mut Frame<'_>, now: Now) {
         let Some(console) = self.visible_console() else {
-            return page::draw_summary_page(&self.consoles, self.at, frame, now);
+            self.regions = page::draw_summary_page(&self.consoles, self.at, frame, now);
+            return;
         };
-        crate::view::draw_frame(console, frame, now);
+        let regions = crate::view::draw_with_regions(console, frame, now);
         if self.consoles.len() > 1 && console.has_no_dialog_or_prompt() {
             page::draw_other_databases_hint(&self.consoles, console, frame, now);
         }
+        self.regions = regions;
     }
 }

@@ -51,7 +51,7 @@ impl ConsolePage {
     pub fn has_support_search_box(&self) -> bool {
         matches!(
             self,
-            Self::Screen(ScreenId::SUPPORT_TICKET) | Self::Purchase(..)
+            Self::Screen(ScreenId::SUPPORT_TICKET | ScreenId::OVERVIEW) | Self::Purchase(..)
         )
     }
 

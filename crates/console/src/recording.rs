@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::model::Model;
-use super::msg::{Msg, SnapshotPollResult};
+use super::msg::{Msg, PanelResponse, SnapshotPollResult};
 use super::update::update;
 use super::view::draw_frame;
 use crate::keys::key::{Chord, Key};
@@ -82,6 +82,15 @@ impl MaskedConsole {
             }
             Msg::Key(chord) => Msg::Key(typed::mask_key_press(real, &self.model, *chord, now)),
             Msg::Paste(text) => Msg::Paste(typed::mask_pasted_text(real, text)),
+            Msg::Click(target) => Msg::Click(self.masked_copy(target)?),
+            Msg::Scroll(motion) => Msg::Scroll(*motion),
+            Msg::Panel(response) => {
+                let mut response = response.clone();
+                if let PanelResponse::LogPage(_, Ok(entries)) = &mut response {
+                    entries.iter_mut().for_each(free_text::mask_log_entry);
+                }
+                Msg::Panel(self.masked_copy(&response)?)
+            }
             Msg::Focus => Msg::Focus,
             Msg::Resumed => Msg::Resumed,
             Msg::Resized(columns, rows) => Msg::Resized(*columns, *rows),

@@ -11,6 +11,10 @@ use crate::navigation::ScreenId;
 use crate::tab::{Screen, ScreenInfo};
 
 pub mod audit;
+mod charts;
+mod level;
+mod time_axis;
+pub use level::style_for_alarm_level;
 pub mod conflicts;
 pub mod overview;
 pub mod purchase;
@@ -78,6 +82,11 @@ impl Screens {
     /// Returns the screen with this id if it is one of the two record lists, Stuck or Unknown.
     pub fn record_list(&self, id: ScreenId) -> Option<&records::RecordsScreenState> {
         self.downcast_screen(id)
+    }
+
+    pub fn log_screen_mut(&mut self) -> Option<&mut audit::AuditScreenState> {
+        let screen: &mut dyn Any = self.get_mut(ScreenId::AUDIT_LOG)?;
+        screen.downcast_mut()
     }
 
     pub fn ticket_screen_mut(&mut self) -> Option<&mut ticket::TicketScreenState> {

@@ -12,7 +12,8 @@ use crate::list::{Cursor, KeepRowsInPlace};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
 use crate::requests::UiRequests;
 use crate::sheet::ExportSheet;
-use crate::ui::{Canvas, StyleRole};
+use crate::ui::Canvas;
+use crate::ui::widgets::tabs::TabSign;
 use guard::acknowledgement::FindingToAcknowledge;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -20,8 +21,7 @@ use payments::time::Now;
 #[derive(Debug, Clone, Copy)]
 pub struct ScreenInfo {
     pub id: ScreenId,
-    /// The titles of the screen's tab: the full one, and a short one for 80 columns.
-    pub titles: [&'static str; 2],
+    pub title: &'static str,
     /// The screen's name on the command line.
     pub word: &'static str,
     /// The screen's description in the help.
@@ -34,16 +34,23 @@ pub struct ScreenInfo {
 pub trait Screen: Any + Debug + Send {
     fn name(&self) -> ScreenInfo;
 
-    /// Returns the titles of the screen's tab, which may depend on the table mapping.
-    fn titles(&self, _: &ConsoleData) -> [&'static str; 2] {
-        self.name().titles
-    }
-
     fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now);
 
-    /// Returns the count that is shown on the screen's tab, with its style.
-    fn count(&self, _: &ConsoleData) -> (String, StyleRole) {
-        (String::new(), StyleRole::Normal)
+    /// Says whether something is wrong on this screen.
+    fn sign(&self, _: &ConsoleData) -> TabSign {
+        TabSign::Calm
+    }
+
+    /// Returns the text that rows must match, or `None` if the screen has no filter.
+    fn filter(&self) -> Option<&str> {
+        None
+    }
+
+    /// Moves the cursor to the row that was clicked.
+    fn select_row(&mut self, index: usize) {
+        if let Some(cursor) = self.cursor() {
+            cursor.go_to(index);
+        }
     }
 
     /// Updates the screen from the latest poll of the database.

@@ -7,6 +7,7 @@
 pub mod canvas;
 pub mod layout;
 pub mod line;
+pub mod regions;
 pub mod theme;
 pub mod widgets;
 
@@ -15,13 +16,21 @@ pub use line::{Line, Span};
 use payments::text::glyphs::{Charset, Glyphs};
 pub use theme::{StyleRole, Theme};
 
-/// The theme and the character set, which are chosen once at startup.
+/// The theme, the character set and the use of the mouse, which are chosen once at startup.
 #[derive(Debug, Clone)]
 pub struct Appearance {
     /// The theme, which gives a style to each kind of text, such as headings and warnings.
     pub theme: Theme,
     /// The characters with which boxes, bars and marks are drawn.
     pub glyphs: &'static Glyphs,
+    pub mouse: Mouse,
+}
+
+/// Who gets the mouse's clicks and its wheel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mouse {
+    Console,
+    Terminal,
 }
 
 impl Appearance {
@@ -30,6 +39,7 @@ impl Appearance {
         Self {
             theme,
             glyphs: Glyphs::for_charset(charset),
+            mouse: Mouse::Console,
         }
     }
 

@@ -7,7 +7,7 @@ use crate::dialog::plan::PlanDialog;
 use crate::dialog::steps::StopRequest;
 use crate::dialog::{Dialog, reader};
 use crate::effect::{
-    BulkPaymentTask, DialogRunNumber, Effect, RefundPurpose, SupportScreenRequest,
+    BulkPaymentTask, DialogRunNumber, Effect, RefundPurpose, Simulation, SupportScreenRequest,
 };
 use crate::model::{Model, QuitState};
 use crate::msg::{
@@ -27,6 +27,8 @@ pub mod command;
 mod keys;
 pub mod line;
 mod lookup;
+mod mouse;
+pub mod panels;
 pub mod pending_tab;
 mod polls;
 
@@ -50,7 +52,9 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
         )
     };
     model.files_in_progress += effects.iter().filter(writes_file).count();
-    if let (Some(drill), [Effect::SimulateRefunds(_)]) = (&mut model.drill, effects.as_slice()) {
+    if let (Some(drill), [Effect::Simulate(Simulation::Refunds(_))]) =
+        (&mut model.drill, effects.as_slice())
+    {
         drill.on_refunds_made(&model.data);
     }
     if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
@@ -60,12 +64,15 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
 }
 
 fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
-    if matches!(msg, Msg::Key(_) | Msg::Paste(_)) {
+    if matches!(msg, Msg::Key(_) | Msg::Paste(_) | Msg::Click(_)) {
         model.pending_tab = None;
     }
     match msg {
         Msg::Key(chord) => return keys::handle_key_press(model, chord, now),
         Msg::Paste(text) => return line::handle_paste(model, &text, now),
+        Msg::Click(target) => return mouse::click(model, target),
+        Msg::Scroll(motion) => return mouse::scroll(model, motion, now),
+        Msg::Panel(response) => panels::on_response(model, response, now),
         Msg::Focus => model.input.record_focus_gained(now),
         Msg::Resumed => {
             // The data is stale after a suspension, and the next keys may be meant for another

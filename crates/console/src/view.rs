@@ -9,15 +9,16 @@ use crate::data::WriteMode;
 use crate::data::latest_poll::DataFreshness;
 use crate::dialog::plan::PlanDialog;
 use crate::drill::coach::coach_hint;
-use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
+use crate::keys::keymap::{self, AppCommand, Command, RowCommand};
 use crate::model::{LineInputPurpose, Model};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::texts::DATABASE_LOST_BANNER;
 use crate::ui::layout::{LayoutSize, ScreenAreas, inset_horizontally, split_bottom, split_top};
+use crate::ui::regions::Regions;
 use crate::ui::widgets::band::{self, StatusBar};
-use crate::ui::widgets::footer;
+use crate::ui::widgets::footer::{self, KeyHint};
 use crate::ui::widgets::panel::wrap_lines;
-use crate::ui::widgets::tabs::{self, IsCurrentTab, Tab};
+use crate::ui::widgets::tabs::{self, Tab};
 use crate::ui::{Canvas, Line, StyleRole};
 use crate::update::line::input_line_completions;
 use monitor::store_error::StoreError;
@@ -26,12 +27,21 @@ use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Now, format_duration, format_duration_for_prose, format_time_of_day};
 
 pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
+    draw_with_regions(model, frame, now);
+}
+
+/// Draws a frame, and returns what it shows where.
+pub fn draw_with_regions(model: &Model, frame: &mut Frame<'_>, now: Now) -> Regions {
     let (area, data) = (frame.area(), &model.data);
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.data.setup.look);
     canvas.restyle_area(area, StyleRole::Normal);
     let mut page = ScreenAreas::for_area(area);
-    let coach = lay_out_coaching_hint(model, &mut page, &canvas, now);
     let freshness = model.data.data_freshness(now);
+    if !freshness.is_outdated() {
+        // There is no banner to show.
+        page.body = page.rule.union(page.body);
+    }
+    let coach = lay_out_coaching_hint(model, &mut page, &canvas, now);
     band::draw_status_bar(
         &mut canvas,
         page.band,
@@ -75,6 +85,7 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
     if model.dialog.is_some() && page.room < LayoutSize::Preview {
         // In a narrow window, fragments of the screen around the dialog would only distract.
         canvas.clear(page.body, StyleRole::Normal);
+        canvas.regions = Regions::default();
     }
     if let Some(dialog) = &model.dialog {
         dialog.draw(data, &mut canvas, inset_horizontally(page.body), now);
@@ -83,13 +94,24 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
         canvas.draw_lines(place, &rows);
     }
     draw_notice_or_input_line(model, &mut canvas, page.notice, freshness, now);
-    footer::draw_key_hints(
-        &mut canvas,
-        page.footer,
-        &keymap::footer_hints(&model.active_key_scopes(now), |command| {
-            is_shown_in_footer(model, command)
-        }),
-    );
+    footer::draw_key_hints(&mut canvas, page.footer, &key_hints(model, now));
+    canvas.regions
+}
+
+fn key_hints(model: &Model, now: Now) -> Vec<KeyHint> {
+    let mut hints = keymap::footer_hints(&model.active_key_scopes(now), |command| {
+        is_shown_in_footer(model, command)
+    });
+    if model.place == ConsolePage::Screen(ScreenId::OVERVIEW) && model.has_no_dialog_or_prompt() {
+        for hint in &mut hints {
+            hint.does = match hint.key.as_str() {
+                "/" => "search",
+                "e" => "report",
+                _ => hint.does,
+            };
+        }
+    }
+    hints
 }
 
 /// Whether the footer shows the key hint for this command. Keys that only work on other screens are hidden.
@@ -129,6 +151,8 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
                 ScreenId::STUCK_PAYMENTS,
                 ScreenId::UNKNOWN_OUTCOME,
                 ScreenId::SUPPORT_TICKET,
+                ScreenId::OVERVIEW,
+                ScreenId::AUDIT_LOG,
             ],
         ),
     ];
@@ -136,9 +160,7 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
         ConsolePage::Screen(ScreenId::OVERVIEW)
             if matches!(
                 command,
-                Command::App(AppCommand::Actions)
-                    | Command::Row(RowCommand::LookUpAll)
-                    | Command::Ticket(SupportCaseCommand::Export)
+                Command::App(AppCommand::Actions) | Command::Row(RowCommand::LookUpAll)
             ) =>
         {
             true
@@ -275,7 +297,7 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let from_title = model
                 .screens
                 .get(*from)
-                .map_or("", |screen| screen.titles(&model.data)[0]);
+                .map_or("", |screen| screen.name().title);
             let order = model
                 .screens
                 .record_list(*from)
@@ -306,23 +328,14 @@ fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 .tabs
                 .iter()
                 .filter(|screen| goes || screen.name().id == *here);
-            let row = shown.map(|screen| {
-                let ((count, role), name) = (screen.count(&model.data), screen.name());
-                let here = if name.id == *here {
-                    IsCurrentTab::Yes
-                } else {
-                    IsCurrentTab::No
-                };
-                Tab {
-                    digit: name.id.0,
-                    titles: screen.titles(&model.data),
-                    count,
-                    role,
-                    here,
-                }
-            });
-            let row: Vec<Tab> = row.collect();
-            tabs::draw_tab_bar(canvas, area, &row);
+            let row: Vec<Tab> = shown
+                .map(|screen| Tab {
+                    digit: screen.name().id.0,
+                    title: screen.name().title,
+                    sign: screen.sign(&model.data),
+                })
+                .collect();
+            tabs::draw_tab_bar(canvas, area, &row, here.0);
         }
     }
 }
@@ -419,6 +432,14 @@ fn draw_notice_or_input_line(
     {
         let names = input_line_completions(model, line).join(" ");
         let (sign, hint) = match line.typing {
+            LineInputPurpose::Filter(_)
+                if model.place == ConsolePage::Screen(ScreenId::AUDIT_LOG) =>
+            {
+                (
+                    "/",
+                    "words of a name, action, target, result, ticket or reason".to_owned(),
+                )
+            }
             LineInputPurpose::Filter(_) => (
                 "/",
                 format!("word field:value amount>100 age>1h !not {names}"),

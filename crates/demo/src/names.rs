@@ -69,7 +69,15 @@ pub(super) fn generate_incident_purchase(seed: u64, nth: u64, shop: Shop) -> Pur
 /// Returns the nth purchase of the background traffic, and a random generator for its client's
 /// behaviour.
 pub(super) fn generate_traffic_purchase(seed: u64, nth: u64) -> (Purchase, Rng) {
-    let order = FIRST_TRAFFIC_ORDER_NUMBER + nth;
+    generate_ordinary_purchase(seed, FIRST_TRAFFIC_ORDER_NUMBER + nth)
+}
+
+/// Like [`generate_traffic_purchase`], but counts back from the last purchase before the demo began.
+pub(super) fn generate_past_purchase(seed: u64, nth: u64) -> (Purchase, Rng) {
+    generate_ordinary_purchase(seed, FIRST_INCIDENT_ORDER_NUMBER - 1 - nth)
+}
+
+fn generate_ordinary_purchase(seed: u64, order: u64) -> (Purchase, Rng) {
     let mut rng = seeded_rng(seed, order ^ 0x7aff);
     let shop = match rng.u8(0..100) {
         0..76 => Shop::Europe,

@@ -17,12 +17,17 @@ use super::task::AbortOnDropTask;
 /// stuck.
 const MAX_CLIENT_ATTEMPTS: usize = 30;
 
+/// The time between two purchases in a quiet shop.
+pub(super) const QUIET_INTERVAL: Duration = Duration::from_secs(2);
+
 /// The rate of background traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficRate {
     Off,
     /// The background traffic makes this many purchases a second.
     PerSecond(u32),
+    /// A quiet shop that has been open for an hour, with a purchase about every two seconds.
+    QuietWithPast,
 }
 
 /// Whether some of the clients check out a basket instead of paying an order.
@@ -49,16 +54,14 @@ impl BackgroundTraffic {
         rate: TrafficRate,
         baskets: CheckoutTraffic,
     ) -> Self {
-        let task = match rate {
+        let every = match rate {
             TrafficRate::Off | TrafficRate::PerSecond(0) => None,
-            TrafficRate::PerSecond(rate) => Some(AbortOnDropTask::spawn(generate_traffic(
-                clients,
-                provider,
-                seed,
-                Duration::from_secs(1) / rate,
-                baskets,
-            ))),
+            TrafficRate::PerSecond(rate) => Some(Duration::from_secs(1) / rate),
+            TrafficRate::QuietWithPast => Some(QUIET_INTERVAL),
         };
+        let task = every.map(|every| {
+            AbortOnDropTask::spawn(generate_traffic(clients, provider, seed, every, baskets))
+        });
         Self { _task: task }
     }
 }

@@ -6,6 +6,7 @@
 mod join;
 mod login;
 mod options;
+mod past;
 
 use std::sync::Arc;
 
@@ -26,7 +27,7 @@ use super::provider::{DemoPaymentProvider, IdempotencySupport, ProviderControl};
 use super::service::{DemoPaymentService, ServiceFlawSet, ServiceOptions};
 use super::system::{EnabledDemoFeatures, OptionalDemoFeature};
 use super::task::AbortOnDropTask;
-use super::traffic::{BackgroundTraffic, CheckoutTraffic};
+use super::traffic::{BackgroundTraffic, CheckoutTraffic, TrafficRate};
 use super::{LabError, policy, sql};
 use payments::policy::ProviderGuarantees;
 
@@ -94,6 +95,9 @@ impl DemoEnvironment {
             options.seed,
         )
         .await?;
+        if options.traffic == TrafficRate::QuietWithPast {
+            past::add_last_hour(&owner, &provider.test_control_handle(), options.seed).await?;
+        }
         let recoverer = DemoPaymentService::create_recovery_worker_login(&mut database).await?;
         let asked = surroundings.extend_service_options(ServiceOptions {
             recoverer_as: Some(recoverer),

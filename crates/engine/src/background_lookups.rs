@@ -128,13 +128,15 @@ impl LookupTask {
     }
 }
 
-/// A payment to look up. It is looked up again as soon as its row or its finding changes, as after a refund.
+/// A payment to look up. It is looked up again as soon as its row or its finding changes, or its lease expires.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Target {
     id: RecordId,
     /// Absent for a payment that is in no list.
     version: Option<Version>,
     finding: Option<FindingKind>,
+    /// The end of a lease that is still live. A lookup during the lease can only say to wait.
+    leased_until: Option<Instant>,
 }
 
 /// Returns the open payments, and then the finished ones that may need a correction.
@@ -143,14 +145,17 @@ fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
     let found: HashMap<&RecordId, FindingKind> = findings
         .filter_map(|one| Some((one.record.as_ref()?, one.kind)))
         .collect();
-    let target = |id: &RecordId, version: Option<&Version>| Target {
+    let target = |id: &RecordId, record: Option<&Record>| Target {
         id: id.clone(),
-        version: version.cloned(),
+        version: record.map(|record| record.version.clone()),
+        leased_until: record
+            .and_then(|record| record.lease.until)
+            .filter(|until| *until > snapshot.db_now),
         finding: found.get(id).copied(),
     };
     let listed: HashSet<&RecordId> = open.iter().map(|record| &record.id).collect();
     let mut all: Vec<Target> = (open.into_iter())
-        .map(|record| target(&record.id, Some(&record.version)))
+        .map(|record| target(&record.id, Some(record)))
         .collect();
     // A payment with a finding already has a state, so it comes last.
     all.sort_by_key(|target| target.finding.is_some());

@@ -113,7 +113,10 @@ async fn refresh_details_on_change(
                 from: details.work.uncounted_since(at),
                 to: WORK_REMEMBERED_FOR.after(at),
             };
-            if let Ok(outcomes) = Box::pin(store.logged_actions_in_background(range)).await {
+            if let Ok(outcomes) = Box::pin(store.logged_actions_in_background(range)).await
+                && let Ok(documents) = Box::pin(store.logged_documents(range)).await
+            {
+                details.work.add_documents(documents, at);
                 details.work.add(&outcomes, at);
                 summed_up = logged;
             }

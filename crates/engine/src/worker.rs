@@ -23,6 +23,7 @@ use guard::plan::Armed;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
+use payments::ids::Operator;
 use payments::ids::{LogId, RecordId};
 use payments::policy::OperatorContext;
 use payments::time::Instant;
@@ -68,6 +69,10 @@ impl Worker {
             context: Arc::new(context),
             refund_search: Arc::default(),
         }
+    }
+
+    pub fn operator(&self) -> &Operator {
+        &self.context.operator
     }
 
     /// Returns the database handle, or an error if no poll has succeeded yet.

@@ -22,6 +22,7 @@ pub const GUARDED_FUNCTIONS: &[&str] = &[
     "do_command",
     "do_contradiction",
     "do_refusal",
+    "do_document",
     "do_close",
     "do_settle",
     "do_acknowledge",

@@ -26,6 +26,9 @@ pub enum NamedQuery {
     RatesStart,
     /// Counts the payments that were created since a given time.
     Made,
+    /// Counts the payments that were created in each minute of a period.
+    Traffic,
+    LatestPayments,
     Providers,
     Recoverer,
     Offenders,
@@ -83,6 +86,10 @@ pub enum NamedQuery {
     Changes,
     /// The newest rows of the action log.
     Log,
+    /// The rows of the audit log in a range of ids.
+    LogPage,
+    /// Lists the logged refund sheets and incident reports.
+    Documents,
     /// Selects complete audit log rows, with all the data that the log's hash chain covers.
     Chain,
     Outcome,
@@ -149,6 +156,8 @@ impl NamedQuery {
         } else if matches!(
             self,
             Self::Log
+                | Self::LogPage
+                | Self::Documents
                 | Self::Chain
                 | Self::Outcome
                 | Self::Applied

@@ -21,7 +21,8 @@ mod settlement;
 mod unresolved;
 mod violations;
 
-pub use unresolved::{MAY_BE_CHARGED_WARNING, UNKNOWN_OUTCOME_SUFFIX};
+pub use rates::format_tenths_as_percent;
+pub use unresolved::MAY_BE_CHARGED_WARNING;
 pub use violations::describe_violations;
 
 /// The severity of an alarm, ordered from the least to the most severe.
@@ -107,6 +108,11 @@ impl Alarm {
         ["409", "422"].contains(&self.key.as_str())
     }
 
+    /// Returns true if the alarm only says that some rules could not be checked.
+    pub fn is_about_unchecked_rules(&self) -> bool {
+        self.key == "rules_not_known"
+    }
+
     /// Returns true if the alarm says that the data is old or incomplete.
     pub fn is_data_warning(&self) -> bool {
         ["data_in_doubt", "not_answered"].contains(&self.key.as_str())
@@ -176,6 +182,13 @@ pub fn signal_alarm_level(counted: &SignalCount, normals: &AlarmThresholds) -> L
         // An open transaction is normal; it is shown as a cause, not raised as an alarm.
         Signal::Xmin => Level::Ok,
     }
+}
+
+/// Returns true if 409 responses have spiked, also where the alarm about stuck records stands for that.
+pub fn has_conflict_spike(snapshot: &Snapshot, normals: &AlarmThresholds) -> bool {
+    rates::key_conflict_alarms(snapshot, normals)
+        .next()
+        .is_some()
 }
 
 /// Computes the alarms and the overall level of a snapshot. The level is OK only if every query for

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::document::LoggedDocument;
 use crate::report::is_resume_attempt;
 use guard::action::LoggedAction;
 use guard::log::LogEntry;
@@ -25,9 +26,18 @@ pub struct Work {
     pub last_at: Instant,
 }
 
+impl Work {
+    /// Says what was done, as in `362 marked as paid`.
+    pub fn describe(&self) -> Option<String> {
+        describe(&self.action, self.count)
+    }
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecentWork {
     done: Vec<Work>,
+    #[serde(default)]
+    documents: Vec<LoggedDocument>,
     /// The id and time of the newest entry that was counted.
     counted: Option<(LogId, Instant)>,
 }
@@ -55,6 +65,22 @@ impl RecentWork {
             }
         }
         (self.done).retain(|work| WORK_REMEMBERED_FOR.after(work.last_at) > now);
+    }
+
+    /// Adds the sheets and reports that are new, and forgets those that are over a day old.
+    pub fn add_documents(&mut self, logged: Vec<LoggedDocument>, now: Instant) {
+        self.documents.extend(logged);
+        self.documents.sort_by_key(|logged| logged.id);
+        self.documents.dedup_by_key(|logged| logged.id);
+        self.documents
+            .retain(|logged| WORK_REMEMBERED_FOR.after(logged.at) > now);
+    }
+
+    /// Returns the sheets and reports of the day before `now`, oldest first.
+    pub fn documents(&self, now: Instant) -> impl Iterator<Item = &LoggedDocument> {
+        self.documents
+            .iter()
+            .filter(move |logged| WORK_REMEMBERED_FOR.after(logged.at) > now)
     }
 
     fn count(&mut self, entry: &LogEntry) {

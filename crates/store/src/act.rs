@@ -21,10 +21,12 @@ use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedActionEvent};
 use guard::plan::{Armed, GuardedCallArguments, PendingExternalCommand};
 use mapping::named_query::NamedQuery;
+use monitor::document::Document;
 use monitor::store_error::StoreError;
 use payments::application::FinishCommandOutcome;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::LogId;
+use payments::ids::Operator;
 use pgconnect::DatabaseSession;
 pub(super) use write_session::open_write_session;
 
@@ -184,7 +186,6 @@ impl PgStore {
 
     /// Logs that something was refused in the console, such as a typed removal command.
     pub async fn log_refused_command(&self, event: &RefusedActionEvent) -> Result<(), StoreError> {
-        let mut line = open_write_session(self).await?;
         let order = json!({
             "action": "refused command",
             "environment": event.environment,
@@ -193,7 +194,25 @@ impl PgStore {
             "scope": event.target.as_ref().map(|id| &id.scope),
             "key": event.target.as_ref().map(|id| &id.key),
         });
-        let answer = call_guarded_function(self, &mut line, "do_refusal", order).await;
+        self.log_event("do_refusal", order).await
+    }
+
+    /// Logs that an operator has written a refund sheet or a report.
+    pub async fn log_document(
+        &self,
+        operator: &Operator,
+        document: &Document,
+    ) -> Result<(), StoreError> {
+        let order =
+            json!({ "operator": operator, "why": document.describe(), "document": document });
+        self.log_event("do_document", order).await?;
+        crate::lock_ignoring_poison(&self.shared_state).has_written = true;
+        Ok(())
+    }
+
+    async fn log_event(&self, function: &str, order: Value) -> Result<(), StoreError> {
+        let mut line = open_write_session(self).await?;
+        let answer = call_guarded_function(self, &mut line, function, order).await;
         line.close().await;
         match answer? {
             GuardedCallResponse {

@@ -137,17 +137,26 @@ impl PgStore {
         query: NamedQuery,
         given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
+        let work = async |asking: &mut QueryTransaction<'_>| asking.run_query(query, given).await;
+        self.run_background_queries(query.as_str(), work).await
+    }
+
+    /// Runs several queries in one transaction of the background connection.
+    pub(super) async fn run_background_queries<T>(
+        &self,
+        what: &str,
+        work: impl AsyncFnOnce(&mut QueryTransaction<'_>) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let mut line = self.background_connection.lock().await;
         let work = async |reading: &mut ReadOnlyConnection| {
-            QueryTransaction {
+            work(&mut QueryTransaction {
                 bound: &bound,
                 reading,
-            }
-            .run_query(query, given)
+            })
             .await
         };
-        self.read_in_background(&mut line, self.options.read_within, query.as_str(), work)
+        self.read_in_background(&mut line, self.options.read_within, what, work)
             .await
     }
 

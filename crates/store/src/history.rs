@@ -2,6 +2,7 @@
 //! and changes to the service.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use guard::log::LogEntry;
 use guard::saved_plan::SavedPlanStep;
@@ -92,6 +93,15 @@ impl PgStore {
             self.run_background_query(NamedQuery::Actions, &given)
                 .await?,
         )
+    }
+
+    /// Returns the entries of the audit log with these ids, newest first.
+    pub async fn log_page(&self, ids: RangeInclusive<LogId>) -> Result<Vec<LogEntry>, StoreError> {
+        let given = [
+            SqlParameter::Int(ids.start().0),
+            SqlParameter::Int(ids.end().0),
+        ];
+        self.run_background_query(NamedQuery::LogPage, &given).await
     }
 
     /// Returns every unfinished payment, also those that live reconciliation has set aside.

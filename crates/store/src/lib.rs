@@ -22,6 +22,7 @@ mod citus;
 mod connect;
 pub mod contradictions;
 mod discovered_ids;
+mod documents;
 mod error;
 mod history;
 mod indexes;
@@ -47,6 +48,7 @@ mod service_history;
 mod set_aside;
 pub mod settlement;
 pub mod stored_items;
+mod traffic;
 pub mod version;
 
 pub use act::write_session::WriteSessionKeeper;

@@ -45,6 +45,9 @@ const SLOW_PANEL_INTERVAL: Duration = Duration::from_secs(5);
 /// that is not on the screen uses a separate delay.
 const IDLE_REFRESH_DELAY: Duration = Duration::from_secs(5);
 const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
+/// The extra delay of the slow panels while the operator is idle and the checksum stays the same. The checksum covers the
+/// audit log, so no request for approval waits for this.
+const UNCHANGED_REFRESH_DELAY: Duration = Duration::from_secs(15);
 
 /// How far back the provider statistics go. `REJECTED_CLIENTS_WINDOW` and `SERVICE_CHANGES_WINDOW` set the same limit
 /// for the lists of rejected clients and of service changes.
@@ -73,6 +76,8 @@ pub(super) enum PollRowLimit {
 pub(super) struct PollState {
     /// The data of the console panels that are updated less often, and the time of the last poll that read it.
     slow: Option<(Instant, Snapshot)>,
+    /// The checksum of the counted rows when the slow panels were read.
+    slow_checksum: Option<String>,
     counts: Option<CachedHealthSignalCounts>,
     lists: Option<CachedRecordLists>,
     breaks: Option<settlement::CachedSettlementBreaks>,
@@ -209,25 +214,32 @@ pub(super) async fn run_poll_queries(
             SHORT_PANEL_ROW_LIMIT..=SHORT_PANEL_ROW_LIMIT,
         ),
     };
+    let checksum = state
+        .counts
+        .as_ref()
+        .and_then(|counts| counts.checksum.clone());
     let query = RecordListQuery::new(
         options,
         pages,
         state.lists.as_ref(),
         &pulse,
-        state
-            .counts
-            .as_ref()
-            .and_then(|counts| counts.checksum.clone()),
+        checksum.clone(),
         open_payments.as_ref(),
     );
     let current = state
         .lists
         .take()
         .filter(|last| last.is_reusable_for(&query, later));
+    let is_unchanged = checksum.is_some() && checksum == state.slow_checksum;
+    let slow_delay = if is_unchanged {
+        UNCHANGED_REFRESH_DELAY
+    } else {
+        later
+    };
     let kept_slow = state
         .slow
         .take()
-        .filter(|(due, _)| monotonic_now() < *due + later);
+        .filter(|(due, _)| monotonic_now() < *due + slow_delay);
     let slow_queries = SlowPanelQueries::new(options, listed, db_now);
     let mut due = Vec::new();
     if current.is_none() {
@@ -239,6 +251,7 @@ pub(super) async fn run_poll_queries(
         options.rates_back,
     ));
     if kept_slow.is_none() {
+        state.slow_checksum = checksum;
         due.extend(slow_queries.statement_requests(asking.bound));
     }
     asking

@@ -133,6 +133,9 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
         (DoubleChargeVerdict::NotCharged, _) if has_any_charge_taken_money(case) => {
             CustomerReplyKind::Checking
         }
+        (DoubleChargeVerdict::NotCharged, _) if triage.is_declined() => {
+            CustomerReplyKind::AllDeclined
+        }
         (DoubleChargeVerdict::NotCharged, _) => CustomerReplyKind::Nothing,
         (DoubleChargeVerdict::TwoOrders, _) => CustomerReplyKind::TwoOrders,
         (DoubleChargeVerdict::PaidNotRecorded, _)
@@ -170,7 +173,15 @@ fn reply_despite_loose_end(
         (LooseEnd::UnbookedRefund, DoubleChargeVerdict::ChargedOnce) if has_refund => {
             Some(reply_for_refunded_charge(case, triage))
         }
-        (LooseEnd::RepeatedOrder | LooseEnd::UnbookedRefund, _) => None,
+        (LooseEnd::UnbookedRefund, DoubleChargeVerdict::NotCharged) if has_refund => {
+            Some(CustomerReplyKind::AllBack)
+        }
+        (LooseEnd::OpenAfterDecline, DoubleChargeVerdict::InDoubt) if triage.is_declined() => {
+            Some(CustomerReplyKind::DeclinedSoFar)
+        }
+        (LooseEnd::RepeatedOrder | LooseEnd::UnbookedRefund | LooseEnd::OpenAfterDecline, _) => {
+            None
+        }
     }
 }
 

@@ -240,8 +240,9 @@ impl SearchTermQueue {
         if !found.is_empty() {
             let (is_whole, searched) = (self.tried == 0, self.searched.as_deref());
             let used = || searched.into_iter().flat_map(|text| text.split(' '));
-            self.unused
-                .retain(|term| !is_whole && used().all(|part| part != term));
+            self.unused.retain(|term| {
+                !is_whole && used().all(|part| part.to_lowercase() != term.to_lowercase())
+            });
         }
         found
     }

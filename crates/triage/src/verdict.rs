@@ -17,6 +17,7 @@ mod charge_state;
 mod combine;
 mod conclude;
 mod contradictions;
+mod declined;
 mod doubts;
 mod events;
 mod exits;
@@ -106,6 +107,8 @@ pub enum LooseEnd {
     RepeatedOrder,
     /// The provider has refunded a charge in full, and our database does not show that.
     UnbookedRefund,
+    /// The provider has declined every attempt so far, and the payment is still open.
+    OpenAfterDecline,
 }
 
 /// The verdict on one support case: whether the customer was charged twice, why, and what to do next.
@@ -133,7 +136,7 @@ pub struct SupportCaseVerdict {
     /// The verdict on each order that the support case asks about, most urgent first.
     #[serde(default)]
     pub orders: Vec<OrderVerdict>,
-    /// The loose end, if it alone explains the next step and the confidence. Only the reply uses it.
+    /// The loose end, if it alone explains the next step and the confidence. Only the headline and the reply use it.
     #[serde(skip)]
     pub loose_end: Option<LooseEnd>,
 }
@@ -170,6 +173,8 @@ pub struct OrderBalance {
     pub state: State,
     pub due: Totals,
     pub booked: Totals,
+    /// Whether the provider lists attempts for the order, and has declined each of them.
+    pub is_declined: bool,
     /// The charge that pays an order which was charged twice.
     pub keep: Option<ProviderRef>,
     /// What has to be stored before a refund of the order is passed on.
@@ -217,6 +222,11 @@ impl SupportCaseVerdict {
                 count.saturating_sub(MAX_LISTED_ORDERS)
             )),
         }
+    }
+
+    /// Whether the provider has declined every attempt of every order.
+    pub fn is_declined(&self) -> bool {
+        !self.orders.is_empty() && self.orders.iter().all(|order| order.balance.is_declined)
     }
 
     /// Returns the charges to keep of the orders for which a refund is named.

@@ -26,6 +26,8 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_offenders" => "the list of clients that get HTTP 409 or 422",
         "get_later_statuses" => "the check of order statuses",
         "get_made" => "the check for new payments after a failover",
+        "get_traffic" => "the chart of payments per minute",
+        "get_latest_payments" => "the list of the latest payments",
         "get_providers" => "statistics of provider calls",
         "get_recoverer" => "the recoverer's status",
         "get_record" => "record details",
@@ -51,7 +53,8 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_open_items" => "shared open items",
         "get_acknowledged" => "acknowledged findings",
         "get_changes" => "the list of recent changes",
-        "get_log" | "get_chain" | "get_outcome" | "get_applied" | "get_actions" => "the audit log",
+        "get_log" | "get_log_page" | "get_documents" | "get_chain" | "get_outcome"
+        | "get_applied" | "get_actions" => "the audit log",
         "get_contradictions" => "the memory of contradicted canaries",
         "get_environment" => "the installed environment name",
         "get_rights" => "the check of the role's privileges",

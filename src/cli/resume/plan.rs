@@ -8,6 +8,7 @@ use super::plan_files::PlanFiles;
 use super::report::{self, PaidStateByRecord, PlanSaveOutcome};
 use super::{progress, rowless, watch};
 use crate::cli::list::fail_if_truncated;
+use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
 use config::settings::Settings;
@@ -56,12 +57,8 @@ pub async fn run(
         rowless: Vec::new(),
         caveat: None,
     };
-    let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
-        Some((scope, key)) => vec![
-            planner
-                .plan_single_record(RecordId::new(scope, key), args.order.as_ref())
-                .await?,
-        ],
+    let proposals = match named_payment(args, &session).await? {
+        Some(id) => vec![planner.plan_single_record(id, args.order.as_ref()).await?],
         None => planner.plan_whole_backlog(settings, variable, out).await?,
     };
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
@@ -419,5 +416,23 @@ impl ResumePlanner<'_> {
             let error = results.into_iter().find_map(|(_, result)| result.err());
             error.unwrap_or_else(|| RecordProcessingError::NoRecord(id.clone()))
         })
+    }
+}
+
+/// Returns the payment that the arguments name by its order or its key, or `None` for `--all`.
+async fn named_payment(
+    args: &ResumeArgs,
+    session: &OperatorSession,
+) -> Result<Option<RecordId>, Failure> {
+    match (&args.scope, &args.key) {
+        (None, _) => Ok(None),
+        (Some(scope), Some(key)) => Ok(Some(RecordId::new(scope, key))),
+        (Some(number), None) => {
+            let found =
+                order_number::find_payment(&session.store, number, IfSeveral::Refuse).await?;
+            found
+                .map(Some)
+                .ok_or_else(|| order_number::not_found(number))
+        }
     }
 }

@@ -9,7 +9,9 @@ use super::write_new_file;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::refund_file;
+use crate::shell::document;
 use crate::shell::refund_sheet;
+use console::WriteMode;
 use engine::refunds::{self, AffectedCustomerSearchResult};
 use payments::ids::RecordId;
 use triage::refunds::RefundExclusionReason;
@@ -20,6 +22,7 @@ pub(super) async fn write_refunds_file(
     file: &Path,
     gathered: &TriagedSupportCase,
     known: impl Future<Output = Result<Vec<RecordId>, Failure>>,
+    acting: WriteMode,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let verdict = gathered.triage.verdict;
@@ -64,6 +67,11 @@ pub(super) async fn write_refunds_file(
         &refund_sheet::build_refund_export_table(&found).masked_csv(),
     )?;
     out.print_line(&refund_sheet::refund_summary_sentence(&found, &covered));
+    if acting == WriteMode::On
+        && let Err(why) = document::log(store, &context.operator, &document::of_sheet(&found)).await
+    {
+        out.print_error(&why);
+    }
     let covers = match (cause, &covered) {
         (Some(cause), AffectedCustomerSearchResult::Searched(_)) => {
             format!(

@@ -47,37 +47,14 @@ fn go_through_dialog(pty: &mut Pty, screen: &str) {
             "Reason" => "the coach named this step",
             _ => "INC-1",
         });
-    } else if screen.contains("Refund list on") {
-        if let Some(key) = captured(r"NEXT +Press (\w+)", screen) {
+    } else if screen.contains("Refund list on") || screen.contains("WAITING FOR AN APPROVER") {
+        if let Some(key) = captured(r"Next +Press (\w+)", screen) {
             press_named(pty, &key);
         }
     } else if screen.contains("None of these payments") {
         pty.press(Key::Escape);
-    } else if footer.contains("A approve") {
-        pty.press(Key::Char('A'));
     } else if footer.contains("Enter ") {
         pty.press(Key::Enter);
-    }
-}
-
-/// Types `:second`, and runs the command that it shows in another terminal.
-fn open_approver(pty: &mut Pty, place: &DemoFolder) -> Pty {
-    pty.type_text(":second\r");
-    step(pty, "demo --join");
-    let folder = captured(r"demo --join (\S+)", &pty.screen()).unwrap();
-    press_named(pty, "Esc");
-    let launch = place.at_home(Launch::unstuck(&["demo", "--join", &folder]));
-    let mut approver = launch.size(SIZE.0, SIZE.1).start();
-    wait_for_console(&mut approver);
-    approver
-}
-
-fn approve(approver: &mut Pty) {
-    let screen = approver.screen();
-    if !screen.contains("q quit") {
-        go_through_dialog(approver, &screen);
-    } else if screen.contains("Enter  review the plan") {
-        approver.press(Key::Enter);
     }
 }
 
@@ -88,18 +65,14 @@ fn play(name: &str) -> (Vec<String>, String) {
     let launch = place.at_home(Launch::unstuck(&words)).folder(folder.path());
     let mut pty = launch.size(SIZE.0, SIZE.1).start();
     wait_for_console(&mut pty);
-    let mut approver: Option<Pty> = None;
+
     let mut hints: Vec<String> = Vec::new();
     let deadline = now() + LONGEST_DRILL;
     loop {
         thread::sleep(READING);
-        approver.iter_mut().for_each(approve);
+
         let screen = pty.screen();
-        assert!(
-            now() < deadline,
-            "{name} has no end: {hints:#?}\n{screen}\n{}",
-            approver.as_ref().map(Pty::screen).unwrap_or_default()
-        );
+        assert!(now() < deadline, "{name} has no end: {hints:#?}\n{screen}");
         let Some(hint) = captured(r"COACH \S+ +(.*)", &screen) else {
             go_through_dialog(&mut pty, &screen);
             continue;
@@ -108,8 +81,6 @@ fn play(name: &str) -> (Vec<String>, String) {
         hints.dedup();
         if hint.starts_with("Press q") {
             break;
-        } else if hint.contains("Type :second") && approver.is_none() {
-            approver = Some(open_approver(&mut pty, &place));
         } else if let Some(command) = captured(r"^Type (:\w+)", &hint) {
             pty.type_text(&format!("{command}\r"));
         } else {
@@ -119,7 +90,7 @@ fn play(name: &str) -> (Vec<String>, String) {
             }
         }
     }
-    drop(approver);
+
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{name}: {}", pty.screen());
     let files = fs::read_dir(folder.path()).unwrap();
@@ -158,7 +129,7 @@ fn assert_closes(name: &str, steps: &[&str]) {
 }
 
 const RESUME: &str = "Press F to resume";
-const APPROVAL: &str = ":second";
+const APPROVAL: &str = "simulated approver";
 const REFUNDS: &str = "Press Enter to list the refund";
 
 macro_rules! drills {

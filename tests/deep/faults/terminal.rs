@@ -103,7 +103,7 @@ async fn ended_at(moment: &'static str, job: Job) {
             stuck.order
         );
         shop.until(&succeeded, 1).await;
-        pty.wait_for("2 Stuck 0");
+        pty.wait_for("ok 0 records");
     } else {
         finish_the_oldest(&mut pty, &stuck.order);
         let open = shop.text("SELECT 'au_' || max(i.id) FROM unstuck.action_log i WHERE i.entry = 'intent' AND NOT EXISTS (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)").await;

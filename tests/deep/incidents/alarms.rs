@@ -219,7 +219,7 @@ pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(demo: &DemoEnvironmen
         .alarms
         .remove(0)
         .consequence;
-    assert_eq!(means, "Most are for one key of partner-fit.");
+    assert_eq!(means, "One key of partner-fit was refused repeatedly.");
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
     assert_eq!(
         count(&snapshot, Signal::Stuck) + count(&snapshot, Signal::Unknown),

@@ -23,15 +23,15 @@ struct Expectation {
     /// What follows their number.
     what: &'static str,
     why: &'static str,
-    /// The advice after DO.
+    /// The advice after Next.
     advice: &'static [&'static str],
 }
 
-const FINISH: &[&str] = &["charged but not recorded", "DO F resume"];
-const REFUND: &[&str] = &["charged twice", "DO Enter list the refunds"];
-const SEE_CONFLICTS: &[&str] = &["DO Tab 4"];
+const FINISH: &[&str] = &["charged but not recorded", "Next F resume"];
+const REFUND: &[&str] = &["charged twice", "Next Enter list the refunds"];
+const SEE_CONFLICTS: &[&str] = &["Next Tab 4"];
 /// A rule's advice, which a step of the checklist replaces once live reconciliation has the findings.
-const ANY_STEP: &[&str] = &["DO "];
+const ANY_STEP: &[&str] = &["Next "];
 
 const ALL: fn(&IncidentAffectedPayment) -> bool = |_| true;
 const TWICE: fn(&IncidentAffectedPayment) -> bool =
@@ -43,20 +43,21 @@ const EXPECTATIONS: [Expectation; 14] = [
     Expectation { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: FINISH },
     Expectation { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: ANY_STEP },
     Expectation { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: REFUND },
-    Expectation { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", advice: SEE_CONFLICTS },
+    Expectation { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "key of partner-fit", advice: SEE_CONFLICTS },
     Expectation { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a timeout is stored", advice: ANY_STEP },
     Expectation { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: FINISH },
     Expectation { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: FINISH },
     Expectation { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: ANY_STEP },
     Expectation { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: REFUND },
-    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: &["DO Treat this as a data leak"] },
+    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: &["Next Treat this as a data leak"] },
     Expectation { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: REFUND },
-    Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: &["DO Do not compensate"] },
+    Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: &["Next Do not compensate"] },
     Expectation { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },
 ];
 
 fn flat(text: &str) -> String {
     text.replace('·', "+")
+        .replace(['│', '▌'], " ")
         .split_whitespace()
         .collect::<Vec<_>>()
         .join(" ")

@@ -249,7 +249,7 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
         finish_all(&mut console);
         read_step(&mut console, "(?s)ok DONE.*30 +done");
         console.press(Key::Enter);
-        console.wait_for("2 Stuck 0");
+        console.wait_for("ok 0 records");
         console.press(Key::Char('e'));
         console.wait_for(r"Closed\. Written to");
         console.press(Key::Char('q'));
@@ -283,7 +283,7 @@ async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
 
         let mut second = approver.open_console();
         read_step(&mut second, "review the plan of dana: resume 30 payments");
-        second.wait_for(r"8 Log 1\b");
+        second.wait_for("8 Log!");
         second.press(Key::Enter);
         read_step(
             &mut second,

@@ -25,16 +25,16 @@ pub fn read_step(console: &mut Pty, pattern: &str) {
 
 fn resume_in_console(operator: &Operator) {
     let mut console = operator.open_console();
-    console.wait_for("1 PAYMENT STUCK");
+    console.wait_for("1 payment stuck");
     console.wait_for(r"EUR 42\.50");
     console.press(Key::Char('2'));
-    read_step(&mut console, "stuck at +provider_called");
+    read_step(&mut console, "recovery point +provider_called");
     console.press(Key::Enter);
     read_step(&mut console, "(?s)order o-lamp.*(TIMELINE|WHAT HAPPENED)");
 
     console.press(Key::Char('l'));
     read_step(&mut console, "Looked up: charged but not recorded");
-    console.wait_for("NEXT +resume.*ch_4");
+    console.wait_for("Next +resume.*ch_4");
 
     console.press(Key::Char('a'));
     read_step(&mut console, "r +Resume +mark as paid");
@@ -59,7 +59,7 @@ fn resume_in_console(operator: &Operator) {
     console.press(Key::Enter);
     console.wait_for("charged +SUCCEEDED");
     console.press(Key::Char('1'));
-    console.wait_for(r"\[1 Overview\] +2 Stuck 0");
+    console.wait_for("ok 0 records");
     console.press(Key::Char('q'));
     assert_eq!(console.wait_exit(), Ended::Code(0), "{}", console.screen());
 }

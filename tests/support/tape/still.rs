@@ -84,8 +84,10 @@ fn drawn(view: &View) -> Image {
             let Some(letter) = glyph.text.chars().next().filter(|c| !c.is_whitespace()) else {
                 continue;
             };
-            if let dots @ 0x2801..=0x28ff = u32::from(letter) {
-                image.dots(at, cell, dots & 0xff, ink);
+            if let block @ 0x2581..=0x2588 = u32::from(letter) {
+                // As in a terminal, the blocks of a chart fill their cells without seams.
+                let height = cell.1 * usize::try_from(block - 0x2580).expect("eighths") / 8;
+                image.fill((at.0, at.1 + cell.1 - height), (cell.0, height), ink);
                 continue;
             }
             let letter = in_font(letter);
@@ -136,18 +138,6 @@ fn in_font(letter: char) -> char {
     }
 }
 
-/// The places of the dots of a chart's letter, column and row, in the order of its bits.
-const DOTS: [(usize, usize); 8] = [
-    (0, 0),
-    (0, 1),
-    (0, 2),
-    (1, 0),
-    (1, 1),
-    (1, 2),
-    (0, 3),
-    (1, 3),
-];
-
 struct Image {
     size: (usize, usize),
     pixels: Vec<Rgb>,
@@ -157,20 +147,6 @@ impl Image {
     fn fill(&mut self, at: (usize, usize), size: (usize, usize), colour: Rgb) {
         for y in at.1..at.1 + size.1 {
             self.pixels[y * self.size.0 + at.0..][..size.0].fill(colour);
-        }
-    }
-
-    /// A letter of a chart: two columns of four dots, which the font does not have.
-    fn dots(&mut self, at: (usize, usize), cell: (usize, usize), dots: u32, ink: Rgb) {
-        let (wide, high) = (cell.0 / 2, cell.1 / 4);
-        for (bit, (column, row)) in DOTS.into_iter().enumerate() {
-            if dots >> bit & 1 == 1 {
-                self.fill(
-                    (at.0 + column * wide, at.1 + row * high),
-                    (wide - 1, high - 1),
-                    ink,
-                );
-            }
         }
     }
 

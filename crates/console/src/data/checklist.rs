@@ -44,7 +44,7 @@ impl Subject {
                 kind.label()
             }
             Self::Finding(kind) => kind.state().label(),
-            Self::Unasked => "not asked yet",
+            Self::Unasked => "not checked",
             Self::Unlisted => "more, not listed yet",
         }
     }

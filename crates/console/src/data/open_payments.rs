@@ -30,7 +30,7 @@ impl OverviewPaymentGroup {
         match self {
             Self::Cause(why) => why,
             Self::State(state) => state.label(),
-            Self::Unasked => "not asked yet",
+            Self::Unasked => "not checked",
             Self::SetAside => "open and not at risk",
         }
     }
@@ -108,9 +108,16 @@ impl ConsoleData {
         (self.server.as_ref()).is_some_and(|server| server.allows_corrections)
     }
 
-    /// Whether each of these payments is on a refund sheet that this console has written.
+    /// Whether each of these payments is on a refund sheet that this console or a colleague has written.
     pub fn is_on_written_sheet(&self, ids: &[RecordId]) -> bool {
-        ids.iter().all(|id| self.on_sheets.contains(id))
+        let Some(snapshot) = self.snapshot() else {
+            return false;
+        };
+        ids.iter().all(|id| {
+            let mut documents = snapshot.details.work.documents(snapshot.db_now);
+            self.on_sheets.contains(id)
+                || documents.any(|logged| logged.document.lists_refund_of(id))
+        })
     }
 
     /// Whether a stored decision or retry request for a payment waits for the team's service.

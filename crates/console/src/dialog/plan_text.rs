@@ -1,5 +1,7 @@
 //! The parts of a plan that its operator and its approver both read.
 
+use std::collections::BTreeMap;
+
 use super::steps::labelled_row;
 use crate::texts::{NEEDS_APPROVAL_NOTICE, WILL_NOT_HAPPEN_HEADING};
 use crate::ui::{Line, StyleRole};
@@ -108,11 +110,27 @@ pub(super) fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
 /// Lists the writes and the warning of a plan for many payments.
 pub(super) fn write_lines(effects: &PlanEffects) -> Vec<Line> {
     let mut lines = Vec::new();
-    if !effects.writes.is_empty() {
-        lines.push(labelled_row("WRITES", effects.writes.join("; ")));
+    for write in &effects.writes {
+        lines.push(labelled_row(
+            if lines.is_empty() { "WRITES" } else { "" },
+            write,
+        ));
     }
     lines.extend(effects.warning.as_deref().map(warning_line));
     lines
+}
+
+/// Says from which recovery points the steps resume, and how many from each if there are several steps.
+pub(super) fn recovery_point_line(points: &BTreeMap<String, usize>) -> Option<Line> {
+    let named: Vec<String> = match points.values().sum() {
+        0_usize => return None,
+        1 => points.keys().cloned().collect(),
+        _ => points
+            .iter()
+            .map(|(point, count)| format!("{point} ({count})"))
+            .collect(),
+    };
+    Some(labelled_row("FROM RECOVERY POINT", named.join(", ")))
 }
 
 fn warning_line(warning: &str) -> Line {

@@ -6,7 +6,7 @@
 use ratatui::layout::Rect;
 
 use crate::data::{ApproverConsoleAvailability, ConsoleData};
-use crate::effect::{Effect, RefundPurpose, RefundScope, SupportScreenRequest};
+use crate::effect::{Effect, RefundPurpose, RefundScope, Simulation, SupportScreenRequest};
 use crate::keys::keymap::{Command, RowCommand, SupportCaseCommand};
 use crate::list::position_after_motion;
 use crate::msg::RefundList;
@@ -113,7 +113,7 @@ impl RefundDialog {
                 if let Some(sheet) = self.sheet().filter(|one| can_simulate(data, one)) =>
             {
                 let charges = sheet.rows().map(|row| row.back.charge.clone());
-                UiRequests::from(Effect::SimulateRefunds(charges.collect()))
+                UiRequests::from(Effect::Simulate(Simulation::Refunds(charges.collect())))
                     .with_close_dialog_request()
             }
             _ => UiRequests::none(),
@@ -218,7 +218,7 @@ fn can_simulate(data: &ConsoleData, sheet: &RefundSheet) -> bool {
 }
 
 fn next_step(data: &ConsoleData, purpose: RefundPurpose, sheet: &RefundSheet) -> Line {
-    let line = Line::new(StyleRole::Heading, "NEXT  ");
+    let line = Line::new(StyleRole::Heading, "Next  ");
     let press = |key: &str, does: &str| {
         (line
             .clone()

@@ -8,8 +8,9 @@ use super::batches::Batches;
 use super::form::{FieldName, REASON_FIELD, TICKET_FIELD};
 use super::review::decided_request;
 use super::steps::{DialogPhase, DialogWizardState, StopRequest, refusal_needing_new_plan};
+use crate::data::ApproverConsoleAvailability;
 use crate::data::ConsoleData;
-use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
+use crate::effect::{BulkPaymentTask, Effect, ReviewSubject, Simulation};
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -228,6 +229,13 @@ impl ResumeDialog {
                     "The request stays open. Once it is approved, {again} to run the plan."
                 );
                 UiRequests::info_notice(notice, now).with_close_dialog_request()
+            }
+            (Command::Guard(PlanDialogCommand::Approve), DialogPhase::Awaiting)
+                if matches!(data.setup.second, ApproverConsoleAvailability::Free(_)) =>
+            {
+                let approval = Simulation::Approval(self.awaiting.as_ref()?.subject.clone());
+                UiRequests::info_notice("The simulated approver is checking the plan.", now)
+                    .with_effects([Effect::Simulate(approval)])
             }
             (Command::App(AppCommand::Copy), DialogPhase::Awaiting) => {
                 Effect::Copy(self.message_for_approver(data)?).into()

@@ -15,7 +15,7 @@ use payments::next_step::{NextStep, ResumeKind};
 use payments::recovery::RecoveryStep;
 use payments::time::{Now, time_until};
 
-const OPEN_APPROVER_HINT: &str = "Type :second for the approver's console.";
+const APPROVER_HINT: &str = "The demo has a simulated approver.";
 
 /// Returns the learner's next step, in a sentence that begins with its key if it has one.
 pub fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
@@ -61,14 +61,14 @@ fn on_overview(
             "Wait until the console has read your refunds at the provider.".to_owned()
         }
         Some((key @ "F", what)) if needs_approver(list) => {
-            format!("Press {key} to {what}. {OPEN_APPROVER_HINT}")
+            format!("Press {key} to {what}. {APPROVER_HINT}")
         }
         Some((key, what)) => format!("Press {key} to {what}."),
         None if opens_refunds => {
             "Press Enter for the refund list, where this demo lets you make the refunds.".to_owned()
         }
         None if plans.any(|plan| matches!(plan, OpenPlan::Waiting(_))) => {
-            format!("Wait for the approval. {OPEN_APPROVER_HINT}")
+            "Wait for the approval. Type :second for the approver's console.".to_owned()
         }
         None if list.unescalated() > 0 => {
             "Wait, and watch the checklist. The rest is not final yet.".to_owned()
@@ -77,7 +77,13 @@ fn on_overview(
             "Wait for the colleague to whom you have escalated the rest, or end the drill with q."
                 .to_owned()
         }
-        None => conclude(drill, data).to_owned(),
+        None => match step {
+            // The alarm is one that another team has to answer, so its advice goes with the drill's own next step.
+            Some(step) if step.item.is_some() && data.report.is_none() => {
+                format!("{} {}", conclude(drill, data), step.what)
+            }
+            Some(_) | None => conclude(drill, data).to_owned(),
+        },
     }
 }
 
@@ -127,14 +133,14 @@ fn decide(data: &ConsoleData, id: &RecordId, now: Now) -> String {
             | RecoveryStep::Correct { .. }
             | RecoveryStep::FinishAsNotCharged
             | RecoveryStep::FinishAsReversed { .. },
-        ) => format!("Press a, then r, to ask an approver. {OPEN_APPROVER_HINT}"),
+        ) => format!("Press a, then r, to ask an approver. {APPROVER_HINT}"),
         Some(RecoveryStep::Refuse(_))
             if (data.newest_known_record(id)).is_some_and(|one| data.is_leased_to_another(one)) =>
         {
             "Wait until the worker's lease has expired.".to_owned()
         }
         Some(RecoveryStep::Refuse(_)) => {
-            "Press a, then h, to escalate it. NEXT says why it cannot be resumed.".to_owned()
+            "Press a, then h, to escalate it. Next says why it cannot be resumed.".to_owned()
         }
     }
 }

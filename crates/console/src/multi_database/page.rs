@@ -6,9 +6,11 @@ use ratatui::Frame;
 use crate::data::ConsoleData;
 use crate::keys::keymap::{self, KeyBindingScope};
 use crate::model::Model;
-use crate::screen::overview::style_for_alarm_level;
+use crate::screen::style_for_alarm_level;
 use crate::ui::layout::ScreenAreas;
+use crate::ui::regions::Regions;
 use crate::ui::widgets::footer;
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
@@ -147,13 +149,18 @@ pub fn summary_page_text(consoles: &[Model], now: Now) -> String {
     Line::join_as_plain_text(&[summary_header_lines(&all), all.iter().map(row).collect()].concat())
 }
 
-pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
+pub fn draw_summary_page(
+    consoles: &[Model],
+    at: usize,
+    frame: &mut Frame<'_>,
+    now: Now,
+) -> Regions {
     let all: Vec<DatabaseSummaryRow<'_>> = consoles
         .iter()
         .map(|console| DatabaseSummaryRow::new(&console.data, now))
         .collect();
     let Some(setup) = all.get(at).map(|one| &one.data.setup) else {
-        return;
+        return Regions::default();
     };
     let page = ScreenAreas::for_area(frame.area());
     let canvas = &mut Canvas::new(frame.buffer_mut(), &setup.look);
@@ -171,9 +178,11 @@ pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, n
     );
     let rest = rows::draw_screen_summary(
         canvas,
-        page.rule.union(page.notice),
+        page.tabs.union(page.notice),
+        &Panel::new("Summary"),
         &summary_header_lines(&all),
     );
+    let rest = Panel::new("Databases").draw_for_rows(canvas, rest);
     rows::draw_list_rows(canvas, rest, DATABASE_COLUMNS, (&all, Some(at)), |one| {
         Some(one.table_cells(now))
     });
@@ -182,6 +191,7 @@ pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, n
         page.footer,
         &keymap::footer_hints(&[KeyBindingScope::Fleet], |_| true),
     );
+    std::mem::take(&mut canvas.regions)
 }
 
 /// Draws the hint for the key that returns to the summary page, with the worst alarm level among the other databases.
@@ -204,11 +214,9 @@ pub fn draw_other_databases_hint(
     )
     .append_styled(StyleRole::Key, "0 ");
     let page = ScreenAreas::for_area(frame.area());
-    // Do not cover the banner about stale data.
-    let place = if shown.data.data_freshness(now).is_outdated() {
-        page.footer
-    } else {
-        page.rule
-    };
+    // Do not cover a notice or what is being typed.
+    let is_taken =
+        shown.notice.is_some() || shown.data.look_up.is_some() || shown.files_in_progress > 0;
+    let place = if is_taken { page.footer } else { page.notice };
     Canvas::new(frame.buffer_mut(), &shown.data.setup.look).draw_right_aligned(place, &line);
 }

@@ -118,8 +118,8 @@ pub(super) fn mask_notice(text: &str, model: &Model) -> String {
     message.into_owned()
 }
 
-fn mask_log_entry(entry: &mut LogEntry) {
-    mask_optional_text(&mut entry.reason);
+pub(super) fn mask_log_entry(entry: &mut LogEntry) {
+    entry.reason = entry.reason.as_deref().map(masked_reason);
     if entry.entry == "event" {
         // The detail holds an unsupported command as someone typed it.
         mask_optional_text(&mut entry.detail);
@@ -127,14 +127,16 @@ fn mask_log_entry(entry: &mut LogEntry) {
 }
 
 fn mask_approval_request(request: &mut ApprovalRequest) {
-    // The plan's id is kept, because it decides which requests are reviewed together.
-    request.reason = match PlanId::parse_from_reason(&request.reason) {
-        Some(plan) => {
-            plan.append_to_approval_reason(&masked_text(plan.strip_from_reason(&request.reason)))
-        }
-        None => masked_text(&request.reason),
-    };
+    request.reason = masked_reason(&request.reason);
     mask_optional_text(&mut request.decided_reason);
+}
+
+/// Masks a reason. The plan's id is kept, because it decides which requests and entries belong together.
+fn masked_reason(reason: &str) -> String {
+    match PlanId::parse_from_reason(reason) {
+        Some(plan) => plan.append_to_approval_reason(&masked_text(plan.strip_from_reason(reason))),
+        None => masked_text(reason),
+    }
 }
 
 fn mask_resume_request(request: &mut ResumeRequest) {

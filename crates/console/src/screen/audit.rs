@@ -7,6 +7,9 @@
 //!    14:03:41Z  dana   mark as paid  shop-eu/…7Q4K-91  done
 //! ```
 
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
@@ -17,30 +20,41 @@ use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::retry_text;
+use crate::screen::level::tab_sign;
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{split_bottom, split_top};
-use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::regions::Target;
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::TableLayout;
+use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, StyleRole};
+use groups::Group;
+use guard::log::LogEntry;
+use history::History;
+use monitor::alarm::Level;
 use monitor::approvals::requests_awaiting_approval;
 use monitor::snapshot::Snapshot;
+use monitor::store_error::StoreError;
 use payments::ids::{ApprovalId, LogId, RecordId};
 use payments::time::{Now, age, format_duration};
 
 mod asked;
 mod entries;
+mod groups;
+mod history;
 
 const AUDIT_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::AUDIT_LOG,
-    titles: ["Log", "Log"],
+    title: "Log",
     word: "audit",
     says: "Log: approval requests, and who did or tried what",
     queries: &[
         "get_approvals",
         "get_requests",
         "get_log",
+        "get_log_page",
         "get_handed_over",
     ],
 };
@@ -50,7 +64,7 @@ const AUDIT_TAB_INFO: ScreenInfo = ScreenInfo {
 pub enum AuditRow {
     /// A request for approval.
     Asked(ApprovalId),
-    /// An entry of the audit log.
+    /// The entries of the audit log that begin with this one and belong together.
     Logged(LogId),
 }
 
@@ -59,6 +73,104 @@ pub enum AuditRow {
 pub struct AuditScreenState {
     /// The rows of the screen: approval requests first, then audit log entries.
     pub list: ListState<AuditRow>,
+    history: History,
+    groups: BTreeMap<LogId, Group>,
+    filter: String,
+    /// The row whose entries are shown one by one.
+    opened: Option<Group>,
+    /// Why the last page could not be read.
+    page_error: Option<String>,
+}
+
+impl AuditScreenState {
+    /// Returns the ids to read next: those of a gap, or older ones once the cursor is within a screen of the end.
+    pub fn wanted_page(&self, data: &ConsoleData) -> Option<RangeInclusive<LogId>> {
+        let page = self.history.next_page()?;
+        let below = self.list.row_order().len() - self.list.cursor_index().unwrap_or(0);
+        let is_near_end = self.opened.is_none() && below <= usize::from(data.size.1);
+        (is_near_end || self.history.has_older_than(*page.start())).then_some(page)
+    }
+
+    pub fn on_page(
+        &mut self,
+        data: &ConsoleData,
+        ids: &RangeInclusive<LogId>,
+        entries: Result<Vec<LogEntry>, StoreError>,
+    ) {
+        self.page_error = entries.as_ref().err().map(ToString::to_string);
+        if let Ok(entries) = entries {
+            self.history.add_page(ids, entries);
+            self.rearrange(data);
+        }
+    }
+
+    fn fold(&mut self, data: &ConsoleData) {
+        let is_wanted = |entry: &LogEntry| entries::matches_filter(data, entry, &self.filter);
+        self.groups = match &self.opened {
+            None => groups::fold(data, &self.history, is_wanted),
+            Some(opened) => opened
+                .entries
+                .iter()
+                .filter_map(|id| self.history.get(*id))
+                .filter(|entry| is_wanted(entry))
+                .filter_map(|entry| Some((entry.id, Group::new(data, &[entry])?)))
+                .collect(),
+        };
+    }
+
+    fn rearrange(&mut self, data: &ConsoleData) {
+        self.fold(data);
+        self.sync(data, KeepRowsInPlace::No);
+        self.list.take_gone();
+    }
+
+    /// Says how much of the log the rows cover.
+    fn extent_line(&self) -> Line {
+        if let Some(why) = &self.page_error {
+            return data_unavailable_line("older entries", why);
+        }
+        let (read, total) = (self.history.entries().count(), self.history.total());
+        let mut line = Line::plain(match &self.opened {
+            Some(opened) => format!(
+                " The {} entries of one row. Esc shows all rows.",
+                opened.entries.len()
+            ),
+            None if i64::try_from(read) == Ok(total) => {
+                format!(" Audit log: append-only, newest first. {total} in all.")
+            }
+            None if self.history.next_page().is_some() => {
+                format!(" Audit log: the newest {read} of {total} entries. Scroll down for more.")
+            }
+            None => format!(
+                " Audit log: {read} of {total} entries. For the others, run unstuck audit export."
+            ),
+        });
+        if !self.filter.is_empty() {
+            line = line
+                .append_styled(StyleRole::Dim, "  Filter: ")
+                .append_plain(&self.filter);
+        }
+        line
+    }
+
+    fn detail_lines(&self, data: &ConsoleData) -> Option<Vec<Line>> {
+        let group = match self.list.cursor()? {
+            AuditRow::Asked(number) => {
+                return asked::find_approval_request(data, *number)
+                    .map(asked::approval_request_detail_lines);
+            }
+            AuditRow::Logged(id) => self.groups.get(id)?,
+        };
+        let mut lines = entries::log_entry_detail_lines(self.history.get(group.lead)?);
+        if let count @ 2.. = group.entries.len() {
+            lines.insert(
+                0,
+                Line::new(StyleRole::Key, " Enter")
+                    .append_plain(format!(" lists its {count} entries. This is one of them:")),
+            );
+        }
+        Some(lines)
+    }
 }
 
 impl Screen for AuditScreenState {
@@ -71,39 +183,43 @@ impl Screen for AuditScreenState {
     }
 
     /// Moves the cursor to the newest row, because an old position would hide what happened since.
-    fn focus(&mut self, _: &ConsoleData, _: ScreenFocusTarget) {
+    fn focus(&mut self, data: &ConsoleData, focus: ScreenFocusTarget) {
+        match focus {
+            ScreenFocusTarget::Filter(filter) => self.filter = filter,
+            _ => self.opened = None,
+        }
+        self.rearrange(data);
         self.list.go(Motion::First, 1);
     }
 
+    fn filter(&self) -> Option<&str> {
+        Some(&self.filter)
+    }
+
     fn sheet(&self, data: &ConsoleData, _: Now) -> Option<ExportSheet> {
-        Some(ExportSheet::from_table(
+        let shown = self
+            .history
+            .entries()
+            .rev()
+            .filter(|entry| entries::matches_filter(data, entry, &self.filter));
+        Some(ExportSheet::new(
             "log",
-            entries::LOG_ENTRY_COLUMNS,
-            data.snapshot()?
-                .log
-                .value()?
-                .iter()
-                .map(entries::log_entry_export_cells),
+            entries::EXPORT_HEADINGS,
+            shown.map(entries::log_entry_export_cells),
         ))
     }
 
     fn target(&self, data: &ConsoleData) -> Option<RecordId> {
         match *self.list.cursor()? {
             AuditRow::Asked(number) => Some(asked::find_approval_request(data, number)?.id.clone()),
-            AuditRow::Logged(id) => entries::find_log_entry(data, id)?.target.clone(),
+            AuditRow::Logged(id) => self.groups.get(&id)?.target.clone(),
         }
     }
 
-    /// Returns the number of plans that wait for approval.
-    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
-        let waits = data
-            .snapshot()
-            .and_then(requests_awaiting_approval)
-            .map_or(0, |waiting| waiting.len());
-        if waits == 0 {
-            (String::new(), StyleRole::Normal)
-        } else {
-            (waits.to_string(), StyleRole::Caution)
+    fn sign(&self, data: &ConsoleData) -> TabSign {
+        match data.snapshot().and_then(requests_awaiting_approval) {
+            Some(waiting) if !waiting.is_empty() => tab_sign(Level::Caution),
+            Some(_) | None => TabSign::Calm,
         }
     }
 
@@ -111,28 +227,43 @@ impl Screen for AuditScreenState {
         let Some(snapshot) = data.snapshot() else {
             return;
         };
-        let requests = asked::sorted_approval_request_ids(snapshot)
-            .into_iter()
-            .map(AuditRow::Asked);
-        let log = snapshot.log.value().into_iter().flatten();
-        // Show new requests and the operator's own entries at once, because someone is waiting for
-        // them.
-        let own = log
-            .clone()
-            .filter(|entry| entry.operator.as_ref() == Some(&data.setup.context.operator));
-        let mut awaited = requests
-            .clone()
-            .chain(own.map(|entry| AuditRow::Logged(entry.id)));
-        let reading = if awaited.all(|row| self.list.row_order().contains(&row)) {
-            reading
-        } else {
-            KeepRowsInPlace::No
-        };
+        if snapshot
+            .log
+            .value()
+            .is_some_and(|newest| self.history.add_newest(newest))
+        {
+            self.fold(data);
+        }
+        let mut rows = Vec::new();
+        if self.opened.is_none() {
+            rows.extend(
+                asked::sorted_approval_request_ids(snapshot)
+                    .into_iter()
+                    .map(AuditRow::Asked),
+            );
+        }
+        let mut groups = Vec::from_iter(&self.groups);
+        groups.sort_by_key(|(_, group)| std::cmp::Reverse(group.lead));
+        rows.extend(groups.into_iter().map(|(id, _)| AuditRow::Logged(*id)));
+        if rows == self.list.row_order() {
+            return self.list.sync_rows(rows, KeepRowsInPlace::No);
+        }
+        // Show new requests and the operator's own entries at once, because someone is waiting for them.
+        let mut awaited = rows.iter().filter(|row| match row {
+            AuditRow::Asked(_) => true,
+            AuditRow::Logged(id) => self
+                .history
+                .get(*id)
+                .is_some_and(|entry| entry.operator.as_ref() == Some(&data.setup.context.operator)),
+        });
+        let is_all_shown = awaited.all(|row| self.list.row_order().contains(row));
         self.list.sync_rows(
-            requests
-                .chain(log.map(|entry| AuditRow::Logged(entry.id)))
-                .collect(),
-            reading,
+            rows,
+            if is_all_shown {
+                reading
+            } else {
+                KeepRowsInPlace::No
+            },
         );
     }
 
@@ -142,10 +273,28 @@ impl Screen for AuditScreenState {
         command: RowCommand,
         _: Now,
     ) -> Option<UiRequests> {
-        let (RowCommand::Enter, AuditRow::Asked(number)) = (command, self.list.cursor()?) else {
-            return None;
-        };
-        Some(DialogToOpen::Approval(self.target(data)?, *number).into())
+        match (command, self.list.cursor().copied()) {
+            (RowCommand::Enter, Some(AuditRow::Asked(number))) => {
+                return Some(DialogToOpen::Approval(self.target(data)?, number).into());
+            }
+            (RowCommand::Enter, Some(AuditRow::Logged(id))) => {
+                self.opened = Some(
+                    self.groups
+                        .get(&id)
+                        .filter(|group| group.entries.len() > 1)?
+                        .clone(),
+                );
+                self.rearrange(data);
+                self.list.go(Motion::First, 1);
+            }
+            (RowCommand::Back, _) => {
+                let first = *self.opened.take()?.entries.first()?;
+                self.rearrange(data);
+                self.list.select(&AuditRow::Logged(first));
+            }
+            _ => return None,
+        }
+        Some(UiRequests::none())
     }
 
     fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
@@ -158,9 +307,7 @@ impl Screen for AuditScreenState {
         };
         let state = &self.list;
         let mut lines = vec![
-            Line::plain(
-                " Audit log: append-only, newest first. Times are from the database's clock.",
-            ),
+            self.extent_line(),
             escalations_summary_line(data, snapshot, now),
         ];
         lines.extend(retry_text::retry_request_list_lines(data, now));
@@ -172,7 +319,7 @@ impl Screen for AuditScreenState {
             "entry",
             "entries",
         ));
-        let rest = draw_screen_summary(canvas, area, &lines);
+        let rest = draw_screen_summary(canvas, area, &Panel::new("Log"), &lines);
         let requests: Vec<AuditRow> = state
             .row_order()
             .iter()
@@ -185,10 +332,11 @@ impl Screen for AuditScreenState {
             .copied()
             .filter(|row| matches!(row, AuditRow::Logged(_)))
             .collect();
-        let (body, detail) = split_bottom(rest, if rest.height > 10 { 6 } else { 0 });
+        let (body, detail) = split_bottom(rest, if rest.height > 13 { 6 } else { 0 });
         let (first, second) = split_top(
             body,
             approval_table_height(
+                canvas,
                 requests.len(),
                 body.height,
                 rows::table_layout_for_area(area),
@@ -201,7 +349,7 @@ impl Screen for AuditScreenState {
             AuditRow::Logged(_) => None,
         };
         if !requests.is_empty() {
-            let inside = split_top(first, first.height.saturating_sub(1)).0;
+            let inside = Panel::new("Approval requests").draw_for_rows(canvas, first);
             rows::draw_list_rows(
                 canvas,
                 inside,
@@ -210,12 +358,18 @@ impl Screen for AuditScreenState {
                 request,
             );
         }
+        let second = Panel::new("Actions").draw_for_rows(canvas, second);
         if snapshot.log.value().is_none() {
             rows::draw_unavailable_reason(
                 canvas,
                 second,
                 "the audit log",
                 snapshot.log.missing_value_reason(),
+            );
+        } else if log.is_empty() && !self.filter.is_empty() {
+            canvas.draw_line(
+                second,
+                &Line::plain("   No entry that was read matches the filter."),
             );
         } else if log.is_empty() {
             canvas.draw_line(
@@ -224,41 +378,42 @@ impl Screen for AuditScreenState {
             );
         } else {
             let entry = |row: &AuditRow| match row {
-                AuditRow::Logged(id) => entries::find_log_entry(data, *id)
-                    .map(|one| entries::log_entry_screen_cells(data, one)),
+                AuditRow::Logged(id) => Some(self.groups.get(id)?.cells.clone()),
                 AuditRow::Asked(_) => None,
             };
             let selected = at.and_then(|at| at.checked_sub(requests.len()));
-            let columns = entries::LOG_ENTRY_COLUMNS.get(1..).unwrap_or_default();
-            rows::draw_list_rows(canvas, second, columns, (&log, selected), entry);
+            rows::draw_list_rows(
+                canvas,
+                second,
+                entries::LOG_COLUMNS,
+                (&log, selected),
+                entry,
+            );
+            canvas
+                .regions
+                .retarget_rows(second, |index| Some(Target::Row(requests.len() + index)));
         }
-        let message = match state.cursor() {
-            Some(AuditRow::Asked(number)) => asked::find_approval_request(data, *number)
-                .map(asked::approval_request_detail_lines),
-            Some(AuditRow::Logged(id)) => {
-                entries::find_log_entry(data, *id).map(entries::log_entry_detail_lines)
-            }
-            None => None,
-        };
-        if let Some(message) = message {
-            let mut lines = vec![Line::empty()];
-            lines.extend(wrap_lines(&message, usize::from(detail.width), canvas));
-            canvas.draw_lines(detail, &lines);
-        }
+        Panel::new("Selected").draw_text(
+            canvas,
+            detail,
+            &self.detail_lines(data).unwrap_or_default(),
+        );
     }
 }
 
-/// Returns the height for the table of approval requests, its header and a gap, up to half of the space.
-fn approval_table_height(requests: usize, height: u16, form: TableLayout) -> u16 {
-    if requests == 0 {
-        return 0;
-    }
-    let rows = u16::try_from(requests).unwrap_or(u16::MAX);
-    let wanted = match form {
-        TableLayout::Rows => rows.saturating_add(2),
-        TableLayout::Cards => rows.saturating_mul(2).saturating_add(1),
+/// Returns the height for the panel of approval requests, up to half of the space.
+fn approval_table_height(
+    canvas: &Canvas<'_>,
+    requests: usize,
+    height: u16,
+    form: TableLayout,
+) -> u16 {
+    let rows = match form {
+        _ if requests == 0 => return 0,
+        TableLayout::Rows => requests + 1,
+        TableLayout::Cards => requests * 2,
     };
-    wanted.min((height / 2).max(4))
+    Panel::height_for(canvas, rows).min((height / 2).max(4))
 }
 
 fn escalations_summary_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Line {

@@ -1,4 +1,4 @@
-//! Tab 4, Conflicts: 409 (key in use) and 422 (key reused with other content), by client, route and key.
+//! Tab 4, Conflicts: 409 (key in use) and 422 (payload mismatch), by client, route and key.
 //!
 //! ```text
 //!    SCOPE    ROUTE           KEY       409  422  LAST     LIKELY
@@ -8,26 +8,33 @@
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
+use crate::data::signals::Refusal;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenId, TimeDisplayMode};
+use crate::screen::charts;
+use crate::screen::level::{style_for_alarm_level, tab_sign};
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
+use crate::ui::layout::{split_columns, split_top};
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::Column;
+use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
 use payments::rates::HttpResponseCountOrigin;
+use payments::rates::ResponseCountsPerMinute;
 use payments::rule::{RuleReport, RuleViolation};
-use payments::time::{Now, Seconds, age, format_duration, format_hh_mm_dated_unless_today};
+use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
 
 const CONFLICTS_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::KEY_CONFLICTS,
-    titles: ["Conflicts", "409/422"],
+    title: "409/422",
     word: "conflicts",
-    says: "Conflicts: 409 (key in use) and 422 (key reused with other content)",
+    says: "Conflicts: 409 (key in use) and 422 (payload mismatch)",
     queries: &["get_offenders", "get_rates"],
 };
 
@@ -69,11 +76,8 @@ impl Screen for ConflictsScreenState {
         Some(&mut self.list)
     }
 
-    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
-        let is_off = data
-            .snapshot()
-            .is_some_and(|snapshot| matches!(snapshot.offenders, DatabaseQueryOutcome::Off { .. }));
-        (if is_off { "-" } else { "" }.to_owned(), StyleRole::Dim)
+    fn sign(&self, data: &ConsoleData) -> TabSign {
+        tab_sign(data.response_signal().level())
     }
 
     fn target(&self, _: &ConsoleData) -> Option<RecordId> {
@@ -117,18 +121,19 @@ impl Screen for ConflictsScreenState {
             );
             return;
         };
+        let panel = Panel::new("409 / 422")
+            .with_alarm(style_for_alarm_level(data.response_signal().level()));
         if let DatabaseQueryOutcome::Off { why } = &snapshot.rates {
-            draw_screen_summary(canvas, area, &response_counts_setup_hint(why));
-            return;
+            return panel.draw_text(canvas, area, &response_counts_setup_hint(why));
         }
-        let at = data.database_time_for_ages(now);
         let mut lines = vec![match snapshot.rates.value() {
             None => data_unavailable_line(
                 "the rates",
                 snapshot.rates.missing_value_reason().unwrap_or_default(),
             ),
             Some(rates) => {
-                let sum = rates.sum_within_window(Seconds(300), at);
+                let sum = rates
+                    .sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, snapshot.db_now);
                 let share = |part: u64| {
                     sum.per_mille_of_requests(part)
                         .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))
@@ -147,8 +152,7 @@ impl Screen for ConflictsScreenState {
         lines.push(match refused_identical_retries(snapshot).count() {
             0 => Line::new(
                 StyleRole::Dim,
-                " 409 = a retry while the key is in use. 422 = a client reused a key with \
-                 other content.",
+                " 409 = key in use. 422 = payload mismatch: a key reused for another request.",
             ),
             _ => Line::new(
                 StyleRole::Caution,
@@ -163,7 +167,15 @@ impl Screen for ConflictsScreenState {
             "row",
             "rows",
         ));
-        let rest = draw_screen_summary(canvas, area, &lines);
+        let mut rest = draw_screen_summary(canvas, area, &panel, &lines);
+        if Panel::has_frame(canvas) && rest.height / 3 >= charts::MIN_HEIGHT {
+            let (both, below) = split_top(rest, rest.height / 3);
+            let (left, right) = split_columns(both, both.width / 2);
+            charts::draw_refusals(data, snapshot, Refusal::Conflict, canvas, left);
+            charts::draw_refusals(data, snapshot, Refusal::Mismatch, canvas, right);
+            rest = below;
+        }
+        let rest = Panel::new("Clients").draw_for_rows(canvas, rest);
         let Some(offenders) = snapshot.offenders.value() else {
             rows::draw_unavailable_reason(
                 canvas,
@@ -176,7 +188,7 @@ impl Screen for ConflictsScreenState {
         if state.row_order().is_empty() {
             canvas.draw_line(
                 rest,
-                &Line::plain("ok No client got 409 or 422 in this time window."),
+                &Line::plain(" ok No client got 409 or 422 in this time window."),
             );
             return;
         }
@@ -199,7 +211,7 @@ impl Screen for ConflictsScreenState {
 /// Explains why the Conflicts screen is empty, and names the configuration that fills it.
 fn response_counts_setup_hint(why: &str) -> [Line; 3] {
     [
-        Line::plain(" The rates of 409 and 422 are off."),
+        Line::plain(" The rates of 409 and 422 are not configured."),
         Line::plain(
             " To turn them on, add [responses] with file = \"PATH\" of your access log to \
              unstuck.toml. A command or [responses.prometheus] works too.",

@@ -2,12 +2,12 @@
 //!
 //! ```text
 //!  !! CHARGED TWICE   2 charges, EUR 218.42 too much.
-//!    due EUR 218.42   booked nothing   kept EUR 436.84
+//!    due EUR 218.42   recorded nothing   net captured EUR 436.84
 //!
 //!     KEEP  pi_A  EUR 218.42  03-02 09:00  charged
 //!   REFUND  pi_B  EUR 218.42  03-02 09:01  charged
 //!
-//!    NEXT  refund pi_B (EUR 218.42) at the provider.
+//!    Next  refund pi_B (EUR 218.42) at the provider.
 //! ```
 
 use ratatui::layout::Rect;
@@ -21,7 +21,7 @@ use crate::list::{Cursor as _, position_after_motion};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::ui::Canvas;
-use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
+use crate::ui::widgets::panel::{Panel, draw_scrolled_lines, max_scroll_offset};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
@@ -321,7 +321,8 @@ impl PurchasePage {
                 others.list.go(motion, data.rows_per_page());
             }
             (RowCommand::Move(motion), _, None) => {
-                let lines = view::page_lines(data, self, id, data.size.0.into(), now);
+                let lines =
+                    view::page_lines(data, self, id, data.size.0.saturating_sub(2).into(), now);
                 let last = max_scroll_offset(&lines, data.size);
                 self.from = position_after_motion(self.from, motion, data.rows_per_page(), last);
             }
@@ -433,6 +434,7 @@ impl PurchasePage {
         if let Some(others) = &self.others {
             return others.draw_case_list(data, canvas, area);
         }
+        let area = Panel::new("Purchase").draw_for_rows(canvas, area);
         let lines = view::page_lines(data, self, id, area.width.into(), now);
         draw_scrolled_lines(canvas, area, &lines, self.from);
     }

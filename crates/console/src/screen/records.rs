@@ -1,13 +1,5 @@
 //! Tabs 2 and 3, Stuck and Unknown: the waiting records, their causes and their next steps.
 //!
-//! ```text
-//!  !! 9 STUCK   EUR 1,086.70   their lease expired more than 5 min ago
-//!      6  acme-psp answered late or not at all
-//!      3  no answer of acme-psp is stored                      f shows one group
-//!     SCOPE    KEY        AGE     STUCK AT         AMOUNT      TRY  NEXT
-//! > !! shop-eu  …7Q4K-91   21m23s  provider_called  EUR 128.40    3  lookup
-//! ```
-//!
 //! Each row is a record id, and its cells are looked up by that id. A row can therefore never show
 //! one record and act on another.
 
@@ -18,21 +10,24 @@ use ratatui::layout::Rect;
 use super::record;
 use crate::data::ConsoleData;
 use crate::data::open_payments::OverviewPaymentGroup;
+use crate::data::signals::{Reading, RecordListKind};
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::ScreenFocusTarget;
 use crate::navigation::ScreenId;
 use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
+use crate::screen::level::{signed, style_for_alarm_level, tab_sign};
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
-use crate::ui::layout::{LayoutSize, split_bottom, split_left, split_top};
-use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::layout::{LayoutSize, split_bottom, split_columns};
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
+use crate::ui::widgets::table::TableLayout;
 use crate::ui::widgets::table::{self, Table};
+use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::snapshot::{Signal, Snapshot};
-use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
 use payments::money::ExactOrCappedCount;
 use payments::record::Record;
@@ -52,31 +47,23 @@ pub use sorting::{RecordSortKey, SortDirection};
 /// The maximum number of groups of payments, by state or by cause, that are shown above the rows.
 const MAX_PAYMENT_GROUPS_SHOWN: usize = 4;
 /// The width of the preview pane.
-const PREVIEW_PANE_WIDTH: u16 = 46;
+const PREVIEW_PANE_WIDTH: u16 = 44;
 
 const STUCK_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::STUCK_PAYMENTS,
-    titles: ["Stuck", "Stuck"],
+    title: "Stuck",
     word: "stuck",
-    says: "Stuck: idempotency records that block customers' retries",
+    says: "Stuck: records that block customers' retries, or else payments that stay open",
     queries: &["get_stuck"],
 };
 
 const UNKNOWN_OUTCOME_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::UNKNOWN_OUTCOME,
-    titles: ["Unknown", "Unkn"],
+    title: "Unknown",
     word: "unknown",
     says: "Unknown: payments with unknown outcome, which may have been charged",
     queries: &["get_unknown"],
 };
-
-/// Whether a list shows the stuck records or those with an unknown outcome.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum RecordListKind {
-    #[default]
-    Stuck,
-    Unknown,
-}
 
 /// The state of one record list, which is the Stuck tab or the Unknown tab.
 #[derive(Debug, Clone, Default)]
@@ -100,25 +87,9 @@ impl RecordsScreenState {
         }
     }
 
-    fn records_query_result<'w>(
-        &self,
-        snapshot: &'w Snapshot,
-    ) -> &'w DatabaseQueryOutcome<Vec<Record>> {
-        match self.which {
-            RecordListKind::Stuck => &snapshot.stuck,
-            RecordListKind::Unknown => &snapshot.unknown,
-        }
-    }
-
-    fn records<'w>(&self, data: &'w ConsoleData) -> &'w [Record] {
-        data.snapshot()
-            .and_then(|snapshot| self.records_query_result(snapshot).value())
-            .map_or(&[], Vec::as_slice)
-    }
-
     /// Whether any row matches a filter.
     pub fn filter_matches_any_row(&self, data: &ConsoleData, filter: &str) -> bool {
-        self.records(data)
+        data.listed_records(self.which)
             .iter()
             .any(|record| record_matches_filter(data, record, filter))
     }
@@ -128,14 +99,18 @@ impl RecordsScreenState {
     fn records_before_filter<'w>(&self, data: &'w ConsoleData) -> Vec<&'w Record> {
         match &self.selection {
             Some(selection) => data.records_in_overview_group(selection),
-            None => self.records(data).iter().collect(),
+            None => data.listed_records(self.which),
         }
     }
 
     /// Counts the records of this list by payment state. While no record has a known state, it counts them by the cause
     /// of being stuck instead.
     fn counts_by_state_or_cause(&self, data: &ConsoleData) -> Vec<(OverviewPaymentGroup, usize)> {
-        let here: HashSet<&RecordId> = self.records(data).iter().map(|one| &one.id).collect();
+        let here: HashSet<&RecordId> = data
+            .listed_records(self.which)
+            .into_iter()
+            .map(|one| &one.id)
+            .collect();
         let states = data.states_of_open_payments().into_iter();
         let mut all: Vec<OverviewPaymentGroup> = states.map(OverviewPaymentGroup::State).collect();
         if all.is_empty() {
@@ -147,9 +122,14 @@ impl RecordsScreenState {
         all.extend(self.selection.clone().filter(|own| !all.contains(own)));
         let count = |selection: OverviewPaymentGroup| {
             let selected = data.records_in_overview_group(&selection);
-            let is_shown = self.selection.as_ref() == Some(&selection)
-                || selected.iter().any(|record| here.contains(&record.id));
-            is_shown.then_some((selection, selected.len()))
+            if self.selection.as_ref() == Some(&selection) {
+                return Some((selection, selected.len()));
+            }
+            let listed = selected
+                .iter()
+                .filter(|record| here.contains(&record.id))
+                .count();
+            (listed > 0).then_some((selection, listed))
         };
         all.into_iter().filter_map(count).collect()
     }
@@ -164,25 +144,12 @@ impl Screen for RecordsScreenState {
         }
     }
 
-    /// Returns the titles of this tab. If no idempotency table is mapped, the tab of payments with an unknown outcome
-    /// takes the titles of the Stuck tab.
-    fn titles(&self, data: &ConsoleData) -> [&'static str; 2] {
-        match self.which {
-            _ if data.has_idempotency_table() => self.name().titles,
-            RecordListKind::Stuck => ["Records"; 2],
-            RecordListKind::Unknown => STUCK_TAB_INFO.titles,
-        }
+    fn sign(&self, data: &ConsoleData) -> TabSign {
+        tab_sign(data.payment_signal(self.which).level())
     }
 
-    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
-        tab_count_label(
-            data,
-            if self.which == RecordListKind::Stuck {
-                Signal::Stuck
-            } else {
-                Signal::Unknown
-            },
-        )
+    fn filter(&self) -> Option<&str> {
+        Some(&self.filter)
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
@@ -203,7 +170,7 @@ impl Screen for RecordsScreenState {
     }
 
     fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
-        let is_read = |snapshot| self.records_query_result(snapshot).value().is_some();
+        let is_read = |snapshot| data.polled_list(self.which, snapshot).value().is_some();
         if !data.snapshot().is_some_and(is_read) {
             return;
         }
@@ -288,11 +255,17 @@ impl Screen for RecordsScreenState {
             );
             return;
         };
-        let answer = self.records_query_result(snapshot);
+        let answer = data.polled_list(self.which, snapshot);
+        let panel = Panel::new(self.name().title).with_alarm(style_for_alarm_level(
+            data.payment_signal(self.which).level(),
+        ));
+        if let Some(why) = snapshot.signals_off.get(&data.signal_behind(self.which)) {
+            return panel.draw_text(canvas, area, &setup_lines(why));
+        }
         let mut lines = vec![self.headline(data, snapshot)];
         if answer.value().is_some() {
             lines.extend(self.state_or_cause_count_lines(data));
-            lines.push(self.filter_and_sort_line(data, snapshot));
+            lines.push(self.filter_and_sort_line(data));
         }
         lines.extend(marking::marked_records_summary_line(data, self));
         lines.extend(rows::new_rows_notice(
@@ -300,15 +273,13 @@ impl Screen for RecordsScreenState {
             "record",
             "records",
         ));
-        let rest = draw_screen_summary(canvas, area, &lines);
+        let rest = draw_screen_summary(canvas, area, &panel, &lines);
         if let Some(why) = answer.missing_value_reason() {
-            let lines = wrap_lines(
-                &[data_unavailable_line("this list", why)],
-                usize::from(area.width),
+            return self.list_panel(data).draw_text(
                 canvas,
+                rest,
+                &[data_unavailable_line("this list", why)],
             );
-            canvas.draw_lines(rest, &lines);
-            return;
         }
         if self.list.row_order().is_empty() {
             let text = match self.records_before_filter(data).len() {
@@ -324,8 +295,9 @@ impl Screen for RecordsScreenState {
                  groups."
                 }
             };
-            canvas.draw_line(rest, &Line::plain(text));
-            return;
+            return self
+                .list_panel(data)
+                .draw_text(canvas, rest, &[Line::plain(text)]);
         }
         self.draw_rows_and_preview(data, canvas, rest, now);
     }
@@ -342,19 +314,24 @@ impl RecordsScreenState {
     ) {
         let room = canvas.layout_size();
         let (list, preview) = if room.has_preview() {
-            split_left(area, area.width.saturating_sub(PREVIEW_PANE_WIDTH))
+            split_columns(area, PREVIEW_PANE_WIDTH)
         } else {
-            (area, Rect::default())
+            split_bottom(
+                area,
+                if room == LayoutSize::One && area.height > 11 {
+                    4
+                } else {
+                    0
+                },
+            )
         };
-        let (rows, below) = split_bottom(
-            list,
-            if room == LayoutSize::One && list.height > 12 {
-                5
-            } else {
-                0
-            },
-        );
         let ids = self.list.row_order();
+        let position = self.list.cursor_index().map_or(0, |index| index + 1);
+        let note = Line::new(StyleRole::Dim, format!("row {position} of {}", ids.len()));
+        let rows = self
+            .list_panel(data)
+            .with_note(note)
+            .draw_for_rows(canvas, list);
         let (columns, cells) = columns::record_list_columns(data, ids);
         let what = Table {
             columns: &columns,
@@ -366,72 +343,66 @@ impl RecordsScreenState {
                 .map(|id| columns::record_row_cells(data, id, &cells, now))
                 .unwrap_or_default()
         };
-        let hidden = if rows.width < 76 {
-            table::draw_rows_as_cards(canvas, rows, what, row)
-        } else {
-            table::draw_table(canvas, rows, what, row)
+        match rows::table_layout_for_area(rows) {
+            TableLayout::Cards => table::draw_rows_as_cards(canvas, rows, what, row),
+            TableLayout::Rows => table::draw_table(canvas, rows, what, row),
         };
         let Some(id) = self.list.cursor() else { return };
         if room.has_preview() {
-            let (_, inside) = split_left(preview, 1);
-            let lines = wrap_lines(
-                &record::record_preview_lines(data, id, now),
-                usize::from(inside.width),
+            Panel::new("Selected").draw_text(
                 canvas,
+                preview,
+                &record::record_preview_lines(data, id, now),
             );
-            canvas.draw_lines(inside, &lines);
         } else {
-            draw_lines_below_list(data, id, hidden, canvas, below, now);
+            draw_short_preview(data, id, canvas, preview, now);
         }
     }
 
+    fn list_panel(&self, data: &ConsoleData) -> Panel {
+        Panel::new(if data.signal_behind(self.which) == Signal::Stuck {
+            "Records"
+        } else {
+            "Payments"
+        })
+    }
+
+    /// Returns the number of this list's payments that are only pending too long, if there are any.
+    fn pending_count(&self, data: &ConsoleData) -> Option<ExactOrCappedCount> {
+        let pending = data.snapshot()?.signal_count(Signal::Pending)?.count;
+        (pending.lower_bound() > 0 && data.lists_pending(self.which)).then_some(pending)
+    }
+
     fn headline(&self, data: &ConsoleData, snapshot: &Snapshot) -> Line {
-        let pulse = |signal| snapshot.signal_count(signal);
-        let (signal, state) = match self.which {
-            RecordListKind::Stuck => (Signal::Stuck, "STUCK"),
-            RecordListKind::Unknown if !data.has_idempotency_table() => (Signal::Unknown, "STUCK"),
-            RecordListKind::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
-        };
         let limit = format_duration_for_prose(data.setup.context.policy.stuck_after);
-        let more = match self.which {
-            RecordListKind::Stuck => format!("their lease expired more than {limit} ago"),
-            RecordListKind::Unknown => {
-                match pulse(Signal::Pending).filter(|pending| pending.count.lower_bound() > 0) {
-                    Some(pending) => format!(
-                        "money may have moved; {} more are pending too long",
-                        pending.count
-                    ),
-                    None if !data.has_idempotency_table() => format!("open for more than {limit}"),
-                    None => "money may have moved".to_owned(),
-                }
+        let (state, meaning) = match self.which {
+            RecordListKind::Stuck if data.has_idempotency_table() => {
+                ("stuck", format!("lease expired over {limit} ago"))
             }
+            RecordListKind::Stuck => ("stuck", format!("open for over {limit}")),
+            RecordListKind::Unknown => ("with unknown outcome", "money may have moved".to_owned()),
         };
-        match pulse(signal) {
-            None => Line::new(StyleRole::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
-                "   the number of payments {}",
-                state.to_lowercase()
-            )),
-            Some(p) if p.count.lower_bound() == 0 => match snapshot.warnings.first() {
-                Some(warning) => Line::new(StyleRole::Unknown, format!(" ? {}", warning.what)),
-                None => Line::new(
-                    StyleRole::Good,
-                    format!("ok   No payments {}.", state.to_lowercase()),
-                ),
-            },
-            Some(p) => {
-                let money = if p.money.is_empty() {
-                    "amount not known".to_owned()
-                } else {
-                    p.money.to_string()
-                };
-                Line::new(
-                    StyleRole::BadgeCritical,
-                    format!(" !! {} {state} ", p.count),
-                )
-                .append_styled(StyleRole::Heading, format!("   {money}"))
-                .append_styled(StyleRole::Dim, format!("   {more}"))
-            }
+        let Reading::Known(level, counted) = data.payment_signal(self.which) else {
+            let why = snapshot
+                .warnings
+                .first()
+                .map_or("it could not be counted", |warning| &warning.what);
+            return data_unavailable_line(&format!("the number of payments {state}"), why);
+        };
+        let mut line = signed(level, format!("{} {state}", counted.label()));
+        if counted.count.lower_bound() > 0 {
+            let money = if counted.money.is_empty() {
+                "amount not known".to_owned()
+            } else {
+                counted.money.to_string()
+            };
+            line.push(StyleRole::Heading, format!("   {money}"));
+            line.push(StyleRole::Dim, format!("   {meaning}"));
         }
+        if let Some(pending) = self.pending_count(data) {
+            line.push(StyleRole::Dim, format!("; {pending} more pending too long"));
+        }
+        line
     }
 
     /// Returns one line for each group of payments with the same state or cause, or only the line of the selected
@@ -465,7 +436,7 @@ impl RecordsScreenState {
     }
 
     /// Describes the filter, the sort order and the number of rows.
-    fn filter_and_sort_line(&self, data: &ConsoleData, snapshot: &Snapshot) -> Line {
+    fn filter_and_sort_line(&self, data: &ConsoleData) -> Line {
         let glyphs = data.setup.look.glyphs;
         let arrow = if self.order == SortDirection::Pressing {
             glyphs.order.0
@@ -480,7 +451,7 @@ impl RecordsScreenState {
         let total = self.records_before_filter(data).len();
         // A poll returns one page of records, so say if there are more.
         let page = match self
-            .total_record_count(snapshot)
+            .total_record_count(data)
             .filter(|_| self.selection.is_none())
         {
             Some(all) if usize::try_from(all.lower_bound()).is_ok_and(|all| all > total) => {
@@ -506,85 +477,56 @@ impl RecordsScreenState {
     }
 
     /// Returns the total number of records, if it is known.
-    fn total_record_count(&self, snapshot: &Snapshot) -> Option<ExactOrCappedCount> {
-        let count = |signal| snapshot.signal_count(signal).map(|pulse| pulse.count);
-        match self.which {
-            RecordListKind::Stuck => count(Signal::Stuck),
-            RecordListKind::Unknown => match (count(Signal::Unknown)?, count(Signal::Pending)) {
-                (
-                    ExactOrCappedCount::Exactly(unknown),
-                    Some(ExactOrCappedCount::Exactly(pending)),
-                ) => Some(ExactOrCappedCount::Exactly(unknown.saturating_add(pending))),
-                (unknown, pending) => {
-                    let least = pending
-                        .map_or(0, ExactOrCappedCount::lower_bound)
-                        .saturating_add(unknown.lower_bound());
-                    Some(ExactOrCappedCount::MoreThan(least.saturating_sub(1)))
-                }
-            },
-        }
+    fn total_record_count(&self, data: &ConsoleData) -> Option<ExactOrCappedCount> {
+        let Reading::Known(_, counted) = data.payment_signal(self.which) else {
+            return None;
+        };
+        Some(match (counted.count, self.pending_count(data)) {
+            (count, None) => count,
+            (ExactOrCappedCount::Exactly(count), Some(ExactOrCappedCount::Exactly(pending))) => {
+                ExactOrCappedCount::Exactly(count.saturating_add(pending))
+            }
+            (count, Some(pending)) => ExactOrCappedCount::MoreThan(
+                count.lower_bound().saturating_add(pending.lower_bound()) - 1,
+            ),
+        })
     }
 }
 
-/// The maximum width of a record's id in front of a sentence.
+/// The maximum width of a record's id in a title.
 const MAX_RECORD_NAME_WIDTH: usize = 48;
 
-/// Draws the lines below the list at 80x24: the selected record's state and the note about
-/// deleting.
-fn draw_lines_below_list(
+/// Draws the selected record's state below the list, in a window that has no room beside it.
+fn draw_short_preview(
     data: &ConsoleData,
     id: &RecordId,
-    hidden: usize,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let (_, area) = split_top(area, 1);
-    let mut lines = Vec::new();
-    if let Some(record) = data.newest_known_record(id) {
-        let (sentence, _) = record::describe_record_state(data, record, now);
-        let name = truncate_to_width(
-            &data.payment_display_label(id),
-            MAX_RECORD_NAME_WIDTH,
-            EndKeptOnTruncation::End,
-            canvas.charset(),
-        );
-        lines.push(Line::plain(format!(" {name}: ")).append_plain(sentence));
-    }
-    let mut wrapped = wrap_lines(&lines, usize::from(area.width), canvas);
-    wrapped.truncate(2);
-    if hidden > 0 {
-        wrapped.push(Line::new(
-            StyleRole::Dim,
-            format!(" {hidden} more below (G = last)."),
-        ));
-    }
-    wrapped.push(Line::new(
-        StyleRole::Dim,
-        " Records are never deleted here. Press Del to see why, and what to do instead.",
-    ));
-    canvas.draw_lines(area, &wrapped);
+    let Some(record) = data.newest_known_record(id) else {
+        return;
+    };
+    let (sentence, _) = record::describe_record_state(data, record, now);
+    let name = truncate_to_width(
+        &data.payment_display_label(id),
+        MAX_RECORD_NAME_WIDTH,
+        EndKeptOnTruncation::End,
+        canvas.charset(),
+    );
+    let note = Line::new(StyleRole::Dim, "Records are never deleted here");
+    Panel::new(name)
+        .with_note(note)
+        .draw_text(canvas, area, &[Line::plain(sentence)]);
 }
 
-/// Returns the count that is shown in a tab's title, with its style. It is `?` when the count is not known.
-fn tab_count_label(data: &ConsoleData, signal: Signal) -> (String, StyleRole) {
-    let Some(snapshot) = data.snapshot() else {
-        return ("?".into(), StyleRole::Unknown);
-    };
-    match snapshot.signal_count(signal) {
-        None if snapshot.signals_off.contains_key(&signal) => ("-".into(), StyleRole::Dim),
-        None => ("?".into(), StyleRole::Unknown),
-        // A count of zero is not trusted while rows may be hidden or stale.
-        Some(pulse) if pulse.count.lower_bound() == 0 && !snapshot.warnings.is_empty() => {
-            ("?".into(), StyleRole::Unknown)
-        }
-        Some(pulse) if pulse.count.lower_bound() == 0 => ("0".into(), StyleRole::Normal),
-        Some(pulse) => {
-            let level = monitor::alarm::signal_alarm_level(pulse, &data.setup.normals);
-            (
-                pulse.count.format_compact(),
-                super::overview::style_for_alarm_level(level),
-            )
-        }
-    }
+/// Says how to turn on a list for which the mapping has no state.
+fn setup_lines(why: &str) -> [Line; 3] {
+    [
+        Line::plain("This signal is not configured."),
+        Line::plain(
+            "To turn it on, list the statuses of an unfinished payment as `open` or `unknown` on the payments in unstuck.toml, or run unstuck init.",
+        ),
+        Line::new(StyleRole::Dim, why),
+    ]
 }

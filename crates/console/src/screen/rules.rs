@@ -1,7 +1,7 @@
-//! Tab 5, Rules: the state of each rule, and the rows that violate it.
+//! Tab 5, Invariants: the state of each rule, and the rows that violate it.
 //!
 //! ```text
-//!    ID   RULE IN WORDS                           STATE      ROWS  CHECKED
+//!    ID   INVARIANT                               STATE      ROWS  CHECKED
 //! !! I3   every success has a done record         VIOLATED      2  7s ago
 //!  ? I8   settlement equals our database          NOT KNOWN     -  why
 //! ```
@@ -14,14 +14,18 @@ use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
 use crate::requests::UiRequests;
+use crate::screen::level::{style_for_alarm_level, tab_sign};
 use crate::sheet::{ExportSheet, cell_text_or_empty};
 use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{LayoutSize, split_bottom, split_top};
+use crate::ui::regions::Target;
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{
     self, data_unavailable_line, draw_screen_summary, span_or_placeholder,
 };
 use crate::ui::widgets::table::Column;
+use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
@@ -32,9 +36,9 @@ use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today}
 
 const RULES_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::RULES,
-    titles: ["Rules", "Rules"],
+    title: "Invariants",
     word: "invariants",
-    says: "Rules: checks that the money is correct right now",
+    says: "Invariants: checks that the money is correct right now",
     queries: &["rules"],
 };
 
@@ -104,9 +108,14 @@ impl Screen for RulesScreenState {
         let Some(broken) =
             selected_rule_report(data, self).filter(|report| !report.violations().is_empty())
         else {
+            // Scripts read the exported file by its headings.
+            let mut columns = RULE_COLUMNS.to_vec();
+            if let Some(sentence) = columns.get_mut(1) {
+                sentence.title = "RULE IN WORDS";
+            }
             return Some(ExportSheet::from_table(
                 "rules",
-                RULE_COLUMNS,
+                &columns,
                 data.snapshot()?
                     .rules
                     .iter()
@@ -167,22 +176,14 @@ impl Screen for RulesScreenState {
         }
     }
 
-    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
-        let Some(snapshot) = data.snapshot() else {
-            return ("?".into(), StyleRole::Unknown);
-        };
-        let ranks: Vec<u8> = snapshot.rules.iter().map(rule_urgency_rank).collect();
-        let violated = ranks.iter().filter(|r| **r < 2).count();
-        match (
-            violated,
-            ranks.contains(&0),
-            ranks.contains(&2) || ranks.is_empty(),
-        ) {
-            (1.., true, _) => (violated.to_string(), StyleRole::Critical),
-            (1.., false, _) => (violated.to_string(), StyleRole::Caution),
-            (0, _, true) => ("?".into(), StyleRole::Unknown),
-            (0, _, false) => ("0".into(), StyleRole::Normal),
-        }
+    fn sign(&self, data: &ConsoleData) -> TabSign {
+        tab_sign(data.invariant_signal().level())
+    }
+
+    /// The violations are numbered after the rules.
+    fn select_row(&mut self, index: usize) {
+        self.list.go_to(index);
+        self.row = index.checked_sub(self.list.row_order().len());
     }
 
     fn on_command(
@@ -219,19 +220,27 @@ impl Screen for RulesScreenState {
                 &data_unavailable_line("the rules", "no data from the database yet"),
             );
         };
-        let rest = draw_screen_summary(canvas, area, &rules_header_lines(data, snapshot, now));
+        let panel = Panel::new("Invariants")
+            .with_alarm(style_for_alarm_level(data.invariant_signal().level()));
+        let rest = draw_screen_summary(
+            canvas,
+            area,
+            &panel,
+            &rules_header_lines(data, snapshot, now),
+        );
         let rows_below = selected_rule_report(data, self)
             .map_or(0, |r| r.violations().len())
             .max(1);
         let wanted = u16::try_from(rows_below)
             .unwrap_or(u16::MAX)
-            .saturating_add(4);
+            .saturating_add(5);
         let most = if canvas.layout_size() == LayoutSize::Card {
             rest.height / 3
         } else {
             rest.height / 2
         };
         let (list, detail) = split_bottom(rest, wanted.min(most));
+        let list = Panel::new("Checks").draw_for_rows(canvas, list);
         let row = |id: &String| {
             snapshot
                 .rules
@@ -247,17 +256,22 @@ impl Screen for RulesScreenState {
             row,
         );
         if let Some(report) = selected_rule_report(data, self) {
+            let detail = Panel::new("Selected").draw_for_rows(canvas, detail);
             draw_violations(data, report, self.row, canvas, detail, now);
+            let rules = self.list.row_order().len();
+            canvas
+                .regions
+                .retarget_rows(detail, |index| Some(Target::Row(rules + index)));
         }
     }
 }
 
 const RULE_COLUMNS: &[Column] = &[
     Column::for_text("ID", 3, 0),
-    Column::for_text("RULE IN WORDS", 41, 1).with_max_width(80),
+    Column::for_text("INVARIANT", 39, 1).with_max_width(110),
     Column::for_text("STATE", 9, 1),
     Column::for_numbers("ROWS", 6, 2),
-    Column::for_text("CHECKED", 8, 3),
+    Column::for_text("CHECKED", 8, 3).with_max_width(10),
 ];
 
 const RECORD_VIOLATION_COLUMNS: &[Column] = &[
@@ -307,7 +321,7 @@ fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<
             lines.push(
                 Line::new(
                     role,
-                    format!("{sign} {} of {all} rules VIOLATED", violated.len()),
+                    format!("{sign} {} of {all} invariants VIOLATED", violated.len()),
                 )
                 .append_plain(format!(": {}", first.rule.sentence)),
             );
@@ -342,13 +356,13 @@ fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<
         None if unjudged == 0 && all > 0 && count_partly_checked_rules(snapshot) == 0 => {
             lines.push(Line::new(
                 StyleRole::Good,
-                format!("ok All {all} rules were checked. No violations."),
+                format!("ok All {all} invariants were checked. No violations."),
             ));
         }
         None if unjudged == 0 && all > 0 => lines.push(
             Line::new(
                 StyleRole::Good,
-                format!("ok No violations of the {all} rules in recent rows."),
+                format!("ok No violations of the {all} invariants in recent rows."),
             )
             .append_plain(format!(
                 " {} are still checking older rows (passed*).",
@@ -435,7 +449,14 @@ fn rule_row_cells(data: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span
         RuleState::Off { .. } => ("  ", StyleRole::Dim, "off", "-".into(), "-".into()),
     };
     vec![
-        span(role, sign.into()),
+        span(
+            if role == StyleRole::Good {
+                StyleRole::Ok
+            } else {
+                role
+            },
+            sign.into(),
+        ),
         span(role, report.rule.id.clone()),
         span(StyleRole::Normal, report.rule.sentence.clone()),
         span(role, word.into()),
@@ -453,7 +474,6 @@ fn draw_violations(
     area: Rect,
     now: Now,
 ) {
-    let (_, area) = split_top(area, u16::from(area.height > 6));
     let full = Line::new(StyleRole::Heading, format!(" {}  ", report.rule.id))
         .append_plain(report.rule.sentence.clone());
     let is_built_in =

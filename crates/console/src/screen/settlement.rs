@@ -21,14 +21,17 @@ use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenId, TimeDisplayMode};
 use crate::requests::UiRequests;
+use crate::screen::level::tab_sign;
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
-use crate::ui::layout::{split_bottom, split_left, split_top};
-use crate::ui::widgets::panel::{draw_panel, wrap_lines};
+use crate::ui::layout::{split_bottom, split_columns, split_top};
+use crate::ui::widgets::panel::{Panel, wrap_lines};
 use crate::ui::widgets::rows::{self, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::{Column, TableLayout};
+use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use guard::acknowledgement::FindingToAcknowledge;
+use monitor::alarm::Level;
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
@@ -45,7 +48,7 @@ pub use weigh::BreakSortKey;
 
 const SETTLEMENT_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::SETTLEMENT,
-    titles: ["Settlement", "Settled"],
+    title: "Settlement",
     word: "reconciliation",
     says: "Settlement: differences between provider reports and our database",
     queries: &["get_reports", "get_breaks"],
@@ -103,23 +106,18 @@ impl Screen for SettlementScreenState {
         ))
     }
 
-    fn count(&self, data: &ConsoleData) -> (String, StyleRole) {
-        match data
-            .snapshot()
-            .map(|snapshot| (&snapshot.reconciliation, count_overdue_breaks(snapshot)))
-        {
-            Some((DatabaseQueryOutcome::Known { value, .. }, _)) if value.reports.is_empty() => {
-                (String::new(), StyleRole::Normal)
+    fn sign(&self, data: &ConsoleData) -> TabSign {
+        let Some(snapshot) = data.snapshot() else {
+            return tab_sign(Level::NotKnown);
+        };
+        match &snapshot.reconciliation {
+            DatabaseQueryOutcome::NotKnown { .. } => tab_sign(Level::NotKnown),
+            _ if matches!(count_overdue_breaks(snapshot), Some((1.., _))) => {
+                tab_sign(Level::Caution)
             }
-            Some((DatabaseQueryOutcome::Known { value, .. }, Some((1.., _)))) => {
-                (value.break_count_label(), StyleRole::Caution)
-            }
-            Some((DatabaseQueryOutcome::Known { value, .. }, _)) => {
-                (value.break_count_label(), StyleRole::Normal)
-            }
-            Some((DatabaseQueryOutcome::Off { .. }, _)) => ("-".into(), StyleRole::Dim),
-            Some((DatabaseQueryOutcome::NotKnown { .. }, _)) | None => {
-                ("?".into(), StyleRole::Unknown)
+            DatabaseQueryOutcome::Known { value, .. } if !value.reports.is_empty() => TabSign::Calm,
+            DatabaseQueryOutcome::Known { .. } | DatabaseQueryOutcome::Off { .. } => {
+                TabSign::Unused
             }
         }
     }
@@ -154,27 +152,29 @@ impl Screen for SettlementScreenState {
     }
 
     fn view(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let panel = Panel::new("Settlement");
         let Some(all) = loaded_settlement_results(data) else {
             let why = data
                 .snapshot()
                 .map_or(Some("no data from the database yet"), |seen| {
                     seen.reconciliation.missing_value_reason()
                 });
-            return rows::draw_unavailable_reason(canvas, area, "settlement breaks", why);
+            let inside = panel.draw(canvas, area);
+            return rows::draw_unavailable_reason(canvas, inside, "settlement breaks", why);
         };
         if all.reports.is_empty() {
-            draw_screen_summary(canvas, area, &head::no_settlement_report_lines());
-            return;
+            return panel.draw_text(canvas, area, &head::no_settlement_report_lines());
         }
         let rest = draw_screen_summary(
             canvas,
             area,
+            &panel,
             &head::settlement_summary_lines(data, all, self, canvas.charset(), now),
         );
         let (rest, dictum) = split_bottom(rest, u16::from(rest.height > 4));
         canvas.draw_line(dictum, &Line::new(StyleRole::Dim, READ_ONLY_REMINDER));
         if canvas.layout_size().has_preview() {
-            let (list, beside) = split_left(rest, rest.width.saturating_sub(46));
+            let (list, beside) = split_columns(rest, 45);
             draw_settlement_breaks(data, self, all, canvas, list, now);
             draw_break_details_and_reports(data, self, all, canvas, beside, now);
         } else {
@@ -300,9 +300,11 @@ fn draw_settlement_breaks(
     now: Now,
 ) {
     let at = data.database_time_for_ages(now);
+    let area = Panel::new("Breaks").draw_for_rows(canvas, area);
     let rest = if area.height >= 13 && rows::table_layout_for_area(area) == TableLayout::Rows {
         let (kinds, rest) = split_top(area, 6);
         head::draw_break_kinds_table(canvas, kinds, all, state.kind, at);
+        canvas.regions.retarget_rows(kinds, |_| None);
         rest
     } else {
         let (line, rest) = split_top(area, u16::from(area.height > 5));
@@ -365,12 +367,12 @@ fn draw_break_details_and_reports(
             area.height
         };
         let (place, rest) = split_top(area, wanted.min(most));
-        let inside = draw_panel(canvas, place, "BREAK");
+        let inside = Panel::new("Selected").draw(canvas, place);
         canvas.draw_lines(inside, &lines);
         below = rest;
     }
     if below.height > 4 {
-        let inside = draw_panel(canvas, below, "REPORTS");
+        let inside = Panel::new("Reports").draw(canvas, below);
         let lines = wrap_lines(
             &head::settlement_report_list_lines(all, at),
             usize::from(inside.width),

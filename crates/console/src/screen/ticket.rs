@@ -12,7 +12,7 @@ use crate::list::{Cursor, KeepRowsInPlace, ListState};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::tab::{Screen, ScreenInfo};
-use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, StyleRole};
@@ -28,7 +28,7 @@ const MAX_SEARCH_BOX_ROWS: usize = 4;
 
 const TICKET_SCREEN_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::SUPPORT_TICKET,
-    titles: ["Ticket", "Ticket"],
+    title: "Ticket",
     word: "ticket",
     says: "Ticket: whether a customer was charged twice, and what to reply",
     queries: &["get_find", "get_find_paid", "get_names", "get_case"],
@@ -270,7 +270,7 @@ impl Screen for TicketScreenState {
         if !self.search_results().is_empty() {
             lines.clear();
         }
-        lines.extend(search_box_lines(self, area.width, canvas));
+        lines.extend(search_box_lines(self, area.width.saturating_sub(4), canvas));
         match &self.finding {
             SearchProgress::Nothing => {}
             SearchProgress::Asked(_) => lines.push(Line::new(StyleRole::Info, " i searching…")),
@@ -325,10 +325,10 @@ impl Screen for TicketScreenState {
         }
         let found = self.search_results();
         if found.is_empty() {
-            canvas.draw_lines(area, &wrap_lines(&lines, usize::from(area.width), canvas));
-            return;
+            return Panel::new("Search").draw_text(canvas, area, &lines);
         }
-        let rest = draw_screen_summary(canvas, area, &lines);
+        let rest = draw_screen_summary(canvas, area, &Panel::new("Search"), &lines);
+        let rest = Panel::new("Matches").draw_for_rows(canvas, rest);
         let (columns, texts): (Vec<Column>, Vec<SearchResultCellFormatter>) = SEARCH_RESULT_COLUMNS
             .into_iter()
             .filter(|(_, text)| found.iter().any(|one| text(one).is_some()))

@@ -13,6 +13,7 @@ use unicode_width::UnicodeWidthStr as _;
 use super::Appearance;
 use super::layout::LayoutSize;
 use super::line::Line;
+use super::regions::Regions;
 use super::theme::StyleRole;
 use payments::text::glyphs::Charset;
 use payments::text::safe_text_for_charset;
@@ -22,6 +23,7 @@ pub struct Canvas<'a> {
     buffer: &'a mut Buffer,
     look: &'a Appearance,
     over: Option<StyleRole>,
+    pub regions: Regions,
 }
 
 impl<'a> Canvas<'a> {
@@ -31,6 +33,7 @@ impl<'a> Canvas<'a> {
             buffer,
             look,
             over: None,
+            regions: Regions::default(),
         }
     }
 
@@ -157,6 +160,22 @@ impl<'a> Canvas<'a> {
         used
     }
 
+    /// Draws one line over what is already there, such as a frame, without taking on its style.
+    pub fn draw_over(&mut self, area: Rect, line: &Line) {
+        let width = u16::try_from(line.width(self.charset()))
+            .unwrap_or(u16::MAX)
+            .min(area.width);
+        self.clear(
+            Rect {
+                width,
+                height: area.height.min(1),
+                ..area
+            },
+            StyleRole::Normal,
+        );
+        self.draw_line(area, line);
+    }
+
     /// Draws a right-aligned line.
     pub fn draw_right_aligned(&mut self, area: Rect, line: &Line) {
         let width = u16::try_from(line.width(self.charset()))
@@ -243,7 +262,7 @@ impl<'a> Canvas<'a> {
                 width: area.width.saturating_sub(2),
                 ..top
             };
-            self.draw_line(room, &title);
+            self.draw_over(room, &title);
         }
         Rect {
             x: area.x.saturating_add(2),

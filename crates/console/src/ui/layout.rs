@@ -1,6 +1,6 @@
 //! The layout for each window size.
 //!
-//! Below 80x24, rows are drawn as cards in one column, and no size is refused. 80x24 has one pane,
+//! Below 80x24, rows are drawn as cards without panels, and no size is refused. 80x24 has one pane,
 //! 120 columns add a preview pane, and 140x40 has two columns.
 
 use ratatui::layout::Rect;
@@ -90,28 +90,21 @@ pub fn split_bottom(area: Rect, height: u16) -> (Rect, Rect) {
     split_top(area, area.height.saturating_sub(height))
 }
 
-/// Splits an area into its first `width` columns and the rest, with a gap of one column between them.
-pub fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
+/// Splits an area into the part left of its last `width` columns, and those last columns.
+pub fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
     let width = width.min(area.width);
-    let x = area
-        .x
-        .saturating_add(width)
-        .saturating_add(1)
-        .min(area.right());
+    let left = Rect {
+        width: area.width - width,
+        ..area
+    };
     (
-        Rect { width, ..area },
+        left,
         Rect {
-            x,
-            width: area.right().saturating_sub(x),
+            x: left.right(),
+            width,
             ..area
         },
     )
-}
-
-/// Splits an area into two columns. The left one gets `share` percent.
-pub fn split_by_percent(area: Rect, share: u16) -> (Rect, Rect) {
-    let width = u32::from(area.width).saturating_mul(u32::from(share)) / 100;
-    split_left(area, u16::try_from(width).unwrap_or(area.width))
 }
 
 /// Narrows an area by one column on each side.

@@ -125,6 +125,18 @@ impl Line {
             .collect()
     }
 
+    /// Shortens the line to one row of `width` columns, and marks the cut.
+    #[must_use]
+    pub fn shortened(self, width: usize, charset: Charset) -> Self {
+        if self.width(charset) <= width {
+            return self;
+        }
+        let mut rows = self.wrap(width.saturating_sub(2), 0, charset).into_iter();
+        rows.next()
+            .unwrap_or_default()
+            .append_styled(StyleRole::Dim, "…")
+    }
+
     /// Appends another line's spans to this line.
     #[must_use]
     pub fn append_line(mut self, other: Self) -> Self {

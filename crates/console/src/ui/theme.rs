@@ -85,7 +85,20 @@ pub enum StyleRole {
     Read,
     /// A field that takes text.
     Field,
+    /// The sign `ok`, and the title of the all-clear.
+    Ok,
+    /// The frame of a panel without an alarm.
+    Border,
+    /// The ordinary bars of a chart.
+    Chart,
 }
+
+/// The roles that a theme may lack, each with the role whose style it then has.
+const STAND_INS: [(StyleRole, StyleRole); 3] = [
+    (StyleRole::Ok, StyleRole::Good),
+    (StyleRole::Border, StyleRole::Dim),
+    (StyleRole::Chart, StyleRole::Info),
+];
 
 impl StyleRole {
     /// Every style role, in the order in which the theme files list them.
@@ -268,20 +281,31 @@ impl Theme {
             }
             (next, terminal) = (file.inherits, terminal.or(file.terminal));
         }
-        match StyleRole::ALL
+        for (role, stand_in) in STAND_INS {
+            let style = styles.get(&stand_in).copied().unwrap_or_default();
+            styles.entry(role).or_insert(style);
+        }
+        if let Some(role) = StyleRole::ALL
             .iter()
             .find(|role| !styles.contains_key(role))
         {
-            Some(role) => Err(ThemeError::MissingRole {
+            return Err(ThemeError::MissingRole {
                 name: name.into(),
                 role: role.name(),
-            }),
-            None => Self {
-                name: name.into(),
-                styles,
-            }
-            .check_contrast(&terminal.unwrap_or_default()),
+            });
         }
+        let terminal = terminal.unwrap_or_default();
+        let mut theme = Self {
+            name: name.into(),
+            styles,
+        };
+        theme.clone().check_contrast(&terminal).or_else(|_| {
+            // A theme for another background may inherit a green that its author never chose.
+            theme
+                .styles
+                .insert(StyleRole::Ok, theme.style(StyleRole::Good));
+            theme.check_contrast(&terminal)
+        })
     }
 
     /// Rejects a theme whose text has a contrast ratio below 4.5 to 1. Colours that the terminal chooses cannot be
@@ -305,6 +329,10 @@ impl Theme {
             .chain(own(self.style(StyleRole::Selected).bg))
             .collect();
         for (role, style) in &self.styles {
+            // Frames and bars are not text.
+            if matches!(role, StyleRole::Border | StyleRole::Chart) {
+                continue;
+            }
             for ground in own(style.bg).map_or_else(|| around.clone(), |own| vec![own]) {
                 let both = palette_colour_luminance(own(style.fg).unwrap_or(terminal.text))
                     .zip(palette_colour_luminance(ground));
@@ -326,6 +354,10 @@ impl Theme {
 
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    pub fn has_colour(&self, role: StyleRole) -> bool {
+        self.style(role).fg.is_some()
     }
 
     pub fn style(&self, role: StyleRole) -> Style {

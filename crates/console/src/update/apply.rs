@@ -112,7 +112,7 @@ impl Model {
             }
             NavigationRequest::To(place)
                 if self.data.setup.team.seat == ConsoleUserRole::Support
-                    && !place.has_support_search_box() =>
+                    && matches!(place, ConsolePage::Screen(id) if id != ScreenId::SUPPORT_TICKET) =>
             {
                 UiRequests::none()
             }

@@ -67,7 +67,7 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
     let screens = model.screens.tab_names();
     if let Some(name) = screens
         .iter()
-        .find(|name| name.word == word || name.titles[0].eq_ignore_ascii_case(word))
+        .find(|name| name.word.eq_ignore_ascii_case(word) || name.title.eq_ignore_ascii_case(word))
     {
         return UiRequests::navigate_to(ConsolePage::Screen(name.id));
     }
@@ -75,6 +75,9 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
         _ if let Some(id) = parse_open_command(text) => UiRequests::navigate_to(
             ConsolePage::Purchase(id, model.place.underlying_screen_id()),
         ),
+        _ if word.eq_ignore_ascii_case("rules") => {
+            UiRequests::navigate_to(ConsolePage::Screen(ScreenId::RULES))
+        }
         ("open", "") => UiRequests::info_notice(
             "Type :open SCOPE KEY. A key is unique only within its scope.",
             now,

@@ -80,7 +80,7 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
     }
 }
 
-fn dispatch_command_to_screen(
+pub(super) fn dispatch_command_to_screen(
     model: &mut Model,
     asked: RowCommand,
     now: Now,
@@ -241,14 +241,14 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
         AppCommand::Filter if model.place.has_support_search_box() => DialogToOpen::FindBox.into(),
         AppCommand::Filter => match model
             .screens
-            .record_list(model.place.underlying_screen_id())
-            .map(|list| list.filter.clone())
+            .get(model.place.underlying_screen_id())
+            .and_then(|screen| screen.filter().map(str::to_owned))
         {
             Some(before) => {
                 line::open_input_line(model, LineInputPurpose::Filter(before.clone()), &before)
             }
             None => UiRequests::info_notice(
-                "This screen has no filter. Tabs 2 and 3 have one, and on tab 6 the f key \
+                "This screen has no filter. Tabs 2, 3 and 8 have one, and on tab 6 the f key \
                  shows one kind of break.",
                 now,
             ),
@@ -285,8 +285,13 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
                 &model.place,
                 model.screens.get(model.place.underlying_screen_id()),
             ) {
+                (ConsolePage::Screen(ScreenId::STUCK_PAYMENTS), Some(screen))
+                    if !model.data.has_idempotency_table() =>
+                {
+                    (screen.name().title, &["get_unknown"])
+                }
                 (ConsolePage::Screen(_), Some(screen)) => {
-                    (screen.name().titles[0], screen.name().queries)
+                    (screen.name().title, screen.name().queries)
                 }
                 _ => (
                     "the purchase",
@@ -385,6 +390,6 @@ fn text_to_copy(
         ConsolePage::Screen(id) => screens
             .get(*id)?
             .copied(data)
-            .or_else(|| (!place.has_support_search_box()).then(sentence)),
+            .or_else(|| (*id != ScreenId::SUPPORT_TICKET).then(sentence)),
     }
 }

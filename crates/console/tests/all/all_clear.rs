@@ -110,9 +110,10 @@ fn one_query_without_an_answer_is_enough() {
             "{}",
             line(&snapshot)
         );
+        let screen = screen(snapshot);
         assert!(
-            screen(snapshot).contains(&format!(" ? {words} NOT KNOWN")),
-            "{words}"
+            screen.contains("─ ? NOT KNOWN ") && screen.contains(&format!("{words} NOT KNOWN")),
+            "{words}: {screen}"
         );
     }
 }
@@ -227,10 +228,11 @@ fn old_good_news_is_no_news() {
     console.wait(40);
     let old = shown(&console);
     assert!(
-        old.contains(" ? NOT KNOWN    The data is not current. At 14:03:27Z: Nothing stuck"),
+        old.contains("─ ? NOT KNOWN ")
+            && old.contains("The data is not current. At 14:03:27Z: Nothing stuck"),
         "{old}"
     );
-    assert!(!old.contains("ok   "), "{old}");
+    assert!(!old.contains(" ok "), "{old}");
 }
 
 #[test]

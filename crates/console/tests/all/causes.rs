@@ -227,7 +227,7 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
 }
 
 #[test]
-fn a_short_terminal_drops_old_change_markers_and_keeps_the_chart() {
+fn a_short_terminal_drops_the_oldest_changes_from_the_activity() {
     let changes = [
         (50, "deploy", "release 1"),
         (40, "deploy", "release 2"),
@@ -239,11 +239,11 @@ fn a_short_terminal_drops_old_change_markers_and_keeps_the_chart() {
         crate::support::samples::stuck_records(),
         &changes,
     ));
-    let shortest_with_chart = (10..60)
+    let shortest = (10..60)
         .map(|height| words(&draw(&console.model, 130, height, console.now)))
-        .find(|screen| screen.contains("by start time"))
+        .find(|screen| screen.contains("─ Activity"))
         .unwrap();
-    let legend = shortest_with_chart.split_once("by start time").unwrap().1;
-    assert!(legend.contains("release 5"), "{shortest_with_chart}");
-    assert!(!legend.contains("release 1"), "{shortest_with_chart}");
+    let activity = shortest.split_once("─ Activity").unwrap().1;
+    assert!(activity.contains("release 5"), "{shortest}");
+    assert!(!activity.contains("release 1"), "{shortest}");
 }

@@ -48,7 +48,7 @@ fn databases(look: &str, screenshots: [Option<Snapshot>; 3]) -> MultiDatabaseCon
     MultiDatabaseConsole::new(consoles.collect())
 }
 
-fn drawn(databases: &MultiDatabaseConsole, width: u16, height: u16) -> String {
+fn drawn(databases: &mut MultiDatabaseConsole, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     words(
         terminal
@@ -61,7 +61,7 @@ fn drawn(databases: &MultiDatabaseConsole, width: u16, height: u16) -> String {
 #[test]
 fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
     let whole = drawn(
-        &databases(
+        &mut databases(
             "dark",
             [
                 Some(stuck(41, 10_000)),
@@ -81,10 +81,14 @@ fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
     let part = |look| databases(look, [Some(stuck(41, 10_000)), Some(stuck(31, 550)), None]);
     insta::assert_snapshot!(
         "lost",
-        [drawn(&part("dark"), 80, 24), drawn(&part("ascii"), 130, 36)].join("\n")
+        [
+            drawn(&mut part("dark"), 80, 24),
+            drawn(&mut part("ascii"), 130, 36)
+        ]
+        .join("\n")
     );
     for (width, height) in [(1, 1), (20, 5), (60, 20)] {
-        assert!(drawn(&part("mono"), width, height).lines().count() <= usize::from(height));
+        assert!(drawn(&mut part("mono"), width, height).lines().count() <= usize::from(height));
     }
 }
 
@@ -102,7 +106,7 @@ fn an_alarm_does_not_make_an_uncertain_count_exact() {
         }),
         Some(healthy()),
     ];
-    let page = drawn(&databases("dark", screenshots), 160, 36);
+    let page = drawn(&mut databases("dark", screenshots), 160, 36);
     assert!(
         page.contains("At least 72 payments") && page.contains("Not known: us."),
         "{page}"
@@ -113,7 +117,7 @@ fn an_alarm_does_not_make_an_uncertain_count_exact() {
 fn calm_is_reported_only_when_all_are_known_to_be() {
     assert!(
         drawn(
-            &databases("dark", [Some(healthy()), Some(healthy()), Some(healthy())]),
+            &mut databases("dark", [Some(healthy()), Some(healthy()), Some(healthy())]),
             80,
             24
         )
@@ -124,7 +128,7 @@ fn calm_is_reported_only_when_all_are_known_to_be() {
         ..healthy()
     };
     let page = drawn(
-        &databases("dark", [Some(healthy()), None, Some(behind)]),
+        &mut databases("dark", [Some(healthy()), None, Some(behind)]),
         80,
         24,
     );
@@ -155,17 +159,17 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
             "{key}"
         );
     }
-    assert!(drawn(&databases, 80, 24).contains("!! other databases 0"));
+    assert!(drawn(&mut databases, 80, 24).contains("!! other databases 0"));
     assert!(matches!(
         press(&mut databases, Chord::from_char('a'))[..],
         [Effect::Open(_)]
     ));
     press(&mut databases, Chord::from_char('0'));
-    assert!(drawn(&databases, 80, 24).contains("(PROD us)"));
+    assert!(drawn(&mut databases, 80, 24).contains("(PROD us)"));
     assert!(databases.consoles[0].dialog.is_none());
     press(&mut databases, Key::Esc.into());
     press(&mut databases, Chord::from_char('0'));
-    assert!(drawn(&databases, 80, 24).contains("3 DATABASES"));
+    assert!(drawn(&mut databases, 80, 24).contains("3 DATABASES"));
 }
 
 #[test]
@@ -204,13 +208,13 @@ fn a_digit_on_the_summary_page_opens_its_tab_and_starts_no_search() {
 
 #[test]
 fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
-    let five = MultiDatabaseConsole::new(
+    let mut five = MultiDatabaseConsole::new(
         (0..5)
             .map(|_| Console::showing(stuck(2, 100)).model)
             .collect(),
     );
     assert!(
-        drawn(&five, 130, 36)
+        drawn(&mut five, 130, 36)
             .contains("10 payments stuck or with unknown outcome in all 5 databases")
     );
 }

@@ -8,7 +8,7 @@ fn copying_says_what_and_a_list_copies_scope_and_key() {
     let mut console = Console::showing(incident());
     console.keys("y2y");
     assert!(
-        console.copied[0].starts_with("prod\n!! 9 PAYMENTS STUCK"),
+        console.copied[0].starts_with("prod\n!! 9 payments stuck"),
         "{:?}",
         console.copied
     );

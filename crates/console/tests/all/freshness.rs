@@ -114,7 +114,7 @@ fn a_lost_database_keeps_the_snapshot_and_says_how_old_it_is() {
     console.fail();
     shows(&console, &format!("XX {DATABASE_LOST_BANNER}"));
     shows(&console, "as of 14:03:27Z");
-    shows(&console, "9 PAYMENTS STUCK");
+    shows(&console, "9 payments stuck");
     shows_not(&console, "in the last");
     shows(&console, "connection refused");
     shows(&console, "next try in 4s");
@@ -132,7 +132,7 @@ fn a_lost_database_keeps_the_snapshot_and_says_how_old_it_is() {
     shows(&console, "The database is reachable again");
     shows_not(&console, "XX");
     console.keys("1");
-    shows(&console, "5 of them in the last 10 min");
+    shows(&console, "5 new in the last 10 min");
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn an_older_poll_never_replaces_a_newer_one() {
         next_try: None,
     };
     console.send(Msg::Polled(late));
-    shows(&console, "9 PAYMENTS STUCK");
+    shows(&console, "9 payments stuck");
 }
 
 #[test]
@@ -163,9 +163,9 @@ fn pausing_holds_the_snapshot_and_turns_actions_off() {
     console.keys("2p");
     console.poll(crate::support::samples::healthy());
     shows(&console, "PAUSED");
-    shows(&console, "9 STUCK");
+    shows(&console, "9 records stuck");
     console.keys("a");
     shows(&console, "Actions are off while the display is paused.");
     console.keys("p");
-    shows(&console, "No payments stuck.");
+    shows(&console, "ok 0 records stuck");
 }

@@ -50,7 +50,7 @@ fn ok_names_the_window_its_age_and_the_abandoned_payments() {
     showing(compared(), WriteMode::Off)
         .shows("Nothing stuck")
         .shows("last 72 h compared 2 min ago")
-        .shows("12 abandoned or declined");
+        .shows("12 unpaid checkouts");
 }
 
 #[test]

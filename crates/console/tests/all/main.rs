@@ -13,6 +13,7 @@ mod command_line;
 #[cfg(test)]
 mod conflicts;
 #[cfg(test)]
+mod dashboard;
 mod databases;
 #[cfg(test)]
 mod drill;
@@ -34,6 +35,7 @@ mod keys_pairs;
 mod keys_safety;
 #[cfg(test)]
 mod live_reconciliation;
+mod log;
 #[cfg(test)]
 mod lookups;
 #[cfg(test)]
@@ -66,3 +68,4 @@ mod support_role;
 mod ticket;
 #[cfg(test)]
 mod ui_theme;
+mod window;

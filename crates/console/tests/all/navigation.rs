@@ -90,7 +90,7 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
         fn name(&self) -> ScreenInfo {
             ScreenInfo {
                 id: ScreenId('9'),
-                titles: ["Payouts", "Pay"],
+                title: "Payouts",
                 word: "payouts",
                 says: "What was paid out",
                 queries: &[],

@@ -20,6 +20,7 @@ use payments::names::PaymentDisplayInfo;
 use payments::next_step::{NextStep, ResumeKind};
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
+use payments::rule::RuleState;
 
 use crate::support::console::Console;
 use crate::support::mock_store::{MockStore, oldest};
@@ -197,7 +198,7 @@ fn the_plan_includes_a_final_decline_and_no_payment_that_can_still_be_paid() {
 #[test]
 fn a_payment_is_found_by_its_order_number() {
     console()
-        .keys("3/r103<Enter>")
+        .keys("2/r103<Enter>")
         .shows("R103")
         .shows_not("R101");
 }
@@ -207,12 +208,16 @@ fn checklist_of(console: &Console) -> Vec<String> {
     let screen = words(&draw(&console.model, 80, 24, console.now));
     let lines = screen
         .lines()
-        .skip(5)
-        .map(|line| line.trim_start_matches(['>', '▌']));
+        // The header, the tabs, the tiles and the headline come first.
+        .skip(7)
+        .take_while(|line| !line.starts_with('+'))
+        .map(|line| line.trim_matches(['|', '>', ' ']))
+        // The headline's sentence has no columns.
+        .filter(|line| line.split("  ").filter(|cell| !cell.is_empty()).count() > 2);
     let lines = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
     lines
         .filter(|line| {
-            line.starts_with(|first: char| first.is_ascii_digit()) || line.starts_with("DO")
+            line.starts_with(|first: char| first.is_ascii_digit()) || line.starts_with("Next")
         })
         .collect()
 }
@@ -251,7 +256,7 @@ fn the_checklist_stays_until_the_last_purchase_has_left_it() {
             "3 charged but not recorded EUR 30.00 F mark as paid",
             "1 declined EUR 10.00 F mark as failed",
             "2 charged twice EUR 20.00 Enter refund list",
-            "DO F resume 4: 3 as paid, 1 as failed (shows the plan first)",
+            "Next F resume 4: 3 as paid, 1 as failed (shows the plan first)",
         ]
     );
     console
@@ -271,13 +276,13 @@ fn the_checklist_stays_until_the_last_purchase_has_left_it() {
         [
             "1 charged twice EUR 10.00 Enter refund list",
             "1 refunded, still open EUR 10.00 F mark as reversed",
-            "DO Enter list the refund of 1 double charge",
+            "Next Enter list the refund of 1 double charge",
         ]
     );
     console.poll(after_the_resume(&[(4, FindingKind::NotRecorded), refunded]));
     assert_eq!(
         checklist_of(&console)[2],
-        "DO F resume 2: 1 as paid, 1 as reversed (shows the plan first)"
+        "Next F resume 2: 1 as paid, 1 as reversed (shows the plan first)"
     );
     console.poll(after_the_resume(&[]));
     assert!(checklist_of(&console).is_empty());
@@ -323,9 +328,9 @@ fn the_headline_says_that_it_is_asking_until_the_provider_has_answered() {
     (snapshot.live, snapshot.rules) = (Vec::new(), Vec::new());
     snapshot.survey = Some(Arc::default());
     let mut console = Console::with(snapshot, "dark", WriteMode::On);
-    console.shows("? ASKING ACME-PSP").shows_not("!! 4");
+    console.shows("? Asking acme-psp").shows_not("!! 4");
     console.poll(bad_night());
-    console.shows("!! 4 PAYMENTS STUCK").shows_not("ASKING");
+    console.shows("!! 4 payments stuck").shows_not("ASKING");
 }
 
 #[test]
@@ -351,6 +356,42 @@ fn the_next_shift_reads_what_was_done() {
         .work
         .add(&[done], noon());
     Console::with(snapshot, "dark", WriteMode::Off)
-        .shows("DONE 1 marked as paid, by kim under INC-7, until 08:03Z")
+        .shows("Done   1 marked as paid, by kim under INC-7, until 08:03Z")
         .shows_not("incident report");
+}
+
+#[test]
+fn without_records_the_tile_the_tab_and_the_headline_agree() {
+    let mut console = Console::showing(bad_night());
+    console
+        .shows("│ !! 4 payments ")
+        .shows("│ ok 0 payments ")
+        .shows("─ !! 4 payments stuck ─")
+        .shows("not configured");
+    console
+        .keys("2")
+        .shows("!! 4 payments stuck")
+        .shows("row 1 of 4");
+    console
+        .keys("3")
+        .shows("ok 0 payments with unknown outcome");
+    console.keys("4").shows("add [responses]");
+}
+
+#[test]
+fn a_rule_that_timed_out_does_not_take_the_headline_from_open_payments() {
+    let mut snapshot = Snapshot {
+        signals: healthy().signals,
+        at_risk: None,
+        unknown: healthy().unknown,
+        live: Vec::new(),
+        rules: healthy().rules,
+        ..bad_night()
+    };
+    snapshot.rules[0].state = RuleState::NotKnown {
+        why: "it timed out".into(),
+    };
+    Console::showing(snapshot)
+        .shows("─ ! Payments are still open ─")
+        .shows("NOT KNOWN: it timed out");
 }

@@ -38,28 +38,27 @@ pub const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 #[test]
 fn the_main_job_from_the_first_sentence_to_read_back() {
     let mut console = Console::showing(incident());
+    shows(&console, "!! 9 payments stuck");
     shows(
         &console,
-        "!! 9 PAYMENTS STUCK    Customers may have been charged. Retries get 409.",
+        "Customers may have been charged. Retries get 409.",
     );
-    shows(
-        &console,
-        "EUR 1,086.70    since 13:41:17Z (22 min)    5 of them in the last 10 min",
-    );
+    shows(&console, "EUR 1,086.70");
+    shows(&console, "since 13:41Z (22 min), 5 new in the last 10 min");
     console.keys("2");
-    shows(&console, "9 STUCK    EUR 1,086.70");
+    shows(&console, "9 records stuck   EUR 1,086.70");
     console.keys("<Enter>");
     shows(
         &console,
         "We asked acme-psp to charge EUR 128.40. The outcome is unknown.",
     );
-    shows(&console, "NEXT  look up at the provider first");
+    shows(&console, "Next  look up at the provider first");
     console.keys("al");
     assert!(console.model.dialog.is_none());
     shows(&console, "Looked up: charged but not recorded.");
     shows(
         &console,
-        "NEXT  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
+        "Next  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
     );
     console.keys("ar");
     shows(&console, "WHAT WILL HAPPEN, IN ORDER");

@@ -22,7 +22,10 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     };
     console.poll(broken);
     console.keys("5");
-    shows(&console, "rules VIOLATED: every success has a done record");
+    shows(
+        &console,
+        "invariants VIOLATED: every success has a done record",
+    );
     console.keys("<Enter>");
     shows_not(&console, "no violations to show");
     console.keys("<Enter>");

@@ -625,10 +625,19 @@ fn the_main_scenes_look_as_they_did_in_the_other_looks() {
     }
 }
 
+/// Replaces the chart's red key with the sign that stands for it where there is no colour.
+fn without_colour_key(screen: &str) -> String {
+    screen.replace("started  ■", "started  !")
+}
+
 #[test]
 fn every_theme_says_the_same_words() {
-    let output =
-        |(name, console): (_, Console)| (name, words(&draw(&console.model, 130, 36, console.now)));
+    let output = |(name, console): (_, Console)| {
+        (
+            name,
+            without_colour_key(&words(&draw(&console.model, 130, 36, console.now))),
+        )
+    };
     for theme in ["light", "mono"] {
         for (other, dark) in examples(theme, 130, 36).zip(examples("dark", 130, 36)) {
             assert_eq!(output(other), output(dark), "{theme}");
@@ -642,7 +651,7 @@ fn ascii_says_the_same_words() {
         if name.contains("hostile") || name.contains("new arrived") || name.contains("raw") {
             continue;
         }
-        let dark = words(&draw(&dark.model, 80, 24, dark.now));
+        let dark = without_colour_key(&words(&draw(&dark.model, 80, 24, dark.now)));
         let wanted: String = dark
             .chars()
             .map(|c| {

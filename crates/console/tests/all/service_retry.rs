@@ -201,7 +201,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     );
     shows(
         &console,
-        "NEXT  wait for the recoverer, or withdraw the request",
+        "Next  wait for the recoverer, or withdraw the request",
     );
     turns(&mut console, ResumeRequestState::Unanswered);
     shows(&console, "! NOT CLAIMED  hb_7 was released for retry 41s");
@@ -568,7 +568,7 @@ fn a_recoverer_that_died_is_not_said_to_be_charging() {
         "recoverer-1 claimed it 13s ago. Its lease expired",
     );
     shows(&console, "may have crashed after charging");
-    shows(&console, "NEXT  look up at the provider first");
+    shows(&console, "Next  look up at the provider first");
 }
 
 #[test]
@@ -712,7 +712,7 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
         ..crate::support::samples::healthy()
     };
     console.poll(healthy);
-    shows(&console, "1 RETRY REQUEST NOT CLAIMED");
+    shows(&console, "1 retry request not claimed");
     shows(&console, "EUR 128.40");
 }
 

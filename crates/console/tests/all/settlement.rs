@@ -55,7 +55,7 @@ fn order(console: &Console) -> Vec<i64> {
 #[test]
 fn breaks_stand_with_their_kind_money_and_age_and_currencies_are_never_added() {
     let console = at_six(incident());
-    shows(&console, "[6 Settled 4]");
+    shows(&console, "[6 Settlement!]");
     shows(
         &console,
         "acme-psp: settlement-2026-11-29.csv, 41206 lines, loaded 5h00m ago; and 1 more.",
@@ -66,7 +66,7 @@ fn breaks_stand_with_their_kind_money_and_age_and_currencies_are_never_added() {
         "! 4 breaks · EUR 227.68 + USD 19.90 · oldest 1d07h · Matched 99.995%",
     );
     shows(&console, "<1h 1   1-24h 1   24-48h 2   >48h 0");
-    shows(&console, "only in the report: likely stuck");
+    assert!(rendered(&console, 80, 36).contains("only in the report: likely stuck"));
     shows(&console, "not always an error. This tab only reads.");
     shows(
         &console,
@@ -80,11 +80,11 @@ fn what_is_not_known_is_never_zero() {
     let none = at_six(with(Reconciliation::default()));
     shows(&none, "NOT KNOWN  No settlement report is loaded");
     shows(&none, "unstuck reconcile --provider stripe FILE");
-    shows(&none, "[6 Settled]");
+    shows(&none, "[6 Settlement]");
     shows_not(&none, "No breaks");
     let failed = at_six(nothing_known());
     shows(&failed, "NOT KNOWN  settlement breaks: there is no schema");
-    shows(&failed, "[6 Settled ?]");
+    shows(&failed, "[6 Settlement?]");
     let mut console = Console::showing(nothing_known());
     console.keys("1");
     let row = rendered(&console, 140, 40);

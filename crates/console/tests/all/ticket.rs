@@ -164,7 +164,7 @@ fn an_id_inside_a_message_is_found_and_nothing_in_it_is_asked_twice() {
 #[test]
 fn a_paste_anywhere_else_stays_ignored() {
     let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
-    for place in ["1", "2", "8"] {
+    for place in ["2", "8"] {
         console.keys(place);
         console.send(Msg::Paste("ord_88213".into()));
         shows(&console, "Ignored pasted text of 9 characters.");
@@ -631,8 +631,7 @@ fn every_reply_fits_on_a_small_screen_and_escalating_gives_a_text() {
         console.wait(60);
         console.poll_now();
         let screen = rendered(&console, 80, 24);
-        let screen: Vec<&str> = screen.split_whitespace().collect();
-        assert!(screen.join(" ").contains(&reply), "{name}: {screen:?}");
+        assert!(has_text(&screen, &reply), "{name}: {screen}");
     }
     let mut console = answered("dark", "twice");
     console.keys("Y");
@@ -675,7 +674,8 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
     let marked = |advice: &str| {
         let line = page
             .lines()
-            .find(|line| line.trim_start().starts_with(advice));
+            .map(|line| line.trim_start_matches(['│', ' ']))
+            .find(|line| line.starts_with(advice));
         line.unwrap_or_else(|| panic!("{advice}:\n{page}"))
             .split_whitespace()
             .nth(1)
@@ -685,12 +685,12 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
     assert!(
         has_text(
             &page,
-            &format!("NEXT  refund {} (USD 100.00)", marked("REFUND"))
+            &format!("Next  refund {} (USD 100.00)", marked("REFUND"))
         ),
         "{page}"
     );
     assert!(
-        has_text(&page, "due USD 100.00") && has_text(&page, "kept USD 200.00"),
+        has_text(&page, "due USD 100.00") && has_text(&page, "net captured USD 200.00"),
         "{page}"
     );
     assert!(page.contains("REPLY"), "{page}");
@@ -708,8 +708,8 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
 #[test]
 fn a_double_charge_that_is_not_proven_is_escalated_and_names_no_refund() {
     let console = answered("dark", "twice");
-    shows(&console, "it is not confirmed");
-    shows(&console, "NEXT  escalate it");
+    shows(&console, "Unconfirmed");
+    shows(&console, "Next  escalate it");
     shows_not(&console, "REFUND");
 }
 
@@ -730,7 +730,7 @@ fn only_a_demo_offers_to_make_the_refunds_and_only_of_a_written_sheet() {
     let refunds = |console: &Console| {
         let effects = console.effects.iter();
         effects
-            .filter(|one| one.contains("SimulateRefunds"))
+            .filter(|one| one.contains("Simulate(Refunds"))
             .count()
     };
     for (second, made) in [

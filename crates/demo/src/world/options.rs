@@ -52,6 +52,7 @@ impl DemoEnvironmentOptions {
         Self {
             incident: Some(incident),
             cluster: ClusterOptions::from_env(),
+            traffic: traffic_for(incident, 6),
             ..Self::default()
         }
     }
@@ -60,7 +61,7 @@ impl DemoEnvironmentOptions {
     pub fn for_drill(incident: &'static Incident) -> Self {
         Self {
             aftermath: Aftermath::FaultIsFixed,
-            traffic: TrafficRate::PerSecond(2),
+            traffic: traffic_for(incident, 2),
             ..Self::for_demo_command(incident)
         }
     }
@@ -91,5 +92,15 @@ impl Default for DemoEnvironmentOptions {
             provider_timeout: Duration::from_secs(2),
             cluster: ClusterOptions::default(),
         }
+    }
+}
+
+/// Returns the traffic beside an incident. The first demo and the ordinary day have a past. The others have
+/// traffic so dense that an hour of it would slow the start down.
+fn traffic_for(incident: &Incident, per_second: u32) -> TrafficRate {
+    if ["oom-kill", "calm"].contains(&incident.name) {
+        TrafficRate::QuietWithPast
+    } else {
+        TrafficRate::PerSecond(per_second)
     }
 }

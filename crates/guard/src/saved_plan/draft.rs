@@ -1,5 +1,7 @@
 //! A plan that was just drawn, with what its operator reads before she confirms it.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::{PlanOrigin, ProposedRecoveryStep, SavedPlan, WebhookNotes};
@@ -18,6 +20,9 @@ pub struct DraftPlan {
     pub assumptions: Option<PlanAssumptions>,
     #[serde(default)]
     pub webhooks: WebhookNotes,
+    /// How many of the steps resume from each recovery point. A payment that stores none is not counted.
+    #[serde(default)]
+    pub recovery_points: BTreeMap<String, usize>,
 }
 
 /// How far the approval of a plan's steps had got when it was drawn. A request is bound to the hash of its step, so it
@@ -43,7 +48,15 @@ impl DraftPlan {
     ) -> Self {
         let plan = SavedPlan::new(origin, proposals, context, now);
         let mut planned = proposals.iter().filter(|one| one.planned.is_some());
+        let mut recovery_points = BTreeMap::new();
+        for point in planned
+            .clone()
+            .filter_map(|step| step.record.recovery_point.as_ref())
+        {
+            *recovery_points.entry(point.to_string()).or_default() += 1;
+        }
         Self {
+            recovery_points,
             standing: ApprovalStanding::of(planned.clone().map(|one| &one.progress)),
             assumptions: plan
                 .only_step()

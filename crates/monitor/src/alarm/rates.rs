@@ -39,7 +39,7 @@ enum SpikeReason {
     Rose(u64),
     /// The client with this scope had requests refused repeatedly for one and the same idempotency key.
     OneKey(Scope),
-    /// Most of the refused requests came from this client.
+    /// At least half of the listed refusals are those of this client.
     OneClient(Scope),
 }
 
@@ -181,8 +181,8 @@ fn build_spike_alarm(
             "it was {} in the hour before",
             format_tenths_as_percent(*before)
         ),
-        SpikeReason::OneKey(client) => format!("most are for one key of {client}"),
-        SpikeReason::OneClient(client) => format!("most are from {client}"),
+        SpikeReason::OneKey(client) => format!("one key of {client} was refused repeatedly"),
+        SpikeReason::OneClient(client) => format!("the largest listed source is {client}"),
     };
     let (first, rest) = why.split_at_checked(1).unwrap_or_default();
     let recent = rates
@@ -208,7 +208,7 @@ fn build_spike_alarm(
     }
 }
 
-fn format_tenths_as_percent(tenths: u64) -> String {
+pub fn format_tenths_as_percent(tenths: u64) -> String {
     format!("{}.{}%", tenths / 10, tenths % 10)
 }
 

@@ -11,7 +11,7 @@ use payments::time::{Instant, Seconds};
 const CONFLICT_SEARCH_WINDOW: Seconds = Seconds(300);
 
 /// The text that ends the summary of the alarm for unresolved payments if no idempotency record is stuck.
-pub const UNKNOWN_OUTCOME_SUFFIX: &str = "with unknown outcome";
+const UNKNOWN_OUTCOME_SUFFIX: &str = "with unknown outcome";
 
 /// The first sentence of the alarm's consequence text, as long as the provider has not been asked.
 pub const MAY_BE_CHARGED_WARNING: &str = "Customers may have been charged.";

@@ -33,7 +33,7 @@ pub struct Glyphs {
 static UNICODE_GLYPHS: Glyphs = Glyphs {
     charset: Charset::Unicode,
     line: ("─", "│"),
-    corners: ("┌", "┐", "└", "┘"),
+    corners: ("╭", "╮", "╰", "╯"),
     levels: &["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"],
     cut: "…",
     steps: ("●", "x", "○"),
@@ -65,7 +65,7 @@ pub fn ascii_replacement(mark: char) -> Option<char> {
         '·' | '–' | '─' | '╌' | '▅' => '-',
         '…' => '~',
         '│' => '|',
-        '┌' | '┐' | '└' | '┘' | '├' | '┤' => '+',
+        '╭' | '╮' | '╰' | '╯' | '┌' | '┐' | '└' | '┘' | '├' | '┤' => '+',
         '◀' => '<',
         '▌' | '▶' | '→' => '>',
         '①'..='⑨' => char::from_digit(u32::from(mark).saturating_sub(0x245f), 10)?,
@@ -76,11 +76,11 @@ pub fn ascii_replacement(mark: char) -> Option<char> {
         '▁' | '▂' => '_',
         '▆' | '━' => '=',
         '▇' | '●' => '*',
-        '█' => '#',
+        '█' | '■' => '#',
         '○' => 'o',
         '◉' => '@',
         '↓' => 'v',
-        '↑' => '^',
+        '↑' | '▲' => '^',
         _ => return None,
     })
 }

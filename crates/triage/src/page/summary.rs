@@ -95,7 +95,7 @@ impl PurchaseSummary {
             doubt: match verdict.confidence {
                 _ if verdict.verdict == DoubleChargeVerdict::NotKnown => None,
                 Confidence::High => None,
-                Confidence::Medium => Some("Nothing contradicts this, but it is not confirmed."),
+                Confidence::Medium => Some("Unconfirmed."),
                 Confidence::Low => Some("There is too little evidence to promise anything."),
             },
         }
@@ -114,8 +114,8 @@ impl Amounts {
         };
         [
             ("due", text(&self.due)),
-            ("booked", text(&self.booked)),
-            ("kept", text(&self.kept)),
+            ("recorded", text(&self.booked)),
+            ("net captured", text(&self.kept)),
         ]
     }
 }
@@ -169,6 +169,32 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             NOT_RECORDED_MEANING,
         ),
         (_, Some((state, meaning))) => (Tone::Caution, state.label(), meaning),
+        (DoubleChargeVerdict::InDoubt, None)
+            if verdict.loose_end == Some(LooseEnd::OpenAfterDecline) && verdict.is_declined() =>
+        {
+            (
+                Tone::Caution,
+                "declined",
+                "No attempt has succeeded, and the payment is still open.",
+            )
+        }
+        (DoubleChargeVerdict::NotCharged, None) if verdict.is_declined() => (
+            Tone::Good,
+            "declined",
+            "Every attempt failed, so nothing was charged.",
+        ),
+        (DoubleChargeVerdict::NotCharged, None)
+            if verdict
+                .orders
+                .iter()
+                .any(|order| !order.refunded.is_empty()) =>
+        {
+            (
+                Tone::Good,
+                "refunded",
+                "All of the money went back to the customer.",
+            )
+        }
         (DoubleChargeVerdict::InDoubt, None) => (
             Tone::Unknown,
             verdict.verdict.as_str(),
@@ -208,11 +234,11 @@ const NOT_RECORDED_MEANING: &str = "Our database does not show the charge.";
 fn problem_meaning(state: State) -> Option<&'static str> {
     Some(match state {
         State::Disputed => "The customer has disputed the charge.",
-        State::NotCollected => "The payment is booked, and the provider has no money for it.",
+        State::NotCollected => "The payment is recorded, and the provider has no money for it.",
         State::OtherAmount => "The charge and the payment have different amounts.",
-        State::RefundNotSent => "A refund is booked, and the provider has not made it.",
+        State::RefundNotSent => "A refund is recorded, and the provider has not made it.",
         State::NotRecorded => NOT_RECORDED_MEANING,
-        State::NoOrder => "The payment is booked, and its order is not paid.",
+        State::NoOrder => "The payment is recorded, and its order is not paid.",
         State::RefundedStillOpen => "All of the money went back to the customer.",
         State::RefundNotBooked => "Our database does not show the provider's refund.",
         State::HoldLeftBehind => "An amount is still reserved on the customer's card.",

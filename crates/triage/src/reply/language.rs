@@ -37,6 +37,8 @@ pub(super) enum CustomerReplyKind {
     Twice,
     TwiceRefunded,
     Nothing,
+    AllDeclined,
+    DeclinedSoFar,
     TwoOrders,
     RepeatedOrder,
     PaidNotShown,
@@ -45,7 +47,12 @@ pub(super) enum CustomerReplyKind {
 }
 
 /// The texts that a file may lack, each with the text that is used in its place.
-const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 3] = [
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 5] = [
+    (CustomerReplyKind::AllDeclined, CustomerReplyKind::Nothing),
+    (
+        CustomerReplyKind::DeclinedSoFar,
+        CustomerReplyKind::Checking,
+    ),
     (CustomerReplyKind::Found, CustomerReplyKind::Checking),
     (
         CustomerReplyKind::TwiceRefunded,

@@ -10,7 +10,7 @@ use super::selection::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::to_refund::charges_to_refund;
 use super::{
     Confidence, DoubleChargeVerdict, LooseEnd, OrderBalance, OrderVerdict, SupportCaseVerdict,
-    SupportNextStep, nearby, payer, unattributed,
+    SupportNextStep, declined, nearby, payer, unattributed,
 };
 use crate::case::{LoggedApiRequest, money_if_known};
 use payments::calibration::LookUpCalibrationResult;
@@ -179,6 +179,7 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
         confidence: judged.confidence(),
         balance: OrderBalance {
             state: purchase.balance.state,
+            is_declined: declined::is_declined(purchase),
             choices: purchase
                 .balance
                 .choices(purchase.order.as_deref().unwrap_or_default()),

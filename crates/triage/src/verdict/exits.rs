@@ -6,8 +6,8 @@ use super::doubts::{self, MAX_FRESH_LOOKUP_AGE};
 use super::next::SupportFollowUpAction as Need;
 use super::remark::Remark;
 use super::{
-    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, findings,
-    note,
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, declined,
+    findings, note,
 };
 use crate::case::RecommendedRecoveryStep;
 use payments::balance::{
@@ -37,7 +37,9 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) 
     let own = match ticket.found {
         DoubleChargeVerdict::ChargedTwice => double_charge(ticket, cause),
         DoubleChargeVerdict::LatentDouble => vec![latent_double(ticket)],
-        DoubleChargeVerdict::InDoubt => vec![in_doubt(ticket)],
+        DoubleChargeVerdict::InDoubt => {
+            vec![in_doubt(ticket).only_about(declined::loose_end(ticket))]
+        }
         DoubleChargeVerdict::PaidNotRecorded => not_recorded(ticket),
         DoubleChargeVerdict::ChargedOnce
         | DoubleChargeVerdict::TwoOrders
@@ -272,10 +274,18 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
         (why, _) => why.clone().unwrap_or_default(),
     };
     let remark = Remark::lead(text).needs(need);
-    // While a worker is running or a look-up is needed, the state may change at any moment.
-    Some(if matches!(need, Need::Lookup | Need::Time) {
-        remark.at_most(Confidence::Medium)
+    // Any other wait or refusal after a decline is about an attempt that may not be visible yet.
+    let after_decline = if need == Need::Recovery || step.attempt.is_some() {
+        declined::loose_end(ticket)
     } else {
-        remark.only_about(findings::unbooked_refund(ticket))
+        None
+    };
+    // While a worker is running or a look-up is needed, the state may change at any moment.
+    Some(if need == Need::Lookup {
+        remark.at_most(Confidence::Medium)
+    } else if need == Need::Time {
+        remark.at_most(Confidence::Medium).only_about(after_decline)
+    } else {
+        remark.only_about(findings::unbooked_refund(ticket).or(after_decline))
     })
 }

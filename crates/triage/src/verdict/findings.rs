@@ -117,9 +117,9 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
         FindingKind::Refunded => not_shown()?
             .needs(Need::Person)
             .only_about(unbooked_refund(ticket)),
-        FindingKind::RefundedStillOpen if has_no_money => {
-            not_shown()?.needs(ticket.person_unless_resumable())
-        }
+        FindingKind::RefundedStillOpen if has_no_money => not_shown()?
+            .needs(ticket.person_unless_resumable())
+            .only_about(unbooked_refund(ticket)),
         FindingKind::HoldLapsed => Remark::lead(format!(
             "The hold for {} has lapsed or was released, but the order is placed and nothing pays \
              for it. Someone has to collect the money or cancel the order.",
@@ -180,10 +180,13 @@ fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
         OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)
             if ticket.found == DoubleChargeVerdict::NotCharged =>
         {
+            // An attempt with an unknown outcome may still turn into a charge.
+            let has_ended = matches!(end, OpenEnd::Unclosed(_));
             Some(
                 Remark::silent()
                     .needs(ticket.person_unless_resumable())
-                    .at_most(Confidence::Medium),
+                    .at_most(Confidence::Medium)
+                    .only_about(unbooked_refund(ticket).filter(|_| has_ended)),
             )
         }
         OpenEnd::Processing(_)

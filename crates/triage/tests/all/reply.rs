@@ -256,15 +256,13 @@ fn money_that_was_taken_and_refunded_is_not_denied() {
         back.contains("refunded") && !back.contains("no charge"),
         "{back}"
     );
-    // While our books do not say so, or the bank decides, a person writes the answer.
+    assert!(reported(&[(5_000, 5_000)], None).contains("already refunded, EUR 50.00"));
+    // While the bank decides, a person writes the answer.
     let by_the_bank = reported(
         &[(5_000, 0)],
         Some(vec![line("charge", 5_000), line("chargeback", -5_000)]),
     );
-    assert!(
-        by_the_bank.contains("cannot yet say") && reported(&[(5_000, 5_000)], None) == by_the_bank,
-        "{by_the_bank}"
-    );
+    assert!(by_the_bank.contains("cannot yet say"), "{by_the_bank}");
     assert!(reported(&[], None).contains("We found no charge"));
 }
 

@@ -4,8 +4,8 @@ use super::{Intent, ResumeDialog};
 use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::dialog::plan_text::{
     approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
-    exclusion_reason_lines, no_charge_line, step_lines, subtotal_lines, truncated_list_lines,
-    write_lines,
+    exclusion_reason_lines, no_charge_line, recovery_point_line, step_lines, subtotal_lines,
+    truncated_list_lines, write_lines,
 };
 use crate::dialog::setup_notes;
 use crate::dialog::steps::step_name::{APPROVAL, PHRASE, PLAN, REASON, RESULT};
@@ -134,6 +134,7 @@ impl ResumeDialog {
             ),
         }
         lines.extend(subtotal_lines(&summary.planned));
+        lines.extend(recovery_point_line(&draft.recovery_points));
         lines.extend(excluded_payment_total_lines(summary));
         if !draft.gaps.is_empty() {
             let text = format!(
@@ -254,8 +255,17 @@ impl ResumeDialog {
         }
         lines.extend(self.break_glass_line());
         if let ApproverConsoleAvailability::Free(command) = &data.setup.second {
-            let practice = format!(" i In this demo, the approver's console is: {command}");
-            lines.push(Line::new(StyleRole::Info, practice));
+            lines.extend([
+                Line::empty(),
+                Line::new(StyleRole::Heading, "Next  ")
+                    .append_plain("Press ")
+                    .append_styled(StyleRole::Key, "A")
+                    .append_plain(" to have a simulated approver answer (only in a demo)."),
+                Line::new(
+                    StyleRole::Dim,
+                    format!("To play the approver yourself: {command}"),
+                ),
+            ]);
         }
         lines
     }

@@ -277,7 +277,7 @@ fn record_lines(record: &Record) -> Vec<Line> {
         labelled_row(
             "STATE WHEN REQUESTED",
             format!(
-                "{}, stuck at {}, attempt {}, version {}",
+                "{}, recovery point {}, attempt {}, version {}",
                 record.status,
                 or(record.recovery_point.as_ref().map(ToString::to_string)),
                 or(record.attempt.map(|attempt| attempt.0.to_string())),

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::OverviewLinkTarget;
+use super::headline::ranked_alarms;
 use super::summary::{beyond_checklist, link_target_for_alarm};
 use crate::data::checklist::{Checklist, Queue};
 use crate::data::{ConsoleData, WriteMode};
@@ -64,7 +65,7 @@ impl SuggestedAction {
 /// Returns the action that the Overview suggests to the operator, or `None` if there is nothing to do.
 pub fn suggest_next_action(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
     let (snapshot, assessment) = data.snapshot_with_alarms()?;
-    let alarms = assessment.alarms_to_show();
+    let alarms = ranked_alarms(assessment, list);
     let other_alarm = || {
         let mut others = alarms
             .iter()
@@ -293,7 +294,7 @@ fn write_report(
 ) -> Option<SuggestedAction> {
     let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
     let written = data
-        .report
+        .newest_report()
         .filter(|(status, _)| *status != ReportStatus::Failed);
     let has_news = work.any(|work| {
         work.operator == data.setup.context.operator.as_str()

@@ -70,7 +70,7 @@ fn own_step(data: &ConsoleData, id: &RecordId, now: Now) -> Option<NextStep> {
 fn line(pieces: &[&str]) -> Line {
     let roles = [StyleRole::Normal, StyleRole::Key].into_iter().cycle();
     pieces.iter().zip(roles).fold(
-        Line::new(StyleRole::Heading, "   NEXT  "),
+        Line::new(StyleRole::Heading, "   Next  "),
         |line, (piece, role)| line.append_styled(role, *piece),
     )
 }

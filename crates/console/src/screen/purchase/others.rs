@@ -10,6 +10,7 @@ use crate::data::team::ConsoleUserRole;
 use crate::effect::{Effect, SupportScreenRequest};
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
@@ -217,8 +218,10 @@ impl SimilarCaseList {
                     self.case_count_text(),
                     self.windows[0].1
                 ))
-                .append_styled(StyleRole::Heading, self.amount_at_risk_text())
-                .append_plain("."),
+                .append_styled(
+                    StyleRole::Heading,
+                    format!("{}.", self.amount_at_risk_text()),
+                ),
             ),
         }
         let mut keys = vec![("w", self.windows[1].1), ("Enter", "open"), ("Esc", "back")];
@@ -232,7 +235,8 @@ impl SimilarCaseList {
                         .append_plain(format!(" {does}   "))
                 }),
         );
-        let rest = draw_screen_summary(canvas, area, &lines);
+        let rest = draw_screen_summary(canvas, area, &Panel::new("Who else"), &lines);
+        let rest = Panel::new("Purchases").draw_for_rows(canvas, rest);
         if self.loaded_cases().is_empty() {
             return;
         }

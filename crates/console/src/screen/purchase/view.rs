@@ -10,12 +10,16 @@ use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
 use payments::ids::RecordId;
+use payments::record::RecordStatus;
 use payments::time::Now;
 use triage::case::SupportCase;
 use triage::page::summary::{Amounts, PurchaseSummary, Tone};
 use triage::reply;
 use triage::sequence::SequenceDiagram;
 use triage::verdict::Confidence;
+
+/// In a narrower page, the reply wraps so often that it needs the blank rows above it.
+const WIDTH_FOR_BLANK_ROWS: usize = 80;
 
 /// Returns the lines of the page, top to bottom. Everything down to the reply fits on 80x24.
 pub fn page_lines(
@@ -95,6 +99,7 @@ fn summary_lines(
     lines.push(headline(&summary, page));
     lines.extend(order_line(page, answered));
     lines.extend(summary.amounts.as_ref().map(amounts_line));
+    lines.extend(recovery_point_line(data, id));
     lines.extend(
         summary
             .doubt
@@ -114,13 +119,16 @@ fn summary_lines(
     lines.push(Line::empty());
     lines.extend(next::next_step_lines(data, page, (id, triage), now));
     lines.extend(summary.why.iter().map(|why| {
-        Line::new(StyleRole::Heading, "   WHY   ").append_plain(strip_payment_row_ids(why, case))
+        Line::new(StyleRole::Heading, "   Cause ").append_plain(strip_payment_row_ids(why, case))
     }));
     if data.setup.team.seat == ConsoleUserRole::OnCall {
         lines.extend(record::in_progress_lines(data, id, width, now));
     }
     if page.why_no_customer_reply().is_none() {
         lines.extend(customer_reply_lines(data, page, answered));
+    }
+    if width < WIDTH_FOR_BLANK_ROWS {
+        lines.retain(|line| !line.0.is_empty());
     }
     lines.extend(customer::customer_payment_lines(
         page.customer.as_ref(),
@@ -173,6 +181,18 @@ fn amounts_line(amounts: &Amounts) -> Line {
         line.append_styled(StyleRole::Dim, format!("   {name} "))
             .append_plain(sum)
     })
+}
+
+/// Says how far the service got with a record that it has not finished. Support has no use for that.
+fn recovery_point_line(data: &ConsoleData, id: &RecordId) -> Option<Line> {
+    let record = data.newest_known_record(id)?;
+    if record.status == RecordStatus::Done || data.setup.team.seat == ConsoleUserRole::Support {
+        return None;
+    }
+    Some(
+        Line::new(StyleRole::Dim, "   recovery point ")
+            .append_plain(record.recovery_point.as_ref()?.to_string()),
+    )
 }
 
 /// Returns the line that names the order and its customer, and says how many other payments that customer has.

@@ -208,7 +208,7 @@ pub fn record_field_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Li
     let history = data.records.get(id);
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
-        Line::new(StyleRole::Dim, format!("   {name:<12} "))
+        Line::new(StyleRole::Dim, format!("   {name:<14} "))
             .append_plain(safe_truncated_text(&value).into_owned())
     };
     let mut lines = vec![
@@ -235,7 +235,7 @@ pub fn record_field_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Li
         lines.extend([
             fact("scope", record.id.scope.to_string()),
             fact("key", record.id.key.to_string()),
-            fact("stuck at", or(point)),
+            fact("recovery point", or(point)),
             fact("lease", describe_lease(record, at)),
             fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
             fact("key kept for", provider_key_retention_text(data, id, now)),

@@ -345,7 +345,7 @@ fn advice_while_retry_is_open(data: &ConsoleData, id: &RecordId, now: Now) -> Op
 /// Returns the lines that give the record's next recovery step, or the reason why there is none.
 pub fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(step) = data.next_recovery_step(id, now) else {
-        let next = Line::new(StyleRole::Heading, "   NEXT  ");
+        let next = Line::new(StyleRole::Heading, "   Next  ");
         return vec![match data.record_read_error(id) {
             Some(_) => next.append_styled(
                 StyleRole::Unknown,
@@ -354,7 +354,7 @@ pub fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> 
             None => next.append_styled(StyleRole::Dim, "loading the record…"),
         }];
     };
-    let lead = |text: String| Line::new(StyleRole::Heading, "   NEXT  ").append_plain(text);
+    let lead = |text: String| Line::new(StyleRole::Heading, "   Next  ").append_plain(text);
     let mut lines = match advice_while_retry_is_open(data, id, now) {
         Some(line) => vec![lead(line.to_owned())],
         None if step == RecoveryStep::NothingToDo
@@ -507,7 +507,7 @@ pub fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<
     lines.extend(retry_text::retry_state_lines(data, id, now));
     lines.push(Line::empty());
     let mut fact = |name: &str, value: String| {
-        lines.push(Line::new(StyleRole::Dim, format!("{name:<11} ")).append_plain(value));
+        lines.push(Line::new(StyleRole::Dim, format!("{name:<14} ")).append_plain(value));
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     fact("order", or(data.order_number_of_record(record)));
@@ -528,7 +528,7 @@ pub fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<
     );
     if data.has_idempotency_table() {
         let point = record.recovery_point.as_ref().map(ToString::to_string);
-        fact("stuck at", or(point));
+        fact("recovery point", or(point));
         fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
         fact("lease", describe_lease(record, at));
         fact("key left", provider_key_time_left_text(data, record, now));

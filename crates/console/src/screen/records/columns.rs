@@ -33,12 +33,12 @@ pub fn record_list_columns(
     let next = if is_decided {
         Column::for_text("NEXT", 24, 2)
     } else {
-        Column::for_text("NEXT", 15, 3).with_max_width(21)
+        Column::for_text("NEXT", 15, 2).with_max_width(21)
     };
-    let state: (Column, CellBuilder) = (Column::for_text("STATE", 24, 4), |data, r, _| {
+    let state: (Column, CellBuilder) = (Column::for_text("STATE", 24, 5), |data, r, _| {
         span_or_placeholder(
             data.payment_state_at_provider(r).map(PaymentState::label),
-            "not asked yet",
+            "not checked",
         )
     });
     let state = records()
@@ -71,6 +71,11 @@ pub fn record_list_columns(
     if data.has_idempotency_table() {
         columns.extend(record_id_columns());
         columns.extend(age_and_amount);
+        if records().any(|record| record.recovery_point.is_some()) {
+            columns.push((Column::for_text("RECOVERY POINT", 15, 3), |_, r, _| {
+                span_or_placeholder(r.recovery_point.as_ref(), "?")
+            }));
+        }
         columns.extend(state);
         columns.push(next);
         columns.extend(record_detail_columns());
@@ -107,7 +112,7 @@ pub fn record_list_columns(
 fn record_id_columns() -> [(Column, CellBuilder); 2] {
     [
         (
-            Column::for_ids("SCOPE", 8, 1).with_max_width(16),
+            Column::for_ids("SCOPE", 8, 4).with_max_width(16),
             |_, r, _| unstyled_text_cell(&r.id.scope),
         ),
         (
@@ -117,11 +122,8 @@ fn record_id_columns() -> [(Column, CellBuilder); 2] {
     ]
 }
 
-fn record_detail_columns() -> [(Column, CellBuilder); 3] {
+fn record_detail_columns() -> [(Column, CellBuilder); 2] {
     [
-        (Column::for_text("STUCK AT", 15, 5), |_, r, _| {
-            span_or_placeholder(r.recovery_point.as_ref(), "?")
-        }),
         (Column::for_numbers("TRY", 3, 6), |_, r, _| {
             span_or_placeholder(r.attempt.map(|attempt| attempt.0), "?")
         }),

@@ -76,7 +76,7 @@ pub fn marked_records_summary_line(data: &ConsoleData, state: &RecordsScreenStat
     }
     let mut line = Line::new(StyleRole::Dim, " Marked: ")
         .append_styled(StyleRole::Heading, data.marks.count_and_total_label());
-    let here = state.records(data);
+    let here = data.listed_records(state.which);
     let row = |id: &RecordId| here.iter().find(|record| record.id == *id);
     let hidden = |id: &RecordId| {
         row(id).is_some_and(|record| !record_matches_filter(data, record, &state.filter))
@@ -88,7 +88,7 @@ pub fn marked_records_summary_line(data: &ConsoleData, state: &RecordsScreenStat
         .count();
     let read = data
         .snapshot()
-        .is_some_and(|snapshot| state.records_query_result(snapshot).value().is_some());
+        .is_some_and(|snapshot| data.polled_list(state.which, snapshot).value().is_some());
     let elsewhere = |id: &RecordId| {
         read && row(id).is_none() && data.latest_poll.find_listed_record(id).is_some()
     };

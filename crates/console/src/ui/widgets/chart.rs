@@ -1,102 +1,119 @@
-//! A filled chart: two values a column, four heights a row. A value that is not known leaves a `?` on the axis.
+//! A bar chart with one bar in each column. A value that is not known is a `?`, and never an empty bar.
 
-use crate::ui::{Line, StyleRole};
-
-/// The Braille dot patterns for heights from zero to four, in the left and the right half of a character.
-const LEFT_BRAILLE_DOTS: [u32; 5] = [0x00, 0x40, 0x44, 0x46, 0x47];
-const RIGHT_BRAILLE_DOTS: [u32; 5] = [0x00, 0x80, 0xa0, 0xb0, 0xb8];
+use crate::ui::{Appearance, Line, StyleRole};
+use payments::text::glyphs::Charset;
 
 /// The width in columns of the scale to the left of the chart.
-pub const Y_AXIS_WIDTH: usize = 7;
+pub const Y_AXIS_WIDTH: usize = 6;
+const STEPS_PER_ROW: u64 = 8;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bar {
+    pub value: u64,
+    /// The part of the value that is drawn as an alarm, at the top. It takes at least one row.
+    pub alarming: u64,
+}
 
 #[derive(Debug)]
 pub struct Chart<'a> {
-    /// The values to plot, two for each column of the chart.
-    pub values: &'a [Option<u64>],
-    /// The value at the upper edge of the chart.
-    pub top: u64,
+    pub bars: &'a [Option<Bar>],
+    /// The least value at the upper edge, so that small values do not look large.
+    pub least_top: u64,
     pub role: StyleRole,
     pub scale: fn(u64) -> String,
 }
 
+/// Returns the character for the alarming part of a bar, where colour cannot be relied on to tell it apart.
+pub fn alarm_glyph(look: &Appearance) -> Option<&'static str> {
+    (look.charset() == Charset::Ascii || !look.theme.has_colour(StyleRole::Critical)).then_some("!")
+}
+
 impl Chart<'_> {
-    /// Renders the chart as `rows` lines of text, followed by its axis.
-    pub fn render_lines(&self, rows: usize) -> Vec<Line> {
-        let heights: Vec<usize> = self
-            .values
+    pub fn render_lines(&self, rows: u16, look: &Appearance) -> Vec<Line> {
+        let rows = u64::from(rows);
+        let top = self
+            .bars
             .iter()
-            .map(|value| self.height_in_dots(value.unwrap_or(0), rows))
-            .collect();
-        let mut lines: Vec<Line> = (0..rows)
-            .rev()
-            .map(|row| {
-                let above = |height: &usize| height.saturating_sub(row.saturating_mul(4)).min(4);
-                let cell = |pair: &[usize]| {
-                    let dots = |at: usize, table: [u32; 5]| {
-                        pair.get(at)
-                            .and_then(|h| table.get(above(h)).copied())
-                            .unwrap_or(0)
-                    };
-                    match dots(0, LEFT_BRAILLE_DOTS) | dots(1, RIGHT_BRAILLE_DOTS) {
-                        0 => ' ',
-                        dots => char::from_u32(0x2800 | dots).unwrap_or(' '),
-                    }
+            .flatten()
+            .map(|bar| bar.value)
+            .fold(self.least_top.max(1), u64::max);
+        let mut lines = Vec::new();
+        for row in (0..rows).rev() {
+            let label = match row {
+                _ if row + 1 == rows => (self.scale)(top),
+                0 => (self.scale)(0),
+                _ => String::new(),
+            };
+            let mut line = Line::new(
+                StyleRole::Dim,
+                format!("{label:>width$} ", width = Y_AXIS_WIDTH - 1),
+            );
+            for bar in self.bars {
+                let (role, glyph) = match bar {
+                    Some(bar) => self.cell(bar.scaled(rows * STEPS_PER_ROW, top), row, look),
+                    None => (StyleRole::Dim, if row == 0 { "?" } else { " " }),
                 };
-                let label = match row {
-                    0 => (self.scale)(0),
-                    _ if row == rows.saturating_sub(1) => (self.scale)(self.top),
-                    _ => String::new(),
-                };
-                let bars: String = heights.chunks(2).map(cell).collect();
-                Line::new(
-                    StyleRole::Dim,
-                    format!("{label:>width$}│", width = Y_AXIS_WIDTH - 1),
-                )
-                .append_styled(self.role, bars)
-            })
-            .collect();
-        let axis: String = self
-            .values
-            .chunks(2)
-            .map(|pair| if pair.contains(&None) { '?' } else { '─' })
-            .collect();
-        lines.push(Line::new(
-            StyleRole::Dim,
-            format!("{:>width$}└{axis}", "", width = Y_AXIS_WIDTH - 1),
-        ));
+                match line.0.last_mut() {
+                    Some(last) if last.role == role => last.text.push_str(glyph),
+                    Some(_) | None => line.push(role, glyph),
+                }
+            }
+            lines.push(line);
+        }
         lines
     }
 
-    /// Returns the height of a value in Braille dots. A value above zero gets at least one dot.
-    fn height_in_dots(&self, value: u64, rows: usize) -> usize {
-        let all = u64::try_from(rows.saturating_mul(4)).unwrap_or(0);
-        usize::try_from(value.saturating_mul(all).div_ceil(self.top.max(1)).min(all)).unwrap_or(0)
+    /// Returns what a bar, measured in steps, shows in one row.
+    fn cell(&self, bar: Bar, row: u64, look: &Appearance) -> (StyleRole, &'static str) {
+        let filled = bar
+            .value
+            .saturating_sub(row * STEPS_PER_ROW)
+            .min(STEPS_PER_ROW);
+        let level = usize::try_from(filled).unwrap_or(0).checked_sub(1);
+        let Some(glyph) = level.and_then(|level| look.glyphs.levels.get(level)) else {
+            return (self.role, " ");
+        };
+        let ordinary_rows =
+            (bar.value.saturating_sub(bar.alarming) + STEPS_PER_ROW / 2) / STEPS_PER_ROW;
+        let is_top = (row + 1) * STEPS_PER_ROW >= bar.value;
+        if bar.alarming > 0 && (is_top || row >= ordinary_rows) {
+            return (StyleRole::Critical, alarm_glyph(look).unwrap_or(glyph));
+        }
+        (self.role, glyph)
+    }
+}
+
+impl Bar {
+    fn scaled(self, steps: u64, top: u64) -> Self {
+        let [value, alarming] =
+            [self.value, self.alarming].map(|part| part.saturating_mul(steps).div_ceil(top));
+        Self { value, alarming }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ui::Theme;
 
     #[test]
-    fn chart_bars_start_at_axis_and_unknown_values_are_marked() {
-        let values = [
-            None,
-            None,
-            Some(0),
-            Some(0),
-            Some(1),
-            Some(4),
-            Some(8),
-            Some(8),
-        ];
+    fn unknown_empty_and_alarming_bars_differ_without_colour() {
+        let bar = |value, alarming| Some(Bar { value, alarming });
         let chart = Chart {
-            values: &values,
-            top: 8,
-            role: StyleRole::Critical,
+            bars: &[
+                None,
+                bar(0, 0),
+                bar(1, 0),
+                bar(16, 0),
+                bar(16, 1),
+                bar(16, 16),
+            ],
+            least_top: 4,
+            role: StyleRole::Chart,
             scale: |value| value.to_string(),
         };
-        let words: Vec<String> = chart.render_lines(2).iter().map(Line::plain_text).collect();
-        assert_eq!(words, ["     8│   ⣿", "     0│  ⣸⣿", "      └?───"]);
+        let lines = chart.render_lines(2, &Appearance::new(Theme::monochrome(), Charset::Unicode));
+        let words: Vec<String> = lines.iter().map(Line::plain_text).collect();
+        assert_eq!(words, ["   16    █!!", "    0 ? ▁██!"]);
     }
 }

@@ -1,14 +1,104 @@
-//! A titled box, and a dialog: a box over a screen that is still visible around it.
+//! The titled panel of every screen, and a dialog: a box over a screen that is still visible around it.
 
 use payments::text::glyphs::Charset;
 use ratatui::layout::Rect;
 
-use crate::ui::layout::{centred_rect, split_bottom};
+use crate::ui::layout::{
+    LayoutSize, centred_rect, inset_horizontally, split_bottom, split_columns,
+};
 use crate::ui::{Canvas, Line, StyleRole};
 
-/// Draws a box with a heading, and returns its inner area.
-pub fn draw_panel(canvas: &mut Canvas<'_>, area: Rect, title: &str) -> Rect {
-    canvas.draw_titled_box(area, &Line::new(StyleRole::Heading, title), StyleRole::Dim)
+/// A frame with a title at its left and a note at its right. Below 80x24 there is no room for it, and only its content
+/// is drawn.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct Panel {
+    title: Line,
+    note: Line,
+    border: StyleRole,
+}
+
+impl Panel {
+    pub fn new(title: impl Into<String>) -> Self {
+        Self::titled(Line::new(StyleRole::Heading, title))
+    }
+
+    pub fn titled(title: Line) -> Self {
+        Self {
+            title,
+            note: Line::empty(),
+            border: StyleRole::Border,
+        }
+    }
+
+    /// Adds a note, which is left out if it does not fit beside the title.
+    pub fn with_note(self, note: Line) -> Self {
+        Self { note, ..self }
+    }
+
+    /// Colours the frame, if this is the style of an alarm.
+    pub fn with_alarm(mut self, role: StyleRole) -> Self {
+        if matches!(
+            role,
+            StyleRole::Critical | StyleRole::Caution | StyleRole::Unknown
+        ) {
+            self.border = role;
+        }
+        self
+    }
+
+    pub fn has_frame(canvas: &Canvas<'_>) -> bool {
+        canvas.layout_size() > LayoutSize::Card
+    }
+
+    /// Returns the height of a panel with this many rows of content.
+    pub fn height_for(canvas: &Canvas<'_>, rows: usize) -> u16 {
+        let frame = if Self::has_frame(canvas) { 2 } else { 0 };
+        u16::try_from(rows)
+            .unwrap_or(u16::MAX)
+            .saturating_add(frame)
+    }
+
+    /// Wraps lines for a panel that is as wide as `area`.
+    pub fn wrap(canvas: &Canvas<'_>, area: Rect, lines: &[Line]) -> Vec<Line> {
+        let frame = if Self::has_frame(canvas) { 4 } else { 0 };
+        wrap_lines(lines, usize::from(area.width.saturating_sub(frame)), canvas)
+    }
+
+    /// Draws the panel, and returns the area for its text.
+    pub fn draw(&self, canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+        if !Self::has_frame(canvas) || area.height < 2 {
+            return area;
+        }
+        let inside = canvas.draw_titled_box(area, &self.title, self.border);
+        let width = self.title.width(canvas.charset()) + self.note.width(canvas.charset());
+        if !self.note.0.is_empty() && width + 8 <= usize::from(area.width) {
+            let note = Line::plain(" ")
+                .append_line(self.note.clone())
+                .append_plain(" ");
+            let columns = u16::try_from(note.width(canvas.charset())).unwrap_or(0);
+            canvas.draw_over(split_columns(inset_horizontally(area), columns).1, &note);
+        }
+        inside
+    }
+
+    /// Draws the panel, and returns its whole inside. That is for rows which begin with their own margin.
+    pub fn draw_for_rows(&self, canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+        let inside = self.draw(canvas, area);
+        if inside == area {
+            return area;
+        }
+        Rect {
+            y: inside.y,
+            height: inside.height,
+            ..inset_horizontally(area)
+        }
+    }
+
+    pub fn draw_text(&self, canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) {
+        let inside = self.draw(canvas, area);
+        canvas.draw_lines(inside, &Self::wrap(canvas, area, lines));
+    }
 }
 
 /// Draws a dialog that is as tall as its wrapped lines need. If they do not fit, `from` is the scroll offset. Returns
@@ -106,7 +196,7 @@ pub fn draw_scrolled_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], 
 
 /// Returns the maximum scroll position of these lines in a window of this size.
 pub fn max_scroll_offset(lines: &[Line], (width, height): (u16, u16)) -> usize {
-    let width = usize::from(width);
+    let width = usize::from(width.saturating_sub(2));
     let rows: usize = lines
         .iter()
         .map(|line| {
@@ -114,6 +204,6 @@ pub fn max_scroll_offset(lines: &[Line], (width, height): (u16, u16)) -> usize {
                 .len()
         })
         .sum();
-    // Band, tabs, coach, notice and footer take nine rows at most.
-    rows.saturating_sub(usize::from(height.saturating_sub(9)))
+    // Band, tabs, frame, coach, notice and footer take eleven rows at most.
+    rows.saturating_sub(usize::from(height.saturating_sub(11)))
 }

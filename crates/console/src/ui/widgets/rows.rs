@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 
 use crate::ui::layout::split_top;
-use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::panel::{Panel, wrap_lines};
 use crate::ui::widgets::table::{self, Column, Table, TableLayout};
 use crate::ui::{Canvas, Line, Span, StyleRole};
 
@@ -54,14 +54,19 @@ pub fn table_layout_for_area(area: Rect) -> TableLayout {
     }
 }
 
-/// Draws a screen's summary, wrapped, and returns the area below it after a gap.
-pub fn draw_screen_summary(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) -> Rect {
-    let rows = wrap_lines(lines, usize::from(area.width), canvas);
+/// Draws a screen's summary in a panel that is as tall as it needs, and returns the area below it.
+pub fn draw_screen_summary(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    panel: &Panel,
+    lines: &[Line],
+) -> Rect {
     // The summary may take half of a small window, because it explains the rows.
-    let most = (area.height / 2).max(3);
-    let (place, rest) = split_top(area, u16::try_from(rows.len()).unwrap_or(most).min(most));
-    canvas.draw_lines(place, &rows);
-    split_top(rest, u16::from(rest.height > 10)).1
+    let most = usize::from(area.height / 2).max(3);
+    let rows = Panel::wrap(canvas, area, lines).len().min(most);
+    let (place, rest) = split_top(area, Panel::height_for(canvas, rows));
+    panel.draw_text(canvas, place, lines);
+    rest
 }
 
 /// Builds the "NOT KNOWN" line that says why a panel has no data.

@@ -6,6 +6,7 @@
 use ratatui::layout::Rect;
 
 use crate::ui::layout::{split_bottom, split_top};
+use crate::ui::regions::Target;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{
@@ -109,7 +110,7 @@ pub fn draw_table(
     for (column, width) in table.columns.iter().zip(&widths) {
         if *width > 0 {
             line.push(
-                StyleRole::Heading,
+                StyleRole::Dim,
                 fit_to_width(
                     column.title,
                     usize::from(*width),
@@ -150,6 +151,7 @@ pub fn draw_table(
             }
         }
         canvas.draw_line(place, &line);
+        canvas.regions.add(place, Target::Row(index));
         if table.selected == Some(index) {
             canvas.restyle_area(place, StyleRole::Selected);
         }
@@ -187,6 +189,7 @@ pub fn draw_rows_as_cards(
             if table.selected == Some(index) {
                 canvas.restyle_area(place, StyleRole::Selected);
             }
+            canvas.regions.add(place, Target::Row(index));
             y = y.saturating_add(1);
         }
     }

@@ -89,7 +89,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
         &console,
         "Marked: 3, EUR 789.40   1 changed since marked (~)   1 no longer listed",
     );
-    shows(&console, "!!~shop-eu");
+    shows(&console, "!!~");
     let mark = console.model.data.marks.get(&nth(0)).expect("still marked");
     assert_ne!(
         mark.target.version,

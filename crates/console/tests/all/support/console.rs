@@ -349,7 +349,8 @@ impl Console {
                     Effect::Act(..)
                     | Effect::ApprovalAction(..)
                     | Effect::Acknowledge(_)
-                    | Effect::SimulateRefunds(_)
+                    | Effect::Simulate(_)
+                    | Effect::Panel(_)
                     | Effect::Group(..)
                     | Effect::Report(..) => {}
                     Effect::Quit
@@ -461,7 +462,8 @@ impl Console {
             | Effect::PollNow
             | Effect::Refused(_)
             | Effect::Report(..)
-            | Effect::SimulateRefunds(_)
+            | Effect::Simulate(_)
+            | Effect::Panel(_)
             | Effect::Acknowledge(_) => {}
         }
     }
@@ -693,7 +695,8 @@ fn name(effect: &Effect) -> String {
         | Effect::Find(_)
         | Effect::ReadBack(..)
         | Effect::Ticket(_)
-        | Effect::SimulateRefunds(_)
+        | Effect::Simulate(_)
+        | Effect::Panel(_)
         | Effect::Copy(_) => {
             format!("{effect:?}")
         }

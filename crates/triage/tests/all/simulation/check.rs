@@ -32,7 +32,7 @@ const CLAIMS: &[Claim] = &[
         truth.is(DoubleChargeVerdict::PaidNotRecorded)
     }),
     (
-        "The other line on your statement is a reservation",
+        "The other line on your statement is a pending authorisation",
         |truth| truth.has(&[ChargeStatusClass::Authorised]),
     ),
     ("Another attempt did not go through", |truth| {
@@ -67,6 +67,13 @@ const CLAIMS: &[Claim] = &[
         // The orders may still be one purchase that was sent again.
         truth.orders.len() > 1 && truth.each().all(|order| order.standing().len() == 1)
     }),
+    ("declined or cancelled, and no money was taken", |truth| {
+        truth.taken() == 0 && !truth.coming() && truth.has_idle_attempt()
+    }),
+    (
+        "we see no successful charge for this purchase so far",
+        |truth| truth.taken() == 0 && truth.has_idle_attempt(),
+    ),
     ("We cannot yet say", |_| true),
 ];
 

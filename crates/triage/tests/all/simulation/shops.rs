@@ -47,6 +47,10 @@ fn falsehood(shop: &Shop, case: &SupportCase, triage: &SupportCaseVerdict) -> Op
             "We found no charge",
             paid.is_empty() && shop.fate != Fate::Refunded,
         ),
+        (
+            "declined or cancelled",
+            paid.is_empty() && shop.fate != Fate::Refunded,
+        ),
         ("refunded", shop.fate == Fate::Refunded),
     ];
     let is_the_customers = |id: &ProviderRef| paid.iter().any(|paid| shop.is_id_of(id, paid));

@@ -1,5 +1,7 @@
 //! Draws the checklist: one line for each state, with its count, its money and the key of its next step.
 
+use std::collections::HashSet;
+
 use super::super::OverviewLinkTarget;
 use super::super::next_step::is_plan_under_way;
 use super::SummaryBuilder;
@@ -19,7 +21,7 @@ impl SummaryBuilder {
         if list.lines.is_empty() {
             return;
         }
-        self.add_row_with_link_target(Line::empty(), None);
+
         let widest = |width_of: &dyn Fn(&LineKey, &Purchases) -> usize| {
             let widths = list.lines.iter().map(|(key, all)| width_of(key, all));
             widths.max().unwrap_or(0)
@@ -51,6 +53,7 @@ impl SummaryBuilder {
                 self.add_row_with_link_target(Line::plain(format!("{row:>end$}")), item.clone());
             }
         }
+        self.add_row_with_link_target(beyond_headline(data, list).unwrap_or_default(), None);
     }
 
     /// Adds the open payments that put no money at risk, apart from those that the checklist counts.
@@ -63,8 +66,17 @@ impl SummaryBuilder {
         let shown = u64::try_from(list.without_risk).unwrap_or(u64::MAX);
         let sentence = match counted.saturating_sub(shown) {
             0 => None,
+            rest if counted == set_aside.abandoned => {
+                let other = if list.has_state(|state| state == PaymentState::Declined) {
+                    " other"
+                } else {
+                    ""
+                };
+                let plural = if rest == 1 { "" } else { "s" };
+                Some(format!("{rest}{other} unpaid checkout{plural}"))
+            }
             _ if shown == 0 => set_aside.describe_nonzero_counts(),
-            rest => Some(format!("Open and not at risk: {rest} more")),
+            rest => Some(format!("{rest} more open, with no money at risk")),
         };
         if let Some(sentence) = sentence {
             let line = Line::new(StyleRole::Info, format!(" i {sentence}"));
@@ -72,6 +84,32 @@ impl SummaryBuilder {
             self.add_wrapped_line(&line, 3, Some(&item));
         }
     }
+}
+
+/// Says why the lines add up to more than the headline, which counts only what is stuck or unknown.
+fn beyond_headline(data: &ConsoleData, list: &Checklist) -> Option<Line> {
+    let (_, assessment) = data.snapshot_with_alarms()?;
+    if assessment.waiting.is_none() || list.queued(Queue::Later) > 0 {
+        return None;
+    }
+    let counted: HashSet<_> = data
+        .unresolved_records()
+        .into_iter()
+        .map(|record| &record.id)
+        .collect();
+    let others = list
+        .lines
+        .values()
+        .map(|line| line.count - line.ids.iter().filter(|id| counted.contains(id)).count());
+    let which = match others.sum() {
+        0_usize => return None,
+        1 => "1 of these is".to_owned(),
+        count => format!("{count} of these are"),
+    };
+    Some(Line::new(
+        StyleRole::Dim,
+        format!("    ({which} not stuck, and so not in the headline)"),
+    ))
 }
 
 /// Returns the sums of a line in one row, or one currency in each row if they do not fit.

@@ -3,7 +3,8 @@
 use super::{SummaryBuilder, link_target_for_alarm};
 use crate::data::ConsoleData;
 use crate::data::checklist::Checklist;
-use crate::screen::overview::style_for_alarm_level;
+use crate::screen::overview::headline::{Headline, ranked_alarms};
+use crate::screen::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
 use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::snapshot::Snapshot;
@@ -24,8 +25,11 @@ impl SummaryBuilder {
         snapshot: &Snapshot,
         assessment: &AlarmAssessment,
         list: &Checklist,
+        headline: &Headline<'_>,
     ) {
-        let others = assessment.alarms_to_show().into_iter().skip(1);
+        let others = ranked_alarms(assessment, list)
+            .into_iter()
+            .skip(usize::from(headline.alarm.is_some()));
         let others: Vec<Alarm> = others
             .filter_map(|alarm| beyond_checklist(alarm, snapshot, list))
             .collect();
@@ -38,7 +42,7 @@ impl SummaryBuilder {
             let what = format!("{} {}", alarm.level.line_marker(), alarm.what);
             let line = Line::new(style_for_alarm_level(alarm.level), what)
                 .append_plain(format!("   {more}"));
-            let label = if place == 0 { "ALSO" } else { "" };
+            let label = if place == 0 { "Also" } else { "" };
             self.add_labelled_line(label, line, link_target_for_alarm(alarm).as_ref());
         }
         if let more @ 1.. = others.len().saturating_sub(MAX_OTHER_ALARMS_SHOWN) {
@@ -51,8 +55,8 @@ impl SummaryBuilder {
     }
 
     /// Adds a line that says which period was reconciled with the provider, if every enabled rule of live
-    /// reconciliation holds. An open payment can be newer or older than that period, so the line leaves out those of
-    /// the checklist.
+    /// reconciliation holds. An open payment can be newer or older than that period, so there is no such line beside a
+    /// checklist.
     pub(super) fn add_all_clear(
         &mut self,
         data: &ConsoleData,
@@ -67,7 +71,7 @@ impl SummaryBuilder {
         let holds: Vec<bool> = live
             .map(|report| matches!(report.state, RuleState::Holds { .. }))
             .collect();
-        if holds.is_empty() || holds.contains(&false) {
+        if !list.lines.is_empty() || holds.is_empty() || holds.contains(&false) {
             return;
         }
         let summaries = snapshot.live.iter();
@@ -81,13 +85,12 @@ impl SummaryBuilder {
             (Some(one), None) => one.as_str(),
             _ => "the providers",
         };
-        let others = if list.lines.is_empty() { "" } else { " other" };
+
         let except = match snapshot.live.iter().map(|one| one.acknowledged).sum() {
             0_usize => String::new(),
             acknowledged => format!(", except {acknowledged} acknowledged"),
         };
-        let text =
-            format!(" i The{others} charges at {provider} match our payments{except}{extent}.");
+        let text = format!(" i The charges at {provider} match our payments{except}{extent}.");
         self.add_wrapped_line(&Line::new(StyleRole::Info, text), 3, None);
     }
 }

@@ -1,4 +1,4 @@
-//! The replies for a repeated order and for a double charge that was refunded.
+//! The replies for a repeated order, a refund and a declined card.
 
 use super::look_up::{Operation, judge};
 use super::reply;
@@ -9,6 +9,7 @@ use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use triage::case::{Charge, NearbyCustomerOrder, PayerCharges, SupportCase, file};
+use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguages, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep, decide_support_case_verdict};
 
@@ -164,5 +165,39 @@ fn a_pending_refund_or_a_chargeback_is_not_called_refunded() {
         let (case, triage) = with_extra_charge(PaymentStatus::Succeeded, class, RefundBooking::Any);
         let text = reply(&case, &triage);
         assert!(!text.contains("already refunded"), "{text}");
+    }
+}
+
+/// Returns the headline and the reply for an order whose only row is still open, and whose charge is of this class.
+fn with_open_row(class: ChargeStatusClass, is_declined: bool) -> (&'static str, String) {
+    let mut shop = Shop::empty(Fate::Stuck);
+    shop.add_order(Fate::Stuck, 4_900, VISIT);
+    shop.add_older_orders();
+    (shop.charges[0].class, shop.charges[0].is_declined) = (class, is_declined);
+    let (case, triage) = judge(&shop.read(ASKED), &shop.operations(ASKED));
+    (
+        PurchaseSummary::new(&case, &triage).state,
+        reply(&case, &triage),
+    )
+}
+
+#[test]
+fn a_declined_card_and_a_refunded_order_are_told_although_their_rows_are_open() {
+    for (class, is_declined, headline, words) in [
+        (ChargeStatusClass::Open, true, "declined", "was declined"),
+        (
+            ChargeStatusClass::Reversed,
+            false,
+            "refunded, still open",
+            "already refunded, EUR 49.00",
+        ),
+        (ChargeStatusClass::Open, false, "in doubt", NOT_KNOWN),
+        (ChargeStatusClass::Pending, false, "in doubt", NOT_KNOWN),
+    ] {
+        let (state, text) = with_open_row(class, is_declined);
+        assert!(
+            state == headline && text.contains(words),
+            "{class}: {state}: {text}"
+        );
     }
 }

@@ -5,11 +5,12 @@ use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
 
-/// The durations that a time axis can span: 5 and 15 minutes, and 1, 6 and 24 hours.
-const AXIS_DURATIONS: [Seconds; 5] = [
+/// The durations that a time axis can span: 5 and 15 minutes, and 1, 2, 6 and 24 hours.
+const AXIS_DURATIONS: [Seconds; 6] = [
     Seconds(300),
     Seconds(900),
     Seconds(3_600),
+    Seconds(7_200),
     Seconds(21_600),
     Seconds(86_400),
 ];
@@ -32,14 +33,11 @@ impl TimeAxis {
         }
     }
 
-    /// Returns the duration of the axis as text, such as `15 min`.
-    pub fn duration_label(&self) -> &'static str {
-        match self.length.0 {
-            0..=300 => "5 min",
-            301..=900 => "15 min",
-            901..=3_600 => "1 h",
-            3_601..=21_600 => "6 h",
-            _ => "24 h",
+    /// Returns an axis that is at least this long.
+    pub fn at_least(self, length: Seconds) -> Self {
+        Self {
+            length: self.length.max(length),
+            ..self
         }
     }
 
@@ -67,7 +65,7 @@ impl TimeAxis {
     }
 
     /// Divides the axis into `parts` equal buckets, and returns the end time of each.
-    fn bucket_end_times(self, parts: usize) -> impl Iterator<Item = Instant> {
+    pub fn bucket_end_times(self, parts: usize) -> impl Iterator<Item = Instant> {
         let parts = u64::try_from(parts).unwrap_or(1).max(1);
         (1..=parts).map(move |nth| {
             Seconds(self.length.0.saturating_mul(parts.saturating_sub(nth)) / parts).before(self.to)
@@ -75,28 +73,18 @@ impl TimeAxis {
     }
 
     /// Divides the time axis into `parts` equal buckets, and returns how many records had been created by the end of
-    /// each. A bucket that ends after `read_to` has no count, because later records were not listed.
-    pub fn cumulative_record_counts(
-        &self,
-        records: &[&Record],
-        read_to: Option<Instant>,
-        parts: usize,
-    ) -> Vec<Option<u64>> {
+    /// each.
+    pub fn cumulative_record_counts(&self, records: &[&Record], parts: usize) -> Vec<Option<u64>> {
         let mut times: Vec<Instant> = records.iter().map(|record| record.created_at).collect();
         times.sort_unstable();
         let begun = |end: Instant| times.partition_point(|at| *at <= end);
-        let listed = |end: &Instant| read_to.is_none_or(|to| *end <= to);
         self.bucket_end_times(parts)
-            .map(|end| {
-                Some(end)
-                    .filter(listed)
-                    .and_then(|end| u64::try_from(begun(end)).ok())
-            })
+            .map(|end| u64::try_from(begun(end)).ok())
             .collect()
     }
 
-    /// Returns, for each of `parts` equal buckets, the value that `pick` takes from the HTTP response counts of the
-    /// minute in which the bucket ends. Minutes that were not read give `None`.
+    /// Returns, for each of `parts` equal buckets, the highest value that `pick` takes from the HTTP response counts of
+    /// its minutes, so that a narrow chart loses no spike. A bucket of which no minute was read gives `None`.
     pub fn response_counts_by_bucket(
         &self,
         rates: &ResponseCountsPerMinute,
@@ -106,11 +94,17 @@ impl TimeAxis {
         let minutes =
             rates.per_minute_series(ResponseCountsPerMinute::RETAINED_MINUTES, self.to, pick);
         let minute = |at: Instant| at.timestamp().div_euclid(60);
-        let value = |end: Instant| {
-            let back = usize::try_from(minute(self.to).checked_sub(minute(end))?).ok()?;
+        let value = |number: i64| {
+            let back = usize::try_from(minute(self.to).checked_sub(number)?).ok()?;
             minutes.iter().rev().nth(back).copied().flatten()
         };
-        self.bucket_end_times(parts).map(value).collect()
+        let mut next = minute(self.start_time()) + 1;
+        let mut values = Vec::new();
+        for last in self.bucket_end_times(parts).map(minute) {
+            values.push((next.min(last)..=last).filter_map(value).max());
+            next = last + 1;
+        }
+        values
     }
 }
 
@@ -178,5 +172,9 @@ mod tests {
         };
         let seen = axis.response_counts_by_bucket(&rates, 5, |minute| minute.conflict);
         assert_eq!(seen, [None, None, None, Some(5), Some(0)]);
+        assert_eq!(
+            axis.response_counts_by_bucket(&rates, 1, |minute| minute.conflict),
+            [Some(5)]
+        );
     }
 }

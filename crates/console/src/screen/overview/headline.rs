@@ -1,0 +1,228 @@
+//! The Overview's headline: what is wrong, what follows from it, how much money, and since when.
+
+use super::next_step::provider_of_open_payments;
+use crate::data::ConsoleData;
+use crate::data::checklist::{Checklist, Queue};
+use crate::data::signals::{Reading, RecordListKind};
+use crate::screen::style_for_alarm_level;
+use crate::ui::{Line, StyleRole};
+use guard::payment_state::PaymentState;
+use monitor::alarm::{Alarm, AlarmAssessment, Level, MAY_BE_CHARGED_WARNING};
+use monitor::snapshot::Signal;
+use monitor::trend::SignalCountHistory;
+use payments::next_step::NextStep;
+use payments::time::{self, Instant, Now, Seconds, age, format_duration_for_prose};
+
+/// The maximum length of a title, so that it can be read at a glance and leaves room for its time.
+const MAX_TITLE_CHARS: usize = 44;
+
+#[derive(Debug)]
+pub struct Headline<'d> {
+    /// The alarm that the headline tells, if any does.
+    pub alarm: Option<&'d Alarm>,
+    pub level: Level,
+    title: String,
+    pub sentence: String,
+    pub money: String,
+    since: Option<String>,
+    trend: Option<String>,
+}
+
+/// Returns the alarms in the Overview's order. A rule that could not be checked comes after payments that are open.
+pub fn ranked_alarms<'a>(assessment: &'a AlarmAssessment, list: &Checklist) -> Vec<&'a Alarm> {
+    let mut alarms = assessment.alarms_to_show();
+    if !list.lines.is_empty()
+        || alarms
+            .iter()
+            .any(|alarm| alarm.signal == Some(Signal::Pending))
+    {
+        alarms.sort_by_key(|alarm| alarm.is_about_unchecked_rules());
+    }
+    alarms
+}
+
+impl<'d> Headline<'d> {
+    pub fn new(data: &'d ConsoleData, list: &Checklist, now: Now) -> Self {
+        let Some((_, assessment)) = data.snapshot_with_alarms() else {
+            return Self::plain(
+                Level::NotKnown,
+                "NOT KNOWN",
+                "No data from the database yet.",
+            );
+        };
+        match ranked_alarms(assessment, list).first() {
+            Some(alarm) if list.lines.is_empty() || !alarm.is_about_unchecked_rules() => {
+                Self::of_alarm(data, assessment, alarm, list, now)
+            }
+            // A stale snapshot without alarms says nothing about the present.
+            None if data.data_freshness(now).is_outdated() => {
+                let at = data.latest_poll.as_of_time_label();
+                Self::plain(
+                    Level::NotKnown,
+                    "NOT KNOWN",
+                    format!("The data is not current. At {at}: {}", assessment.all_clear),
+                )
+            }
+            None if list.lines.is_empty() => {
+                Self::plain(Level::Ok, "All clear", &assessment.all_clear)
+            }
+            None => Self::plain(Level::Ok, "No alarm", &assessment.all_clear),
+            Some(_) => Self::plain(Level::Caution, "Payments are still open", ""),
+        }
+    }
+
+    fn plain(level: Level, title: impl Into<String>, sentence: impl Into<String>) -> Self {
+        Self {
+            alarm: None,
+            level,
+            title: title.into(),
+            sentence: sentence.into(),
+            money: String::new(),
+            since: None,
+            trend: None,
+        }
+    }
+
+    fn of_alarm(
+        data: &ConsoleData,
+        assessment: &AlarmAssessment,
+        alarm: &'d Alarm,
+        list: &Checklist,
+        now: Now,
+    ) -> Self {
+        let is_current = !data.data_freshness(now).is_outdated();
+        let is_about_open = assessment.waiting.is_some();
+        let mut told = alarm.clone();
+        if is_about_open && list.has_state(PaymentState::is_charged) {
+            told.consequence = told
+                .consequence
+                .replace(MAY_BE_CHARGED_WARNING, "Customers were charged.");
+        }
+        if is_about_open
+            && !data.has_idempotency_table()
+            && let Reading::Known(_, stuck) = data.payment_signal(RecordListKind::Stuck)
+        {
+            told.what = format!("{} stuck", stuck.label());
+        }
+        let mut headline = if is_current && is_about_open && is_asking_first(data, list) {
+            Self::plain(
+                Level::NotKnown,
+                format!("Asking {}", provider_of_open_payments(data)),
+                format!("{}.", told.what),
+            )
+        } else if told.level == Level::NotKnown || told.what.chars().count() > MAX_TITLE_CHARS {
+            Self::plain(
+                told.level,
+                told.level.as_str(),
+                told.summary_and_consequence(),
+            )
+        } else {
+            Self::plain(told.level, told.what, told.consequence)
+        };
+        let money = if is_about_open {
+            assessment.at_risk.to_string()
+        } else {
+            alarm.money.to_string()
+        };
+        if !alarm.consequence.contains(&money) {
+            headline.money = money.replace(" + ", " · ");
+        }
+        let at = data.database_time_for_ages(now);
+        headline.alarm = Some(alarm);
+        headline.since = describe_start(alarm, at);
+        if is_current {
+            headline.trend = describe_trend(data, alarm, at);
+        }
+        headline
+    }
+
+    pub fn title_line(&self) -> Line {
+        if self.level == Level::Ok {
+            return Line::new(StyleRole::Ok, &self.title);
+        }
+        Line::new(
+            style_for_alarm_level(self.level),
+            format!("{} {}", self.level.line_marker().trim_start(), self.title),
+        )
+    }
+
+    /// Returns the start and the trend, or only the start if both do not fit beside the title in `width` columns.
+    pub fn note_that_fits(&self, width: usize) -> Line {
+        let parts: Vec<&str> = self
+            .since
+            .iter()
+            .chain(&self.trend)
+            .map(String::as_str)
+            .collect();
+        let both = parts.join(", ");
+        if self.title.chars().count() + both.len() + 9 <= width {
+            return Line::new(StyleRole::Dim, both);
+        }
+        Line::new(StyleRole::Dim, self.since.clone().unwrap_or_default())
+    }
+
+    /// Returns the title and its note, for where there is no frame to carry them.
+    pub fn one_line(&self) -> Line {
+        self.title_line()
+            .append_plain("  ")
+            .append_line(self.note_that_fits(usize::MAX))
+    }
+}
+
+fn describe_start(alarm: &Alarm, at: Instant) -> Option<String> {
+    let since = alarm.since?;
+    Some(format!(
+        "since {} ({})",
+        time::format_hh_mm_dated_unless_today(since, at),
+        format_duration_for_prose(age(since, at))
+    ))
+}
+
+/// Whether the provider is being asked, and has not answered about any payment yet.
+fn is_asking_first(data: &ConsoleData, list: &Checklist) -> bool {
+    data.asks_in_background()
+        && list.count(|step| step == NextStep::LookUp) > 0
+        && list.count(|step| step != NextStep::LookUp) == 0
+        && list.queued(Queue::Escalated) == 0
+}
+
+/// Describes whether the number of stuck or unknown payments is rising or falling, or returns `None` if that is not
+/// known.
+fn describe_trend(data: &ConsoleData, first: &Alarm, at: Instant) -> Option<String> {
+    let signal = first
+        .signal
+        .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
+    if let Some((_, peak)) = data
+        .histories
+        .get(&signal)
+        .and_then(SignalCountHistory::recent_peak_if_count_has_fallen)
+    {
+        // The headline may count both signals together, so the peak says which one it is of.
+        let counted = if signal == Signal::Stuck || !data.has_idempotency_table() {
+            "stuck"
+        } else {
+            "unknown"
+        };
+        return Some(format!("down from {peak} {counted}"));
+    }
+    let snapshot = data.snapshot()?;
+    let waiting = data.unresolved_records();
+    let counted = snapshot.signal_count(signal)?.count.lower_bound();
+    if u64::try_from(waiting.len()).is_ok_and(|listed| listed < counted) {
+        return None;
+    }
+    let (window, words) = match age(first.since?, at).0 {
+        0..=300 => (Seconds(60), "minute"),
+        301..=7_200 => (Seconds(600), "10 min"),
+        _ => (Seconds(3_600), "hour"),
+    };
+    let new = waiting
+        .iter()
+        .filter(|record| record.created_at > window.before(at))
+        .count();
+    Some(if new == 0 {
+        format!("none new in the last {words}")
+    } else {
+        format!("{new} new in the last {words}")
+    })
+}

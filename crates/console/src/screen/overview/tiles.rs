@@ -1,0 +1,303 @@
+//! The four tiles: Stuck, Unknown, 409 / 422 and Invariants.
+
+use ratatui::layout::Rect;
+
+use crate::data::ConsoleData;
+use crate::data::signals::{InvariantCounts, PaymentCount, Reading, RecordListKind, Refusal};
+use crate::navigation::ScreenId;
+use crate::screen::charts::LEAST_TOP_SHARE;
+use crate::screen::level::{signed, style_for_alarm_level};
+use crate::screen::time_axis::TimeAxis;
+use crate::ui::regions::Target;
+use crate::ui::widgets::panel::Panel;
+use crate::ui::widgets::spark::sparkline_text;
+use crate::ui::{Canvas, Line, StyleRole};
+use monitor::alarm::{Level, format_tenths_as_percent};
+use monitor::snapshot::Signal;
+use payments::money::Totals;
+use payments::rates::ResponseCounts;
+use payments::rule::RuleState;
+use payments::time::{Seconds, age, format_duration_for_prose};
+
+struct Tile {
+    title: &'static str,
+    screen: ScreenId,
+    level: Level,
+    /// The state with its number, one more fact, and the trend. A low tile shows the first two.
+    lines: Vec<Line>,
+}
+
+/// What the tiles are made from.
+pub struct Tiles<'d> {
+    pub data: &'d ConsoleData,
+    pub axis: TimeAxis,
+    /// Old data has no trend, and says nothing good about the present.
+    pub is_outdated: bool,
+}
+
+impl Tiles<'_> {
+    pub fn draw(&self, canvas: &mut Canvas<'_>, area: Rect) {
+        let width = area.width / 4;
+        for (nth, tile) in (0..).zip(self.all(usize::from(width.saturating_sub(4)))) {
+            let spare = if nth == 3 { area.width % 4 } else { 0 };
+            let place = Rect {
+                x: area.x + nth * width,
+                width: width + spare,
+                ..area
+            };
+            let inside = Panel::new(tile.title)
+                .with_alarm(style_for_alarm_level(tile.level))
+                .draw(canvas, place);
+            canvas.draw_lines(inside, &tile.lines);
+            canvas.regions.add(place, Target::Tab(tile.screen.0));
+        }
+    }
+
+    /// Draws each tile as one row, for a window without panels.
+    pub fn draw_as_rows(&self, canvas: &mut Canvas<'_>, area: Rect) {
+        for (place, tile) in area.rows().zip(self.all(0)) {
+            let title = Line::new(StyleRole::Dim, format!(" {:<10}", tile.title));
+            let line = tile.lines.into_iter().take(2).fold(title, |line, part| {
+                line.append_plain("  ").append_line(part)
+            });
+            canvas.draw_line(
+                place,
+                &line.shortened(usize::from(area.width), canvas.charset()),
+            );
+            canvas.regions.add(place, Target::Tab(tile.screen.0));
+        }
+    }
+
+    fn all(&self, width: usize) -> [Tile; 4] {
+        let (data, stuck, unknown) = (self.data, RecordListKind::Stuck, RecordListKind::Unknown);
+        [
+            self.tile(
+                "Stuck",
+                ScreenId::STUCK_PAYMENTS,
+                data.payment_signal(stuck),
+                |level, count| self.payment_lines(stuck, level, &count, width),
+            ),
+            self.tile(
+                "Unknown",
+                ScreenId::UNKNOWN_OUTCOME,
+                data.payment_signal(unknown),
+                |level, count| self.payment_lines(unknown, level, &count, width),
+            ),
+            self.tile(
+                "409 / 422",
+                ScreenId::KEY_CONFLICTS,
+                data.response_signal(),
+                |_, counts| self.response_lines(counts, width),
+            ),
+            self.tile(
+                "Invariants",
+                ScreenId::RULES,
+                data.invariant_signal(),
+                |level, counts| self.invariant_lines(level, counts),
+            ),
+        ]
+    }
+
+    fn tile<T>(
+        &self,
+        title: &'static str,
+        screen: ScreenId,
+        reading: Reading<T>,
+        lines_of: impl FnOnce(Level, T) -> Vec<Line>,
+    ) -> Tile {
+        let level = reading.level();
+        let key = Line::new(StyleRole::Key, screen.0);
+        let mut lines = match reading {
+            Reading::NotConfigured => vec![
+                Line::new(StyleRole::Dim, "not configured"),
+                key.append_styled(StyleRole::Dim, " shows how"),
+            ],
+            Reading::NotKnown => vec![signed(level, "NOT KNOWN")],
+            Reading::Known(level, value) => lines_of(level, value),
+        };
+        if self.is_outdated {
+            lines.truncate(2);
+        }
+        Tile {
+            title,
+            screen,
+            level,
+            lines,
+        }
+    }
+
+    fn state(&self, level: Level, text: String) -> Line {
+        signed(
+            if self.is_outdated && level == Level::Ok {
+                Level::NotKnown
+            } else {
+                level
+            },
+            text,
+        )
+    }
+
+    fn payment_lines(
+        &self,
+        which: RecordListKind,
+        level: Level,
+        counted: &PaymentCount,
+        width: usize,
+    ) -> Vec<Line> {
+        let detail = match (which, counted.oldest) {
+            _ if counted.count.lower_bound() == 0 => self.pending_line(which),
+            (RecordListKind::Stuck, Some(oldest)) => fact(
+                "oldest",
+                format_duration_for_prose(age(oldest, self.axis.to)),
+                width,
+            ),
+            _ => Line::plain(money_that_fits(&counted.money, width)),
+        };
+        let mut lines = vec![self.state(level, counted.label()), detail];
+        let records = self.data.counted_records(which);
+        if u64::try_from(records.len()).is_ok_and(|listed| listed >= counted.count.lower_bound()) {
+            lines.push(self.trend(
+                &self.axis.cumulative_record_counts(&records, width),
+                4,
+                level,
+            ));
+        }
+        lines
+    }
+
+    fn pending_line(&self, which: RecordListKind) -> Line {
+        match self
+            .data
+            .snapshot()
+            .and_then(|snapshot| snapshot.signal_count(Signal::Pending))
+        {
+            Some(pending) if pending.count.lower_bound() > 0 && self.data.lists_pending(which) => {
+                Line::plain(pending.count.format_compact())
+                    .append_styled(StyleRole::Dim, " pending")
+            }
+            Some(_) | None => Line::empty(),
+        }
+    }
+
+    fn response_lines(&self, counts: ResponseCounts, width: usize) -> Vec<Line> {
+        if counts.requests == 0 {
+            return ["no responses", "in 5 min"]
+                .map(|text| Line::new(StyleRole::Dim, text))
+                .into();
+        }
+        let mut lines =
+            Vec::from(Refusal::ALL.map(|refusal| self.share_line(refusal, counts, width)));
+        let shown = if self.data.refusal_level(Refusal::Mismatch) == Level::Ok {
+            Refusal::Conflict
+        } else {
+            Refusal::Mismatch
+        };
+        if let Some(rates) = self
+            .data
+            .snapshot()
+            .and_then(|snapshot| snapshot.rates.value())
+        {
+            let axis = TimeAxis {
+                length: Seconds(1_800),
+                ..self.axis
+            };
+            let shares = axis.response_counts_by_bucket(rates, width, |minute| {
+                shown.share_of(minute).unwrap_or(0)
+            });
+            lines.push(self.trend(&shares, LEAST_TOP_SHARE, self.data.refusal_level(shown)));
+        }
+        lines
+    }
+
+    fn share_line(&self, refusal: Refusal, counts: ResponseCounts, width: usize) -> Line {
+        let share = format_tenths_as_percent(refusal.share_of(counts).unwrap_or(0));
+        let mut line = self.state(
+            self.data.refusal_level(refusal),
+            format!("{}  {share:>5}", refusal.code()),
+        );
+        if let Some(normal) = self.data.setup.normals.get(refusal.code()) {
+            let normal = format!("  normal <{}", format_tenths_as_percent(*normal));
+            if line.width(self.data.setup.look.charset()) + normal.len() <= width {
+                line.push(StyleRole::Dim, normal);
+            }
+        }
+        line
+    }
+
+    fn invariant_lines(&self, level: Level, counts: InvariantCounts) -> Vec<Line> {
+        let mut lines = Vec::new();
+        for (count, word) in [
+            (counts.violated, "violated"),
+            (counts.not_known, "not known"),
+            (counts.passed, "pass"),
+        ] {
+            match count {
+                0 => {}
+                _ if lines.is_empty() => lines.push(self.state(level, format!("{count} {word}"))),
+                _ => lines.push(
+                    Line::plain(count.to_string())
+                        .append_styled(StyleRole::Dim, format!(" {word}")),
+                ),
+            }
+        }
+        let rules = self
+            .data
+            .snapshot()
+            .into_iter()
+            .flat_map(|snapshot| &snapshot.rules);
+        let checks = rules.filter_map(|report| match report.state {
+            RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
+                Some(checked_at)
+            }
+            RuleState::NotKnown { .. } | RuleState::Off { .. } => None,
+        });
+        if let Some(oldest) = checks.min() {
+            lines.resize(lines.len().max(2), Line::empty());
+            lines.push(Line::new(
+                StyleRole::Dim,
+                format!(
+                    "as of {} ago",
+                    format_duration_for_prose(age(oldest, self.axis.to))
+                ),
+            ));
+        }
+        lines
+    }
+
+    /// Returns a sparkline, in which the values in the upper half of an alarm have its colour.
+    fn trend(&self, values: &[Option<u64>], least_top: u64, level: Level) -> Line {
+        let text = sparkline_text(values, values.len(), least_top, self.data.setup.look.glyphs);
+        let top = values.iter().flatten().max().copied().unwrap_or(0);
+        let mut line = Line::empty();
+        for (bar, value) in text.chars().zip(values) {
+            let is_alarming = level != Level::Ok && *value > Some(top / 2);
+            line.push(
+                if is_alarming {
+                    style_for_alarm_level(level)
+                } else {
+                    StyleRole::Border
+                },
+                bar,
+            );
+        }
+        line
+    }
+}
+
+/// Returns a value behind its label, or alone if both do not fit.
+fn fact(label: &str, value: String, width: usize) -> Line {
+    if label.len() + value.len() >= width {
+        return Line::plain(value);
+    }
+    Line::new(StyleRole::Dim, format!("{label} ")).append_plain(value)
+}
+
+/// Returns the sums if they fit, because an amount that is cut off would be a false one.
+fn money_that_fits(money: &Totals, width: usize) -> String {
+    let sums: Vec<String> = money.iter().map(|sum| sum.to_string()).collect();
+    match sums.join(" · ") {
+        all if all.chars().count() <= width => all,
+        _ if sums.len() > 1 => format!("in {} currencies", sums.len()),
+        _ => String::new(),
+    }
+}
