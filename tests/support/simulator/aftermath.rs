@@ -289,7 +289,30 @@ impl Aftermath {
         for finding in self.findings() {
             self.settle(&finding);
         }
-        let report = printed(&self.staff.operator, &["report", "--json"]);
+        let mut report = printed(&self.staff.operator, &["report", "--json"]);
+        // A gift card's part of an order that stays unpaid has no charge, so only the report names it.
+        let problems = report["problems"].clone();
+        for problem in items(&problems).filter_map(Value::as_str) {
+            if problem.starts_with("Rule I17")
+                && let Some((_, row)) = problem.split_once("unstuck acknowledge ")
+            {
+                let words = [
+                    "acknowledge",
+                    row.trim_end_matches('.'),
+                    "--act",
+                    "--reason",
+                    "The gift card was restored",
+                    "--ticket",
+                    "INC-1",
+                ];
+                let ran = self.staff.operator.run(&words);
+                self.require(
+                    ran.code == 0,
+                    &format!("the report's advice fails: {ran:?}"),
+                );
+                report = printed(&self.staff.operator, &["report", "--json"]);
+            }
+        }
         self.require(
             report["closed"] == true,
             &format!(
