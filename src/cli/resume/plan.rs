@@ -55,6 +55,7 @@ pub async fn run(
         left_out: 0,
         charged_left_out: Vec::new(),
         rowless: Vec::new(),
+        why_no_backlog: None,
         caveat: None,
     };
     let proposals = match named_payment(args, &session).await? {
@@ -217,6 +218,8 @@ struct ResumePlanner<'a> {
     left_out: usize,
     charged_left_out: Vec<ChargedLeftOut>,
     rowless: Vec<RowlessCharge>,
+    /// Why the mapping shows no open payments. Only charges without a row can then be found.
+    why_no_backlog: Option<String>,
     /// Why more charged payments may be left out than were counted.
     caveat: Option<String>,
 }
@@ -366,6 +369,15 @@ impl ResumePlanner<'_> {
             &mut self.rowless,
         ))
         .await;
+        // A shop whose handler inserts the rows has no open ones. Any other may only lack their mapping.
+        let is_compared = server.resend_endpoint.is_some() && self.caveat.is_none();
+        if let Some(why) = &self.why_no_backlog
+            && !is_compared
+            && bulk.steps.is_empty()
+            && self.rowless.is_empty()
+        {
+            return Err(Failure::for_undetermined_result(why));
+        }
         Ok(bulk.steps)
     }
 
@@ -376,9 +388,8 @@ impl ResumePlanner<'_> {
         self.left_out = left_out;
         if let (DatabaseQueryOutcome::Off { why }, DatabaseQueryOutcome::Off { .. }) =
             (&backlog.stuck, &backlog.unknown)
-            && self.session.providers.is_empty()
         {
-            return Err(Failure::for_undetermined_result(why));
+            self.why_no_backlog = Some(why.clone());
         }
         let mut ids = Vec::new();
         for answer in [backlog.stuck, backlog.unknown] {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::cli::out::Out;
 
 const WHAT_TO_DO: &str = "Record each of them in your application, or refund it. If one is another\n\
-    application's, run unstuck findings acknowledge with its id. If a Stripe webhook\n\
+    application's, run unstuck acknowledge with its id. If a Stripe webhook\n\
     handler inserts your rows, `resend` in [finish] lets a plan finish them.";
 
 pub fn print(charges: &[RowlessCharge], out: &mut Out<'_>) {
