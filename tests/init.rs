@@ -82,10 +82,10 @@ fn output(proposal: &ProposedDatabaseMapping, what: &str) -> String {
             (text, entry.basis)
         }
     };
-    if basis != Basis::Guess {
-        text
-    } else {
+    if basis == Basis::Guess {
         format!("{text}?")
+    } else {
+        text
     }
 }
 

@@ -131,8 +131,10 @@ fn apply_until(shop: &WebhookShop, plan: &str, kill_at: usize) -> Vec<String> {
         .lines()
         .map_while(Result::ok)
     {
-        // A read changes nothing, so one of its moments stands for all three.
-        if pause.contains("call ") || pause.contains("resend") || pause.starts_with("at before") {
+        // Only these awaits change anything outside the process. A kill at any other leaves the same state as a kill
+        // before the next of them, so it is played only on request.
+        let writes = ["call ", "resend"].iter().any(|name| pause.contains(name));
+        if writes || std::env::var_os("UNSTUCK_FAULTS_DEEP").is_some() {
             pauses.push(pause);
         }
         if pauses.len() > kill_at {

@@ -175,7 +175,7 @@ impl MultiDatabaseConsole {
             (Msg::Click(Target::Row(index)), MultiDatabaseView::All)
                 if *index < self.consoles.len() =>
             {
-                self.at = *index
+                self.at = *index;
             }
             (Msg::Scroll(motion), MultiDatabaseView::All) => {
                 self.at = position_after_motion(self.at, *motion, 1, self.consoles.len() - 1);

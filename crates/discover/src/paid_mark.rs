@@ -198,7 +198,7 @@ impl DatabaseInspector<'_> {
                         ChargeStatusClass::Open | ChargeStatusClass::Failed
                     ) =>
                 {
-                    unpaid.push(nth)
+                    unpaid.push(nth);
                 }
                 Some(_) => charged.push(nth),
                 None => {}

@@ -182,7 +182,7 @@ impl ViolationMemory {
                         found.extend(violations.into_iter().map(|violation| FoundViolation {
                             check: check.clone(),
                             violation,
-                        }))
+                        }));
                     }
                     Err(error) => {
                         rules.retain(|rule| *rule != check.rule);

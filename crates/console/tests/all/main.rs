@@ -68,4 +68,5 @@ mod support_role;
 mod ticket;
 #[cfg(test)]
 mod ui_theme;
+#[cfg(test)]
 mod window;

@@ -21,7 +21,7 @@ impl HttpProvider {
         let types = settings.success_types(only_type);
         let mut endpoints = Vec::new();
         self.read_whole_list(settings, STRIPE_ENDPOINTS_PATH, None, |item| {
-            endpoints.extend(parse_endpoint(item, &types))
+            endpoints.extend(parse_endpoint(item, &types));
         })
         .await?;
         Ok(endpoints)

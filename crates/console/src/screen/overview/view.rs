@@ -231,7 +231,7 @@ impl<'d> Dashboard<'d> {
     fn draw_rows(&self, snapshot: &Snapshot, canvas: &mut Canvas<'_>, area: Rect) {
         match (self.selected_payments(), self.refusal) {
             (Some((title, ids)), _) if !ids.is_empty() => {
-                listing::draw_payments(self.data, &title, &ids, canvas, area, self.axis.to)
+                listing::draw_payments(self.data, &title, &ids, canvas, area, self.axis.to);
             }
             (_, Some(refusal)) => listing::draw_clients(snapshot, refusal, canvas, area),
             (_, None) => listing::draw_latest(self.data, canvas, area, self.axis.to),
