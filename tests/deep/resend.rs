@@ -14,7 +14,6 @@ use engine::group::CONCURRENT_RESENDS;
 use crate::support::webhook_shop::{DAY, IDEMPOTENT, RESEND, Row, WebhookShop};
 
 /// Opens a shop whose `stripe` is the program in `UNSTUCK_TEST_STRIPE_CLI`, which `.ci/deep` installs.
-#[expect(clippy::print_stderr, reason = "a test that cannot run says so")]
 async fn shop_with_real_cli() -> Option<WebhookShop> {
     let Some(real) = std::env::var_os("UNSTUCK_TEST_STRIPE_CLI") else {
         eprintln!("NOT RUN: UNSTUCK_TEST_STRIPE_CLI does not name Stripe's CLI");
@@ -182,7 +181,6 @@ async fn a_run_that_is_killed_at_any_await_sends_no_event_twice() {
 
 /// The benchmark of docs/about/measured.md.
 #[ignore = "a benchmark"]
-#[expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 #[tokio::test(flavor = "multi_thread")]
 async fn benchmark_against_a_shell_loop() {
     let mut seconds = Vec::new();

@@ -50,6 +50,31 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/engine/src/executor.rs",
+        "join_all",
+        "runs the commands, whose log entries and resends are steps",
+    ),
+    (
+        "crates/engine/src/executor.rs",
+        "lock",
+        "waits for another command's log entry, which is a step",
+    ),
+    (
+        "crates/engine/src/group/planning.rs",
+        "counting",
+        "counts what is left out before there is a plan",
+    ),
+    (
+        "crates/engine/src/missed_event.rs",
+        "find_events",
+        "reads events by requests that are steps",
+    ),
+    (
+        "crates/engine/src/session.rs",
+        "load_operations",
+        "reads saved charges, or asks for them by requests that are steps",
+    ),
+    (
         "crates/engine/src/group/left_out.rs",
         "ensure_state_loaded",
         "reads the saved findings before there is a plan",
