@@ -336,13 +336,19 @@ async fn the_key_can_come_from_a_file_or_a_command() {
     );
     for (setting, expected) in [
         ("secret_file = 'none'", "none cannot be read"),
+        ("secret_file = 'large'", "larger than 64 KiB"),
         ("secret_command = '/bin/false'", "secret_command failed"),
+        (
+            "secret_command = '/usr/bin/yes'",
+            "printed more than 64 KiB",
+        ),
         (
             "secret_file = 'key'\nsecret_command = '/bin/true'",
             "not both",
         ),
     ] {
-        let ran = run(&machine(setting), &["check"], 3);
+        let place = machine(setting).file("large", &"k".repeat(70_000));
+        let ran = run(&place, &["check"], 3);
         assert!(format!("{ran:?}").contains(expected), "{ran:?}");
     }
     let strong = run(

@@ -4,9 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use declared::{TomlReader, TomlSection};
-use pgconnect::SecretCommand;
+use pgconnect::{MAX_SECRET_BYTES, PASSWORD_COMMAND_TIMEOUT, SecretCommand};
 use provider::SecretSource;
 use secrecy::SecretString;
+
+use super::source::read_bounded;
 
 /// Reads `secret_file` or `secret_command` of a provider's section. Neither the file nor the command is touched yet.
 pub fn read_secret_source(config: &Path, section: &mut TomlSection<'_>) -> Option<SecretSource> {
@@ -35,12 +37,14 @@ pub fn read_secret_source(config: &Path, section: &mut TomlSection<'_>) -> Optio
 fn file_source(path: PathBuf) -> SecretSource {
     SecretSource::new(path.display().to_string(), move || {
         let name = path.display();
-        match std::fs::read_to_string(&path) {
-            Ok(text) if text.trim().is_empty() => {
-                Err(format!("secret_file {name} is empty. Put the key into it"))
-            }
-            Ok(text) => Ok(SecretString::from(text.trim())),
-            Err(why) => Err(format!("secret_file {name} cannot be read: {why}")),
+        let bytes = read_bounded(&path, MAX_SECRET_BYTES, PASSWORD_COMMAND_TIMEOUT)
+            .map_err(|why| format!("secret_file {name} cannot be read: {why}"))?;
+        match str::from_utf8(&bytes).map(str::trim) {
+            Ok("") => Err(format!("secret_file {name} is empty. Put the key into it")),
+            Ok(key) => Ok(SecretString::from(key)),
+            Err(_) => Err(format!(
+                "secret_file {name} is not text. Put only the key into it"
+            )),
         }
     })
 }

@@ -1,7 +1,7 @@
 //! Finds the configuration file and reads its text.
 
 use std::fs::File;
-use std::io::{ErrorKind, Read as _};
+use std::io::{self, ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -76,11 +76,38 @@ pub fn load_config(
 }
 
 /// Reads a file or a pipe, within limits on size and time.
+pub(super) fn read_bounded(path: &Path, limit: u64, time: Duration) -> io::Result<Vec<u8>> {
+    // Opening a pipe waits for a writer, and nothing can interrupt that.
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let path = path.to_owned();
+    std::thread::spawn(move || sender.send(read_up_to(&path, limit)).ok());
+    receiver.recv_timeout(time).unwrap_or_else(|_| {
+        Err(io::Error::other(format!(
+            "reading timed out after {} s; if it is a pipe, check that a process writes to it",
+            time.as_secs()
+        )))
+    })
+}
+
+fn read_up_to(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
+    let mut file = File::open(path)?.take(limit.saturating_add(1));
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    if file.limit() == 0 {
+        let why = format!("it is larger than {} KiB", limit / 1024);
+        return Err(io::Error::new(ErrorKind::FileTooLarge, why));
+    }
+    Ok(bytes)
+}
+
+/// Reads a configuration, adapter, rule or theme file.
 pub fn read_file_with_limits(path: &Path) -> Result<String, ConfigError> {
-    let failed = |error: std::io::Error| {
+    let failed = |error: io::Error| {
         let kind = error.kind();
         let why = if kind == ErrorKind::NotFound {
             return ConfigError::Missing(path.to_owned());
+        } else if kind == ErrorKind::FileTooLarge {
+            return ConfigError::TooLarge(path.to_owned());
         } else if kind == ErrorKind::IsADirectory {
             "it is a folder; give the path of the file itself".to_owned()
         } else if kind == ErrorKind::PermissionDenied {
@@ -90,27 +117,7 @@ pub fn read_file_with_limits(path: &Path) -> Result<String, ConfigError> {
         };
         ConfigError::Unreadable(path.to_owned(), why)
     };
-    // Opening a pipe waits for a writer, and nothing can interrupt that.
-    let ((done, read), file) = (std::sync::mpsc::channel(), path.to_owned());
-    std::thread::spawn(move || {
-        let mut bytes = Vec::new();
-        let whole = File::open(file).and_then(|file| {
-            file.take(MAX_FILE_BYTES.saturating_add(1))
-                .read_to_end(&mut bytes)
-        });
-        done.send(whole.map(|_| bytes)).ok();
-    });
-    let late = format!(
-        "reading timed out after {} s; if it is a pipe, check that a process writes to it",
-        FILE_READ_TIMEOUT.as_secs()
-    );
-    let bytes = read
-        .recv_timeout(FILE_READ_TIMEOUT)
-        .unwrap_or(Err(std::io::Error::other(late)))
-        .map_err(failed)?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length > MAX_FILE_BYTES) {
-        return Err(ConfigError::TooLarge(path.to_owned()));
-    }
+    let bytes = read_bounded(path, MAX_FILE_BYTES, FILE_READ_TIMEOUT).map_err(failed)?;
     let text = String::from_utf8(bytes).map_err(|error| {
         let before = error.utf8_error().valid_up_to();
         let lines = error

@@ -1,12 +1,11 @@
 //! Runs the shell command from the `[changes]` configuration section, which prints recent deploys
 //! and configuration changes.
 
-use std::io;
-use std::process::{ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt as _;
+use subprocess::{CaptureError, Limits};
 use tokio::process::Command;
 use tokio::sync::watch;
 
@@ -19,21 +18,19 @@ pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// The beginning of the remark that is shown when the command that lists recent deploys fails.
 pub const CHANGES_COMMAND_FAILED_PREFIX: &str =
     "Recent changes may be missing, because the command in [changes]";
-const MAX_OUTPUT_BYTES: u32 = 1 << 20;
+const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 pub const MAX_CHANGE_EVENTS: usize = 200;
 const MAX_DESCRIPTION_LENGTH: usize = 200;
 
 /// A failure of the `[changes]` command. Each message is printed after the command's name.
 #[derive(Debug, thiserror::Error)]
 enum ChangesCommandError {
-    #[error("failed: {0}")]
-    Io(#[from] io::Error),
+    #[error(transparent)]
+    NotFinished(CaptureError),
     #[error("failed: {0}")]
     Exited(ExitStatus),
     #[error("printed more than 1 MiB. Make the command print only the last day's changes")]
     TooLong,
-    #[error("took more than {} s", COMMAND_TIMEOUT.as_secs())]
-    TimedOut,
     #[error(
         "printed an invalid line (line {0}). Each line must look like \"2026-03-02T09:00:00Z \
          deploy payments 2.14.0\""
@@ -101,31 +98,16 @@ impl DeployChangeFeed {
 }
 
 async fn read_change_events(command: &str) -> Result<Vec<ChangeEvent>, ChangesCommandError> {
-    let output = clock::with_timeout(COMMAND_TIMEOUT, run_command(command)).await;
-    parse_changes(&output.ok_or(ChangesCommandError::TimedOut)??)
-}
-
-async fn run_command(command: &str) -> Result<String, ChangesCommandError> {
-    let mut child = Command::new("sh")
-        .args(["-c", command])
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .kill_on_drop(true)
-        .spawn()?;
-    let mut output = Vec::new();
-    if let Some(stdout) = child.stdout.take() {
-        let mut limited = stdout.take(MAX_OUTPUT_BYTES.into());
-        limited.read_to_end(&mut output).await?;
-        if limited.limit() == 0 {
-            return Err(ChangesCommandError::TooLong);
-        }
+    let limits = Limits {
+        time: COMMAND_TIMEOUT,
+        stdout_bytes: MAX_OUTPUT_BYTES,
+    };
+    match subprocess::capture(Command::new("sh").args(["-c", command]), limits).await {
+        Ok(output) if output.status.success() => parse_changes(&output.stdout),
+        Ok(output) => Err(ChangesCommandError::Exited(output.status)),
+        Err(CaptureError::TooLong(_)) => Err(ChangesCommandError::TooLong),
+        Err(error) => Err(ChangesCommandError::NotFinished(error)),
     }
-    let status = child.wait().await?;
-    if !status.success() {
-        return Err(ChangesCommandError::Exited(status));
-    }
-    Ok(String::from_utf8_lossy(&output).into_owned())
 }
 
 /// Parses the command's output as one change event per line, and keeps the newest events.

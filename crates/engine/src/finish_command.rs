@@ -4,12 +4,11 @@
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::process::ExitStatusExt as _;
-use std::process::{ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
-use tokio::process::{Child, Command};
+use subprocess::ProcessGroup;
+use tokio::process::Command;
 
 use super::clock;
 use payments::application::{ExternalResumeCommand, FinishCommandOutcome};
@@ -23,19 +22,6 @@ const PRIVATE_ENV_PREFIX: &str = "UNSTUCK_";
 const OUTPUT_TAIL_BYTES: u64 = 1 << 20;
 
 const MAX_LINE_LENGTH: usize = 200;
-
-/// The process group of a running command. It is killed when this is dropped, so that the command
-/// does not outlive its time limit when the console quits.
-struct ProcessGroup(Option<Pid>);
-
-impl Drop for ProcessGroup {
-    fn drop(&mut self) {
-        if let Some(group) = self.0 {
-            // This fails only when every process of the group has ended already.
-            let _ = killpg(group, Signal::SIGKILL);
-        }
-    }
-}
 
 /// How a command's environment differs from ours.
 pub struct CommandEnvironment<'a> {
@@ -71,19 +57,17 @@ pub async fn run_command_with_timeout(
     interrupted: impl Future<Output = ()>,
 ) -> Result<Exit, FinishCommandOutcome> {
     let limit = line.timeout;
-    let (mut child, output) = spawn_resume_command(line, environment)
+    let (mut group, output) = spawn_resume_command(line, environment)
         .map_err(|why| FinishCommandOutcome::NotStarted(why.to_string()))?;
-    let id = child.id().and_then(|id| i32::try_from(id).ok());
-    let mut group = ProcessGroup(id.map(Pid::from_raw));
     let ended = tokio::select! {
-        ended = clock::with_timeout(Duration::from_secs(limit.0), child.wait()) => ended,
+        ended = clock::with_timeout(Duration::from_secs(limit.0), group.leader.wait()) => ended,
         () = interrupted => return Err(FinishCommandOutcome::Interrupted),
     };
     let Some(Ok(status)) = ended else {
         return Err(FinishCommandOutcome::TimedOut(limit));
     };
     // A command that has ended may leave work to a background process.
-    group.0.take();
+    group.release();
     Ok(Exit {
         status,
         output: read_tail(output).unwrap_or_default(),
@@ -95,7 +79,7 @@ pub async fn run_command_with_timeout(
 fn spawn_resume_command(
     line: &ExternalResumeCommand,
     environment: &CommandEnvironment<'_>,
-) -> io::Result<(Child, File)> {
+) -> io::Result<(ProcessGroup, File)> {
     let output = tempfile::tempfile()?;
     let mut process = Command::new(&line.program);
     for (name, _) in std::env::vars_os() {
@@ -106,16 +90,12 @@ fn spawn_resume_command(
     for name in &environment.hidden {
         process.env_remove(name);
     }
-    let child = process
+    process
         .args(&line.arguments)
         .env("UNSTUCK_FINISH_ENVIRONMENT", environment.name)
-        .stdin(Stdio::null())
         .stdout(output.try_clone()?)
-        .stderr(output.try_clone()?)
-        .process_group(0)
-        .kill_on_drop(true)
-        .spawn()?;
-    Ok((child, output))
+        .stderr(output.try_clone()?);
+    Ok((ProcessGroup::spawn(&mut process)?, output))
 }
 
 fn describe_exit_status(status: ExitStatus) -> String {

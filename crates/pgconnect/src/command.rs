@@ -1,13 +1,16 @@
 //! `password_command` and `secret_command`: a program that prints a password or a provider's key.
 
-use std::process::Stdio;
 use std::time::Duration;
 
 use secrecy::SecretString;
+use subprocess::{CaptureError, Limits};
 use tokio::process::Command;
 
 /// The time limit of the password command. Cloud tools take seconds to start, and longer to renew a login.
 pub const PASSWORD_COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest password or key that a command may print. The tokens of cloud providers have a few kilobytes.
+pub const MAX_SECRET_BYTES: u64 = 64 * 1024;
 
 /// The characters whose presence means that a command line has to be run by a shell.
 const SHELL_METACHARACTERS: &[char] = &[
@@ -64,25 +67,20 @@ impl SecretCommand {
 
     /// Runs the command. An error message names `setting` and includes the command's stderr, but never its stdout.
     pub(super) async fn run(&self, setting: &str) -> Result<SecretString, String> {
+        let limits = Limits {
+            time: PASSWORD_COMMAND_TIMEOUT,
+            stdout_bytes: MAX_SECRET_BYTES,
+        };
         let mut command = Command::new(&self.program);
-        command
-            .args(&self.arguments)
-            .stdin(Stdio::null())
-            .kill_on_drop(true);
-        let ran = match tokio::time::timeout(PASSWORD_COMMAND_TIMEOUT, command.output()).await {
-            Ok(Ok(ran)) => ran,
-            Ok(Err(why)) => {
+        let ran = match subprocess::capture(command.args(&self.arguments), limits).await {
+            Ok(ran) => ran,
+            Err(CaptureError::Io(why)) => {
                 return Err(format!("{setting}: cannot run {}: {why}", self.program));
             }
-            Err(_) => {
-                return Err(format!(
-                    "{setting} was stopped because it took more than {} s",
-                    PASSWORD_COMMAND_TIMEOUT.as_secs()
-                ));
-            }
+            Err(why) => return Err(format!("{setting} {why}")),
         };
-        let printed = String::from_utf8_lossy(&ran.stdout).trim().to_owned();
-        let complaint = redacted_stderr_line(&String::from_utf8_lossy(&ran.stderr), &printed);
+        let printed = ran.stdout.trim();
+        let complaint = redacted_stderr_line(&ran.stderr, printed);
         if !ran.status.success() {
             return Err(format!("{setting} failed ({}): {complaint}", ran.status));
         }
@@ -153,6 +151,11 @@ mod tests {
             .await
             .unwrap_err();
         assert!(timed_out.contains("printed no password"), "{timed_out}");
+        let endless = SecretCommand::new("yes hunter2").unwrap();
+        assert_eq!(
+            endless.run("password_command").await.unwrap_err(),
+            "password_command was stopped because it printed more than 64 KiB"
+        );
         let gone = SecretCommand::new("no-such-program-here")
             .unwrap()
             .run("password_command")

@@ -8,15 +8,14 @@ use std::io;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 use payments::mask::SensitiveDataMasker;
 use payments::time::{Instant, Seconds};
 use responses::HttpResponseCounts;
 use responses::split::{LineSplitter, RawLine};
 use responses::tally::{LogOptions, LogResponseCounter};
+use subprocess::ProcessGroup;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 use tokio::time::MissedTickBehavior;
 
 use super::{ResponseCountError, ResponseCountPublisher, SOURCE_POLL_INTERVAL};
@@ -79,8 +78,8 @@ impl AccessLogCommand {
         &self,
         publisher: &ResponseCountPublisher,
     ) -> Result<HttpResponseCounts, ResponseCountError> {
-        let mut child = self.spawn()?;
-        let group = ProcessGroup::from_child(&child);
+        let mut group = self.spawn()?;
+        let child = &mut group.leader;
         let mut stdout = CommandOutputPipe::new(child.stdout.take());
         let mut stderr = CommandOutputPipe::new(child.stderr.take());
         let mut output = LogOutputCounts::new(self.options.clone());
@@ -118,35 +117,13 @@ impl AccessLogCommand {
             .response_counts(&publisher.name, clock::now().0)?)
     }
 
-    fn spawn(&self) -> Result<Child, CommandError> {
-        Command::new(&self.program)
+    fn spawn(&self) -> Result<ProcessGroup, CommandError> {
+        let mut command = Command::new(&self.program);
+        command
             .args(&self.arguments)
-            .stdin(Stdio::null())
             .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .process_group(0)
-            .kill_on_drop(true)
-            .spawn()
-            .map_err(CommandError::NotStarted)
-    }
-}
-
-/// On drop, kills the command together with the processes that it has started.
-struct ProcessGroup(Option<Pid>);
-
-impl ProcessGroup {
-    fn from_child(child: &Child) -> Self {
-        let id = child.id().and_then(|id| i32::try_from(id).ok());
-        Self(id.map(Pid::from_raw))
-    }
-}
-
-impl Drop for ProcessGroup {
-    fn drop(&mut self) {
-        if let Some(group) = self.0 {
-            // It fails only when all of them have ended already.
-            let _ = killpg(group, Signal::SIGKILL);
-        }
+            .stderr(Stdio::piped());
+        ProcessGroup::spawn(&mut command).map_err(CommandError::NotStarted)
     }
 }
 
