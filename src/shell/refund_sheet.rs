@@ -33,6 +33,7 @@ pub fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
         "provider,charge,amount,currency,idempotency_key,order,why,amount_minor,account",
         found.rows().map(row),
     )
+    .with_exact_ids()
 }
 
 /// Returns the file with the charges to refund, and a second file with the uncertain orders if there are any.
@@ -44,7 +45,8 @@ pub fn refund_export_files(found: &RefundSheet, now: Now) -> Vec<ExportFile> {
             .excluded_orders(RefundExclusionReason::InDoubt)
             .iter()
             .map(|order| vec![order.clone()]),
-    );
+    )
+    .with_exact_ids();
     let warnings = warnings
         .export_files(now)
         .into_iter()

@@ -73,7 +73,11 @@ async fn a_page_that_is_full_is_no_answer_about_what_was_not_read() {
              FROM generate_series(1, 60) AS n",
         )
         .await;
-    says(&place.run(&["triage", "X-many"]), 1, &["50 candidates"]);
+    says(
+        &place.run(&["triage", "X-many"]),
+        1,
+        &["At least 50 candidates"],
+    );
     says(
         &place.run(&["triage", "X-many", "--scope", "globex"]),
         3,

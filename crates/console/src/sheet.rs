@@ -1,5 +1,7 @@
 //! Exports a list as CSV (RFC 4180) and as Markdown. Customers are masked.
 
+use std::borrow::Cow;
+
 use crate::effect::ExportFile;
 use crate::ui::Span;
 use crate::ui::widgets::table::Column;
@@ -15,6 +17,25 @@ pub struct ExportSheet {
     pub name: &'static str,
     pub heads: Vec<&'static str>,
     pub rows: Vec<Vec<String>>,
+    masking: Masking,
+}
+
+/// What an export hides in its cells.
+#[derive(Debug, Clone, Copy)]
+enum Masking {
+    PersonalData,
+    /// Only e-mail addresses, because the ids are sent to the provider, and one may contain a customer's id.
+    MailAddresses,
+}
+
+impl Masking {
+    fn apply(self, cells: &[String], masks: &mut SensitiveDataMasker) -> Vec<String> {
+        let masked = cells.iter().map(|cell| match self {
+            Self::PersonalData => masks.mask_personal_data_in_id(cell),
+            Self::MailAddresses => masks.mask_mail_addresses(cell),
+        });
+        masked.map(Cow::into_owned).collect()
+    }
 }
 
 impl ExportSheet {
@@ -28,6 +49,7 @@ impl ExportSheet {
             name,
             heads: heads.split(',').collect(),
             rows: rows.collect(),
+            masking: Masking::PersonalData,
         }
     }
 
@@ -44,37 +66,49 @@ impl ExportSheet {
             name,
             heads: columns.iter().map(|column| column.title).collect(),
             rows,
+            masking: Masking::PersonalData,
+        }
+    }
+
+    /// Keeps every id as it is, for a sheet that a program carries out.
+    #[must_use]
+    pub fn with_exact_ids(self) -> Self {
+        Self {
+            masking: Masking::MailAddresses,
+            ..self
         }
     }
 
     pub fn masked_csv(&self) -> String {
-        let mut masks = SensitiveDataMasker::default();
-        self.rows
-            .iter()
-            .fold(self.heads.join(",") + "\r\n", |text, row| {
-                text + &masked_csv_line(row, &mut masks)
-            })
+        self.csv_of(&self.masked_rows())
     }
 
     /// Returns the CSV with personal data unmasked, for a list whose purpose is to contact customers.
     pub fn unmasked_csv(&self) -> String {
-        let line = |row: &Vec<String>| {
+        self.csv_of(&self.rows)
+    }
+
+    fn masked_rows(&self) -> Vec<Vec<String>> {
+        let mut masks = SensitiveDataMasker::default();
+        let rows = self.rows.iter();
+        rows.map(|row| self.masking.apply(row, &mut masks))
+            .collect()
+    }
+
+    fn csv_of(&self, rows: &[Vec<String>]) -> String {
+        let mut text = self.heads.join(",") + "\r\n";
+        for row in rows {
             let cells: Vec<String> = row.iter().map(|cell| quote_csv_cell(cell)).collect();
-            cells.join(",") + "\r\n"
-        };
-        let rows: String = self.rows.iter().map(line).collect();
-        self.heads.join(",") + "\r\n" + &rows
+            text.push_str(&cells.join(","));
+            text.push_str("\r\n");
+        }
+        text
     }
 
     pub fn export_files(&self, now: Now) -> Vec<ExportFile> {
         let name = format!("{}-{}", self.name, now.0.format("%Y%m%dT%H%M%SZ"));
-        let (mut page, mut masks) = (ExportDocument::new(&name), SensitiveDataMasker::default());
-        let masked = |row: &Vec<String>| {
-            row.iter()
-                .map(|cell| masks.mask_personal_data_in_id(cell).into_owned())
-                .collect()
-        };
-        page.add_table(&self.heads, self.rows.iter().map(masked).collect());
+        let mut page = ExportDocument::new(&name);
+        page.add_table(&self.heads, self.masked_rows());
         [("csv", self.masked_csv()), ("md", page.to_markdown())]
             .map(|(end, text)| ExportFile {
                 name: format!("{name}.{end}"),
@@ -97,16 +131,6 @@ pub fn amount_and_currency_cells(money: Option<Money>) -> [String; 2] {
     ]
 }
 
-fn masked_csv_line(cells: &[String], masks: &mut SensitiveDataMasker) -> String {
-    let mut line = cells
-        .iter()
-        .map(|cell| quote_csv_cell(&masks.mask_personal_data_in_id(cell)))
-        .collect::<Vec<_>>()
-        .join(",");
-    line.push_str("\r\n");
-    line
-}
-
 /// Quotes a cell so that a spreadsheet neither runs it as a formula nor splits it.
 fn quote_csv_cell(cell: &str) -> String {
     let cell = &safe_truncated_text(cell);
@@ -126,20 +150,28 @@ fn quote_csv_cell(cell: &str) -> String {
 mod tests {
     use super::*;
 
+    fn sheet(cells: &[&str]) -> ExportSheet {
+        let row = cells.iter().map(ToString::to_string).collect();
+        ExportSheet::new("list", "a,b", [row].into_iter())
+    }
+
     #[test]
     fn csv_export_masks_email_addresses() {
-        let mut masks = SensitiveDataMasker::default();
-        let all = masked_csv_line(
-            &[
-                "anna@example.com-17".to_owned(),
-                "paid by anna@example.com".to_owned(),
-            ],
-            &mut masks,
-        );
+        let all = sheet(&["anna@example.com-17", "paid by anna@example.com"]).masked_csv();
         assert!(!all.contains("anna"), "{all}");
         assert!(
-            masked_csv_line(&["4111111111111111".to_owned()], &mut masks).contains("4111"),
+            sheet(&["4111111111111111"]).masked_csv().contains("4111"),
             "an order may be a number"
+        );
+    }
+
+    #[test]
+    fn exact_ids_may_contain_a_customer_s_id() {
+        let cells = ["refund-of-cus_42-march", "anna@example.com"];
+        assert!(!sheet(&cells).masked_csv().contains("cus_42"));
+        assert_eq!(
+            sheet(&cells).with_exact_ids().masked_csv(),
+            "a,b\r\n\"refund-of-cus_42-march\",\"<e-mail 1>\"\r\n"
         );
     }
 
@@ -153,13 +185,6 @@ mod tests {
         assert!(
             !broken.contains(['\r', '\n', '\u{202e}', '\u{1b}']),
             "{broken}"
-        );
-        assert_eq!(
-            masked_csv_line(
-                &["a".to_owned(), "b".to_owned()],
-                &mut SensitiveDataMasker::default()
-            ),
-            "\"a\",\"b\"\r\n"
         );
     }
 }

@@ -111,6 +111,10 @@ impl SensitiveDataMasker {
         self.mask_values_of_kinds(id, &[MaskedValueKind::Mail, MaskedValueKind::Customer])
     }
 
+    pub fn mask_mail_addresses<'t>(&mut self, text: &'t str) -> Cow<'t, str> {
+        self.mask_values_of_kinds(text, &[MaskedValueKind::Mail])
+    }
+
     /// Masks a customer id of any form. An existing mask is returned unchanged.
     pub fn mask_customer_id(&mut self, id: &str) -> String {
         if id.starts_with("<customer ") {

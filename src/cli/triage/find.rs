@@ -38,6 +38,11 @@ impl TriageSearchError {
                  week. With --lookup, an id that is not in the database is looked up at the \
                  provider."
             ),
+            Self::Several(candidates, _) if candidates.len() >= MAX_SEARCH_CANDIDATES => format!(
+                "At least {0} candidates match, and only {0} are listed. Choose one with its \
+                 command, or search by an id:",
+                candidates.len()
+            ),
             Self::Several(candidates, _) => {
                 let s = if candidates.len() == 1 { "" } else { "s" };
                 format!(

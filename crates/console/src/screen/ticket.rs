@@ -304,9 +304,14 @@ impl Screen for TicketScreenState {
                 } else {
                     "payments match"
                 };
+                let at_least = if found.len() >= MAX_SEARCH_CANDIDATES {
+                    "At least "
+                } else {
+                    ""
+                };
                 lines.push(
                     Line::plain(format!(
-                        " {many} {matches}. Select the customer's, then press "
+                        " {at_least}{many} {matches}. Select the customer's, then press "
                     ))
                     .append_styled(StyleRole::Key, "Enter")
                     .append_plain("."),
