@@ -55,3 +55,5 @@ mod simulator;
 #[cfg(test)]
 #[expect(dead_code, reason = "the other tier uses the rest")]
 mod support;
+#[cfg(test)]
+mod tenants;

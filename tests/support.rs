@@ -27,6 +27,7 @@ pub mod store;
 pub mod stripe;
 pub mod tape;
 pub mod team;
+pub mod tenant_shop;
 pub mod terminal;
 pub mod view;
 pub mod webhook_shop;

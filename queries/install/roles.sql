@@ -46,7 +46,7 @@ BEGIN
         AND EXISTS (
           SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace
           WHERE n.nspname = 'unstuck' AND f.proname = 'service_target' AND f.proowner = r.oid))));
-  IF FOUND THEN
+  IF found IS NOT NULL THEN
     RAISE EXCEPTION 'role % can log in or has more privileges than it needs, and every function would run as this role. Find out who created it, rename it (ALTER ROLE % RENAME TO found_definer), and install again', found, found;
   END IF;
 END

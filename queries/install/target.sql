@@ -36,5 +36,9 @@ BEGIN
       live_in_staging boolean        -- whether live charges count outside production
     );
   END IF;
+  -- Since version 6. The tenant is NULL unless it is part of the payments' primary key.
+  IF NOT EXISTS (SELECT 1 FROM pg_catalog.pg_attribute a WHERE a.attrelid = 'unstuck.target'::pg_catalog.regclass AND a.attname = 'tenant') THEN
+    ALTER TYPE unstuck.target ADD ATTRIBUTE tenant text;
+  END IF;
 END
 $target$;

@@ -84,6 +84,13 @@ DECLARE
   subject text;
   fired   text;
 BEGIN
+  -- Only Citus has this table. See citus_writes.sql.
+  IF pg_catalog.to_regclass('unstuck.two_phase_commit') IS NOT NULL THEN
+    UPDATE unstuck.two_phase_commit c SET changes = c.changes + 1;
+    IF NOT FOUND THEN
+      RAISE EXCEPTION 'The table unstuck.two_phase_commit is empty. Run unstuck install --apply.' USING ERRCODE = 'UN001';
+    END IF;
+  END IF;
   RETURN unstuck.service_write(t, p_step, p_values || pg_catalog.jsonb_build_object('actor', 'operator:' || (o ->> 'operator'), 'now', p_at));
 EXCEPTION
   WHEN SQLSTATE 'UN001' OR serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN

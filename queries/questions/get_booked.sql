@@ -10,25 +10,35 @@ refs AS (
   SELECT a.n, r.ref FROM asked a CROSS JOIN LATERAL jsonb_array_elements_text(a.refs) AS r (ref)
 ),
 asked_orders AS MATERIALIZED (
-  SELECT DISTINCT p.order_id_raw, p.order_id FROM payments p
+  SELECT DISTINCT p.order_id_raw, p.order_id, p.order_tenant FROM payments p
   WHERE p.order_id_raw IN (SELECT {a.order_id as payments.order_id} FROM asked a) AND p.order_id IS NOT NULL
 ),
-direct AS MATERIALIZED (
-  SELECT r.n, p.id, p.order_id, 'stored' AS tie FROM refs r JOIN payments p ON p.provider_ref_raw = {r.ref as payments.provider_ref}
+linked AS MATERIALIZED (
+  SELECT r.n, p.id, p.order_id, p.tenant, p.purchase_tenant, 'stored' AS tie
+  FROM refs r JOIN payments p ON p.provider_ref_raw = {r.ref as payments.provider_ref}
   UNION ALL
-  SELECT a.n, p.id, p.order_id, CASE WHEN p.order_id = a.order_id THEN 'payment_and_order' ELSE 'payment' END
+  SELECT a.n, p.id, p.order_id, p.tenant, p.purchase_tenant, CASE WHEN p.order_id = a.order_id THEN 'payment_and_order' ELSE 'payment' END
   FROM asked a JOIN payments p ON p.id_raw = {a.payment_id as payments.id}
   UNION ALL
-  SELECT a.n, NULL, o.order_id, 'order' FROM asked a JOIN asked_orders o ON o.order_id_raw = {a.order_id as payments.order_id}
+  SELECT a.n, NULL, o.order_id, o.order_tenant, o.order_tenant, 'order'
+  FROM asked a JOIN asked_orders o ON o.order_id_raw = {a.order_id as payments.order_id}
+),
+-- Every tenant may have rows with the charge's numbers. A row that stores the charge says which tenant is meant.
+direct AS MATERIALIZED (
+  SELECT l.n, l.id, l.order_id, l.tenant, l.purchase_tenant, l.tie FROM linked l
+  WHERE l.purchase_tenant IS NULL OR l.n NOT IN (SELECT s.n FROM linked s WHERE s.tie = 'stored')
+    OR (l.n, l.purchase_tenant) IN (SELECT s.n, s.purchase_tenant FROM linked s WHERE s.tie = 'stored')
 ),
 -- Where an order is paid several times, each of its payments is a purchase, and the others are needed only if the charge names none.
 wanted AS MATERIALIZED (
-  SELECT DISTINCT d.id AS payment_id, NULL::timestamptz AS since,
+  SELECT DISTINCT d.id AS payment_id, d.tenant, NULL::timestamptz AS since,
     CASE WHEN {has payments.once} OR d.n NOT IN (SELECT x.n FROM direct x WHERE x.id IS NOT NULL) THEN d.order_id END AS order_id
   FROM direct d
 ),
 {purchases}
 SELECT k.document AS purchases,
-  (SELECT coalesce(jsonb_agg(jsonb_build_object('charge', d.n, 'strength', d.tie, 'payment', d.id, 'order', d.order_id)), '[]'::jsonb) FROM direct d) AS ties
+  (SELECT coalesce(jsonb_agg(jsonb_build_object('charge', d.n, 'strength', d.tie, 'payment', d.id, 'order', d.order_id,
+    'tenant', d.purchase_tenant)), '[]'::jsonb)
+  FROM direct d) AS ties
 FROM purchases k
 LIMIT 1

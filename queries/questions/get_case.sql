@@ -19,9 +19,9 @@ near_payments_by_order AS MATERIALIZED (
 ),
 -- end
 wanted AS MATERIALIZED (
-  SELECT p.id AS payment_id, NULL::text AS order_id, p.created_at AS since FROM own_payments p
+  SELECT p.id AS payment_id, NULL::text AS order_id, p.tenant, p.created_at AS since FROM own_payments p
   UNION ALL
-  SELECT NULL, me.order_id, (SELECT k.created_at FROM own_key k) FROM me
+  SELECT NULL, me.order_id, x.tenant, (SELECT k.created_at FROM own_key k) FROM me, own_tenant x
 ),
 {purchases}
 ,
@@ -30,7 +30,7 @@ pays AS (
 ),
 its_code AS MATERIALIZED (
 -- if orders.code
-  SELECT min(o.code) AS code FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id}
+  SELECT min(o.code) AS code FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id} AND {orders o in own tenant}
 -- else
   SELECT NULL::text AS code
 -- end
@@ -47,17 +47,17 @@ same_day AS NOT MATERIALIZED (
     AND p.amount = (SELECT b.amount FROM buyer b) AND p.currency IS NOT DISTINCT FROM (SELECT b.currency FROM buyer b)
     AND (p.is_succeeded OR abs(extract(epoch FROM p.created_at - (SELECT b.created_at FROM buyer b))) <= 900)
     AND coalesce(p.order_id <> (SELECT b.order_id FROM buyer b), p.id <> (SELECT b.id FROM buyer b))
-    AND (p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment')
+    AND (p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment') AND {payments p ordered in own tenant}
 ),
   -- if orders.email
 buyer_email AS MATERIALIZED (
-  SELECT min(lower(o.email)) AS email FROM orders o WHERE o.id_raw = {(SELECT b.order_id FROM buyer b) as orders.id}
+  SELECT min(lower(o.email)) AS email FROM orders o WHERE o.id_raw = {(SELECT b.order_id FROM buyer b) as orders.id} AND {orders o in own tenant}
 ),
 same_price AS MATERIALIZED (
   SELECT p.order_id FROM same_day p WHERE (SELECT coalesce(b.customer_id, b.email) FROM buyer b) IS NULL
 ),
 buyer_orders AS MATERIALIZED (
-  SELECT o.id FROM same_price p JOIN orders o ON o.id_raw = {p.order_id as orders.id}
+  SELECT o.id FROM same_price p JOIN orders o ON o.id_raw = {p.order_id as orders.id} AND {orders o in own tenant}
   WHERE lower(o.email) = (SELECT nullif(e.email, '') FROM buyer_email e)
 ),
   -- end
@@ -80,7 +80,7 @@ nearby AS MATERIALIZED (
 ),
 nearby_codes AS MATERIALIZED (
   -- if orders.code
-  SELECT o.id, o.code FROM nearby n JOIN orders o ON o.id_raw = {n.order_id as orders.id}
+  SELECT o.id, o.code FROM nearby n JOIN orders o ON o.id_raw = {n.order_id as orders.id} AND {orders o in own tenant}
   -- else
   SELECT NULL::text AS id, NULL::text AS code
   -- end
@@ -286,7 +286,7 @@ seen AS (
   UNION ALL
   (SELECT 'transition', 1, t.at, t.id, jsonb_build_object('payment', t.payment_id, 'from', t.from_status, 'to', t.to_status, 'at', t.at,
       'by', t.actor || coalesce(': ' || t.reason, ''))
-   FROM pays p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id}
+   FROM pays p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id} AND {transitions t in p.tenant}
    ORDER BY t.at DESC, t.id_raw DESC LIMIT $3::bigint)
   UNION ALL
   (SELECT 'settlement', 1, s.at, s.id, jsonb_build_object('provider', s.provider, 'ref', s.provider_ref, 'type', s.type,

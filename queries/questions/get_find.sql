@@ -7,37 +7,37 @@
 -- knows its owner, it is listed under that record. Otherwise the provider is used as the scope and
 -- the charge's id as the key.
 WITH paid AS (
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
   WHERE p.order_id_raw = {$1 as payments.order_id}
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'payment' AS why, 2 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'payment' AS why, 2 AS nth FROM payments p
   WHERE p.id_raw = {$1 as payments.id}
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'key' AS why, 3 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'key' AS why, 3 AS nth FROM payments p
   WHERE p.idempotency_key_raw = {$1 as payments.idempotency_key}
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'provider ref' AS why, 4 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'provider ref' AS why, 4 AS nth FROM payments p
   WHERE p.provider_ref_raw = {$1 as payments.provider_ref}
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'customer' AS why, 6 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'customer' AS why, 6 AS nth FROM payments p
   WHERE p.customer_id_raw = {$1 as payments.customer_id}
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'e-mail' AS why, 7 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'e-mail' AS why, 7 AS nth FROM payments p
   WHERE strpos($3::text, '@') > 0 AND lower(p.email) = lower($3::text)
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'last four digits' AS why, 8 AS nth FROM payments p
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'last four digits' AS why, 8 AS nth FROM payments p
   WHERE $3::text ~ '^[0-9]+$' AND p.card_last4 IN ($3::text, ltrim($3::text, '0'))
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'id in another letter case' AS why, 9 AS nth
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'id in another letter case' AS why, 9 AS nth
   FROM (
-    SELECT q.scope, q.key, q.order_id, q.id, q.created_at, q.amount, q.currency, q.provider_ref FROM payments q
+    SELECT q.scope, q.key, q.tenant, q.order_id, q.id, q.created_at, q.amount, q.currency, q.provider_ref FROM payments q
     WHERE $3::text !~ '@|^[0-9]+$'
     ORDER BY q.created_at_raw DESC LIMIT 20000
   ) p
@@ -45,26 +45,30 @@ WITH paid AS (
   ORDER BY p.created_at DESC, p.id LIMIT $2::bigint)
 -- if orders.code
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
-  WHERE p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE o.code_raw = {$1 as orders.code} AND o.id <> $1::text)
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  WHERE (p.order_id_raw, coalesce(p.order_tenant, '')) IN (
+    SELECT {o.id as payments.order_id}, coalesce(o.tenant, '') FROM orders o WHERE o.code_raw = {$1 as orders.code} AND o.id <> $1::text)
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
 -- end
 -- if orders.other_id
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
-  WHERE p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE o.other_id_raw = {$1 as orders.other_id} AND o.id <> $1::text)
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  WHERE (p.order_id_raw, coalesce(p.order_tenant, '')) IN (
+    SELECT {o.id as payments.order_id}, coalesce(o.tenant, '') FROM orders o WHERE o.other_id_raw = {$1 as orders.other_id} AND o.id <> $1::text)
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
 -- end
 -- if orders.cart_id
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
-  WHERE p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE o.cart_id_raw = {$1 as orders.cart_id} AND o.id <> $1::text)
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  WHERE (p.order_id_raw, coalesce(p.order_tenant, '')) IN (
+    SELECT {o.id as payments.order_id}, coalesce(o.tenant, '') FROM orders o WHERE o.cart_id_raw = {$1 as orders.cart_id} AND o.id <> $1::text)
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
 -- end
 -- if orders.email
   UNION ALL
-  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'e-mail' AS why, 7 AS nth FROM payments p
-  WHERE strpos($3::text, '@') > 0 AND p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE lower(o.email) = lower($3::text))
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'e-mail' AS why, 7 AS nth FROM payments p
+  WHERE strpos($3::text, '@') > 0 AND (p.order_id_raw, coalesce(p.order_tenant, '')) IN (
+    SELECT {o.id as payments.order_id}, coalesce(o.tenant, '') FROM orders o WHERE lower(o.email) = lower($3::text))
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
 -- end
 ),
@@ -93,8 +97,17 @@ near_payments AS MATERIALIZED (
   -- end
 ),
 -- end
+-- if payments.tenant
+listed_ids AS (
+  SELECT p.key AS id FROM paid p WHERE p.scope = 'payment'
+),
+{shared_payment_ids}
+,
+-- end
 hits AS (
-  SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.why, p.nth, p.created_at, p.amount, p.currency FROM paid p
+  SELECT p.scope,
+  {operation_key}
+    AS key, p.order_id, p.id AS payment_id, p.why, p.nth, p.created_at, p.amount, p.currency FROM paid p
   UNION ALL
   SELECT coalesce(p.scope, k.scope), coalesce(p.key, k.key), coalesce(p.order_id, k.order_id), coalesce(p.id, k.payment_id), k.why, k.nth,
     coalesce(p.created_at, k.created_at), coalesce(p.amount, k.amount), coalesce(p.currency, k.currency)

@@ -1,7 +1,7 @@
 -- The newest paid payments of a provider, which calibration looks up.
 -- $1 text: the provider; $2 bigint: the row limit; $3 bigint: their least age in seconds.
 WITH paid AS MATERIALIZED (
-  SELECT p.scope, p.key, p.id, p.reference, p.order_id, p.provider_key, p.provider_ref, p.provider_account, p.amount, p.currency,
+  SELECT p.scope, p.key, p.id, p.tenant, p.reference, p.order_id, p.provider_key, p.provider_ref, p.provider_account, p.amount, p.currency,
     p.created_at, p.changed_at
   FROM payments p
   WHERE p.is_succeeded AND {p.provider may be $1} AND ($3::bigint = 0 OR p.created_at_raw <= {$3 seconds before payments.created_at})
@@ -9,19 +9,20 @@ WITH paid AS MATERIALIZED (
   LIMIT $2::bigint
 ),
 codes AS MATERIALIZED (
-  SELECT p.id, min(o.code) AS code FROM paid p JOIN orders o ON o.id_raw = {p.order_id as orders.id} GROUP BY p.id
+  SELECT p.id, p.tenant, min(o.code) AS code FROM paid p JOIN orders o ON o.id_raw = {p.order_id as orders.id} AND {orders o in p.tenant}
+  GROUP BY p.id, p.tenant
 ),
 records AS MATERIALIZED (
-  SELECT p.id, min(k.provider_key) AS provider_key, min(k.provider_ref) AS provider_ref
+  SELECT p.id, p.tenant, min(k.provider_key) AS provider_key, min(k.provider_ref) AS provider_ref
   FROM paid p JOIN idempotency_keys k ON {idempotency_keys k of p.scope, p.key}
-  GROUP BY p.id
+  GROUP BY p.id, p.tenant
 )
 SELECT p.scope, p.key, p.id AS payment_id, p.reference, p.order_id, c.code AS order_code,
   nullif(coalesce(r.provider_key, p.provider_key), '') AS provider_key, coalesce(r.provider_ref, p.provider_ref) AS provider_ref,
   nullif(p.provider_account, '') AS provider_account, p.amount, p.currency, p.created_at, p.changed_at
 FROM paid p
-LEFT JOIN codes c ON c.id = p.id
-LEFT JOIN records r ON r.id = p.id
+LEFT JOIN codes c ON c.id = p.id AND (c.tenant = p.tenant) IS NOT FALSE
+LEFT JOIN records r ON r.id = p.id AND (r.tenant = p.tenant) IS NOT FALSE
 -- if idempotency_keys.provider_ref, not payments.record
 UNION ALL
 -- Without a link to payments, a finished record that stores a charge is the only row that has both the key and the id.

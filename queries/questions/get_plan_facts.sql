@@ -10,7 +10,7 @@ WITH operations AS MATERIALIZED (
 ,
 -- end
 own AS MATERIALIZED (
-  SELECT i.scope, i.key, p.id, p.order_id, p.amount, p.currency, p.created_at, p.status_word, p.is_unfinished, p.provider_ref,
+  SELECT i.scope, i.key, p.id, p.order_tenant, p.order_id, p.amount, p.currency, p.created_at, p.status_word, p.is_unfinished, p.provider_ref,
     p.customer_id, p.email
   FROM operations i
   CROSS JOIN LATERAL (SELECT p.* FROM near_payments p WHERE {payments p is i.scope, i.key} OFFSET 0) p
@@ -22,23 +22,23 @@ days AS MATERIALIZED (
 ),
 later AS MATERIALIZED (
   -- if distributed
-  SELECT p.id, p.order_id, p.amount, p.currency, p.created_at, p.status, p.customer_id, p.email FROM payments p
+  SELECT p.id, p.order_tenant, p.order_id, p.amount, p.currency, p.created_at, p.status, p.customer_id, p.email FROM payments p
   WHERE p.created_at_raw >= {(SELECT min(d.since) FROM days d) as payments.created_at}
     AND p.created_at_raw <= {(SELECT max(d.until) FROM days d) as payments.created_at}
   LIMIT 20000
   -- else
   SELECT p.* FROM days d
   CROSS JOIN LATERAL (
-    SELECT p.id, p.order_id, p.amount, p.currency, p.created_at, p.status, p.customer_id, p.email FROM payments p
+    SELECT p.id, p.order_tenant, p.order_id, p.amount, p.currency, p.created_at, p.status, p.customer_id, p.email FROM payments p
     WHERE p.created_at_raw >= {d.since as payments.created_at} AND p.created_at_raw <= {d.until as payments.created_at}
     LIMIT 20000
   ) p
   -- end
 ),
 alike AS MATERIALIZED (
-  SELECT c.id, c.order_id, c.amount, c.currency, c.created_at, c.customer_id, c.email FROM own c WHERE c.is_unfinished
+  SELECT c.id, c.order_tenant, c.order_id, c.amount, c.currency, c.created_at, c.customer_id, c.email FROM own c WHERE c.is_unfinished
   UNION
-  SELECT p.id, p.order_id, p.amount, p.currency, p.created_at, p.customer_id, p.email FROM later p
+  SELECT p.id, p.order_tenant, p.order_id, p.amount, p.currency, p.created_at, p.customer_id, p.email FROM later p
   WHERE p.status NOT IN ('failed', 'refunded') AND p.amount = ANY (ARRAY(SELECT c.amount FROM own c WHERE c.is_unfinished))
 ),
   -- if distributed
@@ -48,28 +48,28 @@ near_orders AS MATERIALIZED (
   -- end
 -- Sorting takes the place of a join, which would compare every pair in a shop with one price.
 in_turn AS (
-  SELECT a.id, a.order_id, a.created_at,
+  SELECT a.id, a.order_tenant, a.order_id, a.created_at,
     lead(a.id) OVER w AS next_id, lead(a.order_id) OVER w AS next_order, lead(a.created_at) OVER w AS next_at
   FROM alike a
   CROSS JOIN LATERAL (VALUES
     ('customer ' || nullif(nullif(a.customer_id, ''), '0')),
     (nullif(lower(coalesce(nullif(a.email, '')
   -- if orders.email
-      , (SELECT o.email FROM near_orders o WHERE o.id_raw = {a.order_id as orders.id} LIMIT 1)
+      , (SELECT o.email FROM near_orders o WHERE o.id_raw = {a.order_id as orders.id} AND {orders o in a.order_tenant} LIMIT 1)
   -- end
     )), ''))
   ) AS payer (name)
   WHERE payer.name IS NOT NULL
-  WINDOW w AS (PARTITION BY payer.name, a.amount, a.currency ORDER BY a.created_at, a.id)
+  WINDOW w AS (PARTITION BY a.order_tenant, payer.name, a.amount, a.currency ORDER BY a.created_at, a.id)
 ),
 -- The period is shorter than a day, so that a daily renewal is no repeated order.
 repeated AS MATERIALIZED (
-  SELECT t.id, t.order_id, t.next_id FROM in_turn t
+  SELECT t.id, t.order_tenant, t.order_id, t.next_id FROM in_turn t
   WHERE (t.next_order = t.order_id) IS NOT TRUE AND t.next_at > t.created_at AND t.next_at < t.created_at + interval '20 hours'
 ),
 -- else
 repeated AS (
-  SELECT NULL::text AS id, NULL::text AS order_id, NULL::text AS next_id WHERE false
+  SELECT NULL::text AS id, NULL::text AS order_tenant, NULL::text AS order_id, NULL::text AS next_id WHERE false
 ),
 -- end
 -- A guarded handler skips a payment that is already finished, so its inbox is not read.
@@ -84,7 +84,7 @@ SELECT i.scope, i.key, jsonb_strip_nulls(jsonb_build_object(
   'payment_statuses', (SELECT jsonb_object_agg(c.id, c.status_word) FROM own c WHERE c.scope = i.scope AND c.key = i.key AND c.id IS NOT NULL),
   'repeated_by', (
     SELECT min(r.next_id) FROM own c JOIN repeated r ON r.id = c.id OR (r.order_id = c.order_id AND {has payments.once})
-    WHERE c.scope = i.scope AND c.key = i.key AND c.is_unfinished AND r.next_id <> c.id),
+    WHERE c.scope = i.scope AND c.key = i.key AND c.is_unfinished AND r.next_id <> c.id AND (r.order_tenant = c.order_tenant) IS NOT FALSE),
   'unapplied_webhooks', (
     SELECT jsonb_agg(jsonb_build_object('event', w.event_id, 'charge', w.provider_ref))
     FROM (

@@ -25,7 +25,8 @@ shown_payment AS (
 -- if current, payments, payments.last
     UNION ALL
     SELECT i.* FROM payments i
-    WHERE i.id_raw = {(SELECT d.payment_id FROM decided d WHERE d.state = 'finished') as payments.id} AND NOT EXISTS (SELECT 1 FROM own_payments o)
+    WHERE i.id_raw = {(SELECT d.payment_id FROM decided d WHERE d.state = 'finished') as payments.id} AND {payments i in own tenant}
+      AND NOT EXISTS (SELECT 1 FROM own_payments o)
 -- end
   ) p
   ORDER BY (p.id = $4::text AND p.is_unfinished) IS NOT TRUE,
@@ -74,7 +75,7 @@ its AS MATERIALIZED (
   FROM line l
 ),
 wanted AS MATERIALIZED (
-  SELECT i.own_payment AS payment_id, i.order_id, (SELECT l.created_at FROM line l) AS since FROM its i
+  SELECT i.own_payment AS payment_id, i.order_id, x.tenant, (SELECT l.created_at FROM line l) AS since FROM its i, own_tenant x
 ),
 {purchases}
 ,
@@ -90,7 +91,8 @@ siblings AS MATERIALIZED (
   -- payment.
   (SELECT 'of key ' || k.key, CASE WHEN k.is_open THEN 'unknown' ELSE 'succeeded' END, k.amount, k.currency, k.provider_ref, k.scope, k.key, k.created_at
   FROM idempotency_keys k
-  WHERE k.order_id_raw = {(SELECT i.order_id FROM its i) as idempotency_keys.order_id} AND (k.scope, k.key) <> ($1::text, $2::text)
+  WHERE k.order_id_raw = {(SELECT i.order_id FROM its i) as idempotency_keys.order_id} AND {idempotency_keys k ordered in own tenant}
+    AND (k.scope, k.key) <> ($1::text, $2::text)
   -- if payments
     AND k.is_open
   -- else
@@ -105,9 +107,10 @@ siblings AS MATERIALIZED (
 {correction_facts}
 ,
 carriers AS MATERIALIZED (
-  SELECT p.id, p.created_at FROM payments p
+  SELECT CASE WHEN p.id = (SELECT i.own_payment FROM its i) THEN p.tenant || '/' || p.id ELSE p.id END AS id, p.created_at FROM payments p
   WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
-    AND {p.provider may be (SELECT i.provider FROM its i)} AND p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i)
+    AND {p.provider may be (SELECT i.provider FROM its i)}
+    AND (p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i) OR p.tenant <> (SELECT x.tenant FROM own_tenant x))
 -- if payments.last, not payments.record
     -- Nothing links a finished record to its payment, so the payment that stores its charge is its own.
     AND (SELECT l.has_open_record OR l.own_payment IS NOT NULL FROM line l)
@@ -125,8 +128,9 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
   CASE WHEN {has orders.paid} AND ordered.standing <> 'missing' THEN ordered.standing IN ('paid', 'later') END AS is_order_paid,
   jsonb_strip_nulls(jsonb_build_object(
     'order', CASE WHEN ordered.standing IS NOT NULL THEN jsonb_build_object('standing', ordered.standing, 'status', ordered.status,
-      'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment,
+      'tenant', ordered.tenant, 'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment,
       'may_be_held', ordered.standing = 'unpaid' AND NOT ordered.is_waiting) END,
+    'tenant', (SELECT x.tenant FROM own_tenant x),
     'is_record_done', l.is_record_done,
     'is_record_open', l.has_open_record,
 -- if payments.finished_here, payments.order_id
@@ -144,7 +148,7 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
 -- end
     'purchases', (SELECT k.document FROM purchases k),
 -- if orders.total
-    'order_total', (SELECT {total of o in l.currency} FROM purchase_orders o WHERE o.id_raw = {i.order_id as orders.id}),
+    'order_total', (SELECT {total of o in l.currency} FROM purchase_orders o WHERE o.id_raw = {i.order_id as orders.id} LIMIT 1),
 -- end
     'final_payment', (
       SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record) FROM correction_facts f),

@@ -12,7 +12,7 @@ keys AS (
   SELECT p.scope, p.key FROM of_order p
 ),
 records AS (
-  SELECT k.* FROM keys JOIN idempotency_keys k ON {idempotency_keys k of keys.scope, keys.key}
+  SELECT k.* FROM keys JOIN idempotency_keys k ON {idempotency_keys k of keys.scope, keys.key} AND {idempotency_keys k ordered in own shard}
 ),
 calls AS (
   SELECT c.*, row_number() OVER (ORDER BY c.id_raw) AS place FROM keys JOIN provider_calls c ON {provider_calls c of keys.scope, keys.key}
@@ -46,7 +46,7 @@ near_webhook_events AS MATERIALIZED (
   SELECT w.* FROM webhook_events w WHERE w.provider_ref_raw IN (SELECT {refs.ref as webhook_events.provider_ref} FROM refs)
 ),
 near_outbox AS MATERIALIZED (
-  SELECT o.* FROM outbox o WHERE o.payment_id_raw IN (SELECT {p.id as outbox.payment_id} FROM of_order p)
+  SELECT o.* FROM outbox o WHERE o.payment_id_raw IN (SELECT {p.id as outbox.payment_id} FROM of_order p) AND {outbox o ordered in own shard}
 ),
 near_api_requests AS MATERIALIZED (
   SELECT r.* FROM me JOIN api_requests r ON r.key_raw IS NULL AND r.order_id_raw = {me.order_id as api_requests.order_id}
@@ -109,7 +109,7 @@ seen AS (
 -- if transitions
   SELECT t.at, 'record', concat_ws(' ', 'payment', t.from_status, 'to', t.to_status), concat_ws(', ', 'by ' || t.actor, t.reason), t.payment_id, NULL, NULL, 5,
     row_number() OVER (ORDER BY t.id_raw)
-  FROM of_order p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id}
+  FROM of_order p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id} AND {transitions t in p.tenant}
   WHERE t.from_status IS NOT NULL
 -- else
   SELECT p.changed_at, 'record', 'payment ' || p.status, 'status ' || p.status_word, p.id, p.amount, p.currency, 5, 0
@@ -133,7 +133,7 @@ seen AS (
   UNION ALL
   SELECT e.at, 'record', 'event ' || o.type || e.what, e.detail, o.payment_id, NULL, NULL, e.nth, row_number() OVER (ORDER BY o.id_raw)
   FROM of_order p
-  JOIN near_outbox o ON o.payment_id_raw = {p.id as outbox.payment_id} AND p.scope = $1::text
+  JOIN near_outbox o ON o.payment_id_raw = {p.id as outbox.payment_id} AND {outbox o in p.tenant} AND p.scope = $1::text
   CROSS JOIN LATERAL (
     VALUES (o.created_at, ' written', 'to be published', 6),
       (o.published_at, ' published', round(extract(epoch FROM o.published_at - o.created_at))::text || ' s after it was written', 9)
@@ -144,7 +144,7 @@ seen AS (
   SELECT r.created_at, 'record', concat_ws(' ', 'refund', r.id, r.status), 'provider id ' || r.provider_ref, r.payment_id,
     {refund of r.amount_raw in coalesce(r.currency, p.currency)},
     coalesce(r.currency, p.currency), 7, row_number() OVER (ORDER BY r.id_raw)
-  FROM of_order p JOIN refunds r ON r.payment_id_raw = {p.id as refunds.payment_id}
+  FROM of_order p JOIN refunds r ON r.payment_id_raw = {p.id as refunds.payment_id} AND {refunds r in p.tenant}
 -- end
 -- if saga_steps.order_id
   UNION ALL

@@ -5,8 +5,9 @@
 -- There is one row per payment. A payment whose record is gone has status `lost` and no lease.
 -- An unfinished payment is listed as unknown when its record says so, because the service may not update the payment after a timeout.
 -- roles: payments.unfinished or idempotency_keys.unknown
+WITH
 -- if distributed
-WITH operations AS MATERIALIZED (
+operations AS MATERIALIZED (
   (SELECT p.scope, p.key FROM payments p WHERE
   p.is_unfinished AND CASE WHEN p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
@@ -16,14 +17,11 @@ WITH operations AS MATERIALIZED (
   SELECT k.scope, k.key FROM idempotency_keys k WHERE k.is_unknown AND k.is_open
 ),
 {near_rows}
+,
 -- end
-SELECT u.created_at, u.scope, u.key, u.order_id, u.payment_id, u.status,
-  CASE WHEN u.says_unknown THEN 'unknown' ELSE u.payment_status END AS payment_status,
-  u.recovery_point, u.lease_until, u.lease_holder, u.attempt, u.amount, u.currency, u.provider, u.provider_ref, u.first_key_use, u.changed_at,
-  u.owner, u.version
-FROM (
+listed AS (
 -- if payments.unfinished
-  SELECT pay.created_at, k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE AS says_unknown,
+  SELECT pay.created_at, pay.tenant, k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE AS says_unknown,
   {record_columns}
   FROM (
     SELECT p.* FROM near_payments p WHERE
@@ -40,7 +38,7 @@ FROM (
   UNION ALL
 -- end
 -- if idempotency_keys.unknown
-  SELECT k.created_at, true AS says_unknown,
+  SELECT k.created_at, k.tenant, true AS says_unknown,
   {record_columns}
   FROM (
     SELECT k.* FROM near_idempotency_keys k WHERE
@@ -51,6 +49,20 @@ FROM (
   {its_payment}
   {its_history}
 -- end
-) u
-ORDER BY u.created_at, u.scope, u.key, u.payment_id
+)
+-- if payments.tenant
+,
+listed_ids AS (
+  SELECT u.key AS id FROM listed u WHERE u.scope = 'payment'
+),
+{shared_payment_ids}
+-- end
+SELECT p.created_at, p.scope,
+  {operation_key}
+  AS key, p.order_id, p.payment_id, p.status,
+  CASE WHEN p.says_unknown THEN 'unknown' ELSE p.payment_status END AS payment_status,
+  p.recovery_point, p.lease_until, p.lease_holder, p.attempt, p.amount, p.currency, p.provider, p.provider_ref, p.first_key_use, p.changed_at,
+  p.owner, p.version
+FROM listed p
+ORDER BY p.created_at, p.scope, p.key, p.payment_id
 LIMIT $1::bigint

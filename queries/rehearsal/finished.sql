@@ -22,22 +22,22 @@ finished AS MATERIALIZED (
 ),
 -- else
 recent AS MATERIALIZED (
-  (SELECT p.id, p.provider, p.created_at, p.status, p.amount, 0 AS age FROM payments p ORDER BY p.created_at_raw DESC LIMIT 5000)
+  (SELECT p.id, p.tenant, p.provider, p.created_at, p.status, p.amount, 0 AS age FROM payments p ORDER BY p.created_at_raw DESC LIMIT 5000)
   UNION ALL
-  (SELECT p.id, p.provider, p.created_at, p.status, p.amount, 1 FROM payments p
+  (SELECT p.id, p.tenant, p.provider, p.created_at, p.status, p.amount, 1 FROM payments p
   WHERE p.created_at_raw < {172800 seconds before payments.created_at} ORDER BY p.created_at_raw DESC LIMIT 200)
   UNION ALL
-  (SELECT p.id, p.provider, p.created_at, p.status, p.amount, 2 FROM payments p
+  (SELECT p.id, p.tenant, p.provider, p.created_at, p.status, p.amount, 2 FROM payments p
   WHERE p.created_at_raw < {1209600 seconds before payments.created_at} ORDER BY p.created_at_raw DESC LIMIT 200)
 ),
 -- Nobody is charged for a free order.
 finished AS MATERIALIZED (
-  SELECT r.id AS payment_id, r.provider, r.created_at, max(r.age) AS age,
+  SELECT r.id AS payment_id, r.tenant, r.provider, r.created_at, max(r.age) AS age,
     CASE r.status WHEN 'succeeded' THEN 'paid' WHEN 'failed' THEN 'declined' ELSE 'refunded' END AS outcome
   FROM recent r
   WHERE r.status IN ('succeeded', 'failed', 'refunded') AND (r.amount > 0) IS NOT FALSE
     AND 'payment ' || r.id NOT IN (SELECT unnest($2::text[]))
-  GROUP BY r.id, r.provider, r.created_at, r.status
+  GROUP BY r.id, r.tenant, r.provider, r.created_at, r.status
 ),
 -- end
 -- A provider may not list the newest charges yet, so those of the last ten minutes come last. The four newest paid payments are
@@ -49,13 +49,19 @@ chosen AS MATERIALIZED (
       ORDER BY f.created_at > now() - interval '10 minutes', f.created_at DESC)
     * CASE WHEN f.outcome = 'paid' THEN 1 ELSE 4 END * CASE WHEN f.age = 0 THEN 1 ELSE 4 END, f.created_at DESC
   LIMIT $1::bigint
-)
+),
+listed_ids AS (
+  SELECT c.payment_id AS id FROM chosen c
+),
+{shared_payment_ids}
 -- if idempotency_keys, not payments.unfinished
 SELECT jsonb_build_object('scope', c.scope, 'key', c.key, 'payment', c.payment_id, 'outcome', c.outcome) AS document
 FROM chosen c
 -- else
-SELECT jsonb_build_object('scope', p.scope, 'key', p.key, 'payment', c.payment_id, 'outcome', c.outcome) AS document
+SELECT jsonb_build_object('scope', p.scope, 'payment', c.payment_id, 'outcome', c.outcome, 'key',
+  {operation_key}
+  ) AS document
 FROM chosen c
-JOIN payments p ON p.id_raw = {c.payment_id as payments.id}
+JOIN payments p ON p.id_raw = {c.payment_id as payments.id} AND {payments p in c.tenant}
 -- end
 ORDER BY c.outcome <> 'paid', c.created_at DESC

@@ -1,21 +1,23 @@
 -- The newest unfinished records and payments, and the orders of those payments that nothing has paid.
 -- $1 bigint: the row limit for each of them.
 WITH open_payments AS MATERIALIZED (
-  SELECT p.id, p.order_id, p.created_at, p.provider_ref FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw DESC LIMIT $1::bigint
+  SELECT p.id, p.tenant, p.order_id, p.created_at, p.provider_ref FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw DESC LIMIT $1::bigint
 ),
 open_records AS MATERIALIZED (
   SELECT k.scope, k.key, k.order_id, k.created_at, k.provider_ref FROM idempotency_keys k WHERE k.is_open ORDER BY k.created_at_raw DESC LIMIT $1::bigint
 ),
 paid_orders AS MATERIALIZED (
-  SELECT o.order_id FROM open_payments o JOIN payments p ON p.order_id_raw = {o.order_id as payments.order_id} WHERE p.is_succeeded
+  SELECT o.order_id, p.order_tenant
+  FROM open_payments o JOIN payments p ON p.order_id_raw = {o.order_id as payments.order_id} AND {payments p ordered in o.tenant}
+  WHERE p.is_succeeded
 )
-SELECT jsonb_build_object('part', 'payment', 'payment_id', o.id, 'order_id', o.order_id, 'created_at', o.created_at, 'has_charge', o.provider_ref IS NOT NULL) AS document
+SELECT jsonb_build_object('part', 'payment', 'payment_id', o.id, 'tenant', o.tenant, 'order_id', o.order_id, 'created_at', o.created_at, 'has_charge', o.provider_ref IS NOT NULL) AS document
 FROM open_payments o
 UNION ALL
 SELECT jsonb_build_object('part', 'record', 'scope', r.scope, 'key', r.key, 'order_id', r.order_id, 'created_at', r.created_at, 'has_charge', r.provider_ref IS NOT NULL)
 FROM open_records r
 UNION ALL
-SELECT jsonb_build_object('part', 'order', 'order_id', o.order_id, 'created_at', min(o.created_at), 'has_charge', false)
+SELECT jsonb_build_object('part', 'order', 'order_id', o.order_id, 'tenant', o.tenant, 'created_at', min(o.created_at), 'has_charge', false)
 FROM open_payments o
-WHERE o.order_id IS NOT NULL AND NOT EXISTS (SELECT 1 FROM paid_orders d WHERE d.order_id = o.order_id)
-GROUP BY o.order_id
+WHERE o.order_id IS NOT NULL AND NOT EXISTS (SELECT 1 FROM paid_orders d WHERE d.order_id = o.order_id AND (d.order_tenant = o.tenant) IS NOT FALSE)
+GROUP BY o.order_id, o.tenant

@@ -11,31 +11,33 @@
 -- Customers who share an order id each have an order of their own.
 -- roles: payments.order_id, payments.succeeded, payments.once
 WITH touched AS (
-  SELECT DISTINCT p.order_id_raw FROM payments p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}
+  SELECT DISTINCT p.order_id_raw, p.order_tenant FROM payments p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}
 ),
 twice AS (
-  SELECT p.order_id_raw FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw WHERE p.is_succeeded GROUP BY p.order_id_raw HAVING count(*) > 1
+  SELECT p.order_id_raw, p.order_tenant FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw AND {payments p ordered in t.order_tenant}
+  WHERE p.is_succeeded GROUP BY p.order_id_raw, p.order_tenant HAVING count(*) > 1
 ),
 booked_rows AS MATERIALIZED (
-  SELECT p.scope, p.key, p.order_id, p.order_id_raw, p.id, p.id_raw, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at,
+  SELECT p.scope, p.key, p.order_id, p.order_id_raw, p.order_tenant, p.id, p.id_raw, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at,
     coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.order_id_raw, p.provider_ref)) AS whose,
   {buyer}
     AS buyer
   FROM twice t
-  JOIN payments p ON p.order_id_raw = t.order_id_raw AND p.is_succeeded
+  JOIN payments p ON p.order_id_raw = t.order_id_raw AND {payments p ordered in t.order_tenant} AND p.is_succeeded
   WHERE p.amount IS DISTINCT FROM 0
 ),
 {shared_order_ids}
 ,
 -- if orders.total
 order_totals AS MATERIALIZED (
-  SELECT o.id_raw, min(o.total_raw) AS total_raw, min(o.currency) AS currency
+  SELECT o.id_raw, o.tenant, min(o.total_raw) AS total_raw, min(o.currency) AS currency
   FROM orders o WHERE o.id_raw IN (SELECT {b.order_id as orders.id} FROM booked_rows b)
-  GROUP BY o.id_raw HAVING count(*) = 1
+  GROUP BY o.id_raw, o.tenant HAVING count(*) = 1
 ),
 paid_in_parts AS MATERIALIZED (
-  SELECT b.order_id FROM booked_rows b JOIN order_totals o ON o.id_raw = {b.order_id as orders.id}
-  GROUP BY b.order_id
+  SELECT b.order_id, b.order_tenant
+  FROM booked_rows b JOIN order_totals o ON o.id_raw = {b.order_id as orders.id} AND (o.tenant = b.order_tenant) IS NOT FALSE
+  GROUP BY b.order_id, b.order_tenant
   HAVING count(b.amount) = count(*) AND min(upper(b.currency)) = max(upper(b.currency)) AND sum(b.amount) = min({total of o in b.currency})
 ),
 -- end
@@ -46,18 +48,18 @@ copies AS (
   LEFT JOIN shared_order_ids s ON s.order_id = p.order_id
 ),
 paid AS (
-  SELECT p.*, count(*) OVER (PARTITION BY p.order_id_raw, p.order_owner) AS n, row_number() OVER w AS nth,
+  SELECT p.*, count(*) OVER (PARTITION BY p.order_id_raw, p.order_tenant, p.order_owner) AS n, row_number() OVER w AS nth,
     string_agg(coalesce(p.id, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids
   FROM copies p
   WHERE p.nth_of_charge = 1 OR p.provider_ref IS NULL
-  WINDOW w AS (PARTITION BY p.order_id_raw, p.order_owner ORDER BY p.created_at, p.id_raw)
+  WINDOW w AS (PARTITION BY p.order_id_raw, p.order_tenant, p.order_owner ORDER BY p.created_at, p.id_raw)
 )
 SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.amount, p.currency,
   p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail
 FROM paid p
 WHERE p.n > 1 AND p.nth = p.n
 -- if orders.total
-  AND NOT EXISTS (SELECT 1 FROM paid_in_parts x WHERE x.order_id = p.order_id)
+  AND NOT EXISTS (SELECT 1 FROM paid_in_parts x WHERE x.order_id = p.order_id AND (x.order_tenant = p.order_tenant) IS NOT FALSE)
 -- end
 -- if installed
   AND NOT EXISTS (

@@ -38,7 +38,7 @@ history AS MATERIALIZED (
   FROM recent w
 ),
 newest AS MATERIALIZED (
-  SELECT p.scope, p.key, p.id, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at,
+  SELECT p.scope, p.key, p.id, p.order_id, p.order_tenant, p.provider_ref, p.amount, p.currency, p.created_at,
     coalesce(nullif(nullif(p.customer_id, ''), '0'), nullif(lower(p.email), '')) AS payer
   FROM payments p
   WHERE p.created_at_raw > {(SELECT h.since FROM history h) as payments.created_at}
@@ -50,24 +50,24 @@ newest AS MATERIALIZED (
 ),
 -- if orders.email
 addresses AS MATERIALIZED (
-  SELECT o.id, min(nullif(lower(o.email), '')) AS email FROM orders o
+  SELECT o.id, o.tenant, min(nullif(lower(o.email), '')) AS email FROM orders o
   WHERE o.id_raw IN (SELECT {n.order_id as orders.id} FROM newest n WHERE n.payer IS NULL)
-  GROUP BY o.id
+  GROUP BY o.id, o.tenant
 ),
 -- else
 addresses AS MATERIALIZED (
-  SELECT NULL::text AS id, NULL::text AS email
+  SELECT NULL::text AS id, NULL::text AS tenant, NULL::text AS email
 ),
 -- end
 paid AS (
-  SELECT n.scope, n.key, n.id, n.order_id, n.provider_ref, n.amount, n.currency, n.created_at,
+  SELECT n.scope, n.key, n.id, n.order_id, n.order_tenant, n.provider_ref, n.amount, n.currency, n.created_at,
 -- if payments.once
     coalesce(n.payer, a.email) AS payer, coalesce(n.order_id, n.id) AS purchase,
 -- else
     coalesce(n.payer, a.email, n.order_id) AS payer, n.id AS purchase,
 -- end
     n.created_at > now() - interval '3 days' AND row_number() OVER (ORDER BY n.created_at DESC, n.id) <= 1000 AS is_recent
-  FROM newest n LEFT JOIN addresses a ON a.id = n.order_id
+  FROM newest n LEFT JOIN addresses a ON a.id = n.order_id AND (a.tenant = n.order_tenant) IS NOT FALSE
 ),
 in_turn AS (
   SELECT p.scope, p.key, p.id, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.is_recent,
@@ -77,7 +77,7 @@ in_turn AS (
         <= greatest(interval '24 hours', (lag(p.created_at) OVER w - lag(p.created_at, 2) OVER w) / 2)) IS TRUE AS looks_alike
   FROM paid p
   WHERE p.payer IS NOT NULL
-  WINDOW w AS (PARTITION BY p.payer, p.amount, p.currency ORDER BY p.created_at, p.id)
+  WINDOW w AS (PARTITION BY p.order_tenant, p.payer, p.amount, p.currency ORDER BY p.created_at, p.id)
 ),
 rate AS (
   SELECT count(*) FILTER (WHERE t.is_recent AND t.looks_alike) AS found,

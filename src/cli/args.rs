@@ -196,6 +196,9 @@ pub struct InstallArgs {
     /// Let operators have this privilege in production; name it as `unstuck doctor` does, and repeat the flag for more
     #[arg(long, value_name = "PRIVILEGE", requires = "apply")]
     pub accept: Vec<String>,
+    /// Let `[finish]` write your tables on a Citus cluster that was installed by version 0.4 or earlier
+    #[arg(long)]
+    pub write_on_citus: bool,
     /// Accepted for compatibility with version 0.1; only one value is allowed
     #[arg(long, value_name = "NAME", hide = true, value_parser = ["reference"])]
     pub profile: Option<String>,

@@ -21,7 +21,7 @@ use monitor::readiness::comparison::Occasion;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
-use store::install::{self, SchemaInstallScript};
+use store::install::{self, CitusWrites, SchemaInstallScript};
 use store::options::{StoreClientKind, StoreOptions};
 use store::postgres::PgStore;
 
@@ -167,6 +167,7 @@ async fn owner_connection_options(
 /// Returns the installation script for the database's tables, and the suffix of its role names. Any login that can read
 /// the tables is enough for that. The script for the built-in mapping needs no database.
 async fn install_script_to_print(
+    args: &InstallArgs,
     settings: Option<&Settings>,
     variable: EnvVarReader<'_>,
 ) -> Result<(SchemaInstallScript, String), InstallError> {
@@ -186,11 +187,19 @@ async fn install_script_to_print(
         (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::from_address(own),
         (_, owner, _) => owner?,
     };
-    let script = install::generate_install_script(mapping, &options).await;
+    let script = install::generate_install_script_with(mapping, &options, citus_writes(args)).await;
     let suffix = install::read_database_role_name_suffix(&options).await;
     script
         .and_then(|script| Ok((script, suffix?)))
         .map_err(InstallError::NoScript)
+}
+
+fn citus_writes(args: &InstallArgs) -> CitusWrites {
+    if args.write_on_citus {
+        CitusWrites::TurnOn
+    } else {
+        CitusWrites::AsInstalled
+    }
 }
 
 fn print_script_warnings(script: &SchemaInstallScript, out: &mut Out<'_>) {
@@ -206,7 +215,7 @@ async fn print_install_script(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let (script, suffix) = install_script_to_print(settings, variable).await?;
+    let (script, suffix) = install_script_to_print(args, settings, variable).await?;
     print_script_warnings(&script, out);
     out.print_lines(script.with_role_suffix(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
@@ -239,7 +248,8 @@ async fn apply_install_script(
     let Environment { name, kind } = &environment;
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let options = owner_connection_options(settings, variable).await?;
-    let script = install::generate_install_script(mapping, &options).await?;
+    let script =
+        install::generate_install_script_with(mapping, &options, citus_writes(args)).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
     install::execute_install_script_accepting(
         &options,
@@ -341,6 +351,7 @@ mod tests {
 
     fn args(apply: bool) -> InstallArgs {
         InstallArgs {
+            write_on_citus: false,
             print: !apply,
             apply,
             kind: Some(EnvironmentKindArg::Staging),

@@ -1,4 +1,6 @@
-//! A real Citus: a coordinator and a worker that asks for passwords. Where the extension is not installed, each test says so and ends.
+//! A real Citus: a coordinator and two workers that ask for passwords. Where the extension is not installed, each test says so and ends.
+
+mod writes;
 
 use std::fmt::Debug;
 use std::io::Write as _;
@@ -30,13 +32,13 @@ const PASSWORD: &str = "only-for-this-test";
 
 struct Citus {
     coordinator: Cluster,
-    worker: Cluster,
+    workers: [Cluster; 2],
     admin: PgConnection,
     mapping: Option<Arc<Mapping>>,
 }
 
 impl Citus {
-    /// Starts two servers that have loaded Citus. They are plain servers until `join` is called.
+    /// Starts three servers that have loaded Citus. They are plain servers until `join` is called.
     async fn start(test: &str) -> Option<Self> {
         let mut plain = shared().await.admin_options().connect().await.unwrap();
         let available = "SELECT count(*) FROM pg_available_extensions WHERE name = 'citus'";
@@ -60,11 +62,14 @@ impl Citus {
             options.settings.push((name.to_owned(), value.to_owned()));
         }
         let coordinator = Cluster::start(options.clone()).await.unwrap();
-        let worker = Cluster::start(options).await.unwrap();
+        let workers = [
+            Cluster::start(options.clone()).await.unwrap(),
+            Cluster::start(options).await.unwrap(),
+        ];
         let admin = coordinator.admin_options().connect().await.unwrap();
         Some(Self {
             coordinator,
-            worker,
+            workers,
             admin,
             mapping: None,
         })
@@ -73,20 +78,23 @@ impl Citus {
     async fn join(&mut self) {
         let extension =
             format!("ALTER ROLE postgres PASSWORD '{PASSWORD}'; CREATE EXTENSION citus");
-        let mut worker = self.worker.admin_options().connect().await.unwrap();
-        sql::execute_script(&mut worker, &extension).await.unwrap();
+        let mut worker_ports = Vec::new();
+        for worker in &self.workers {
+            let mut admin = worker.admin_options().connect().await.unwrap();
+            sql::execute_script(&mut admin, &extension).await.unwrap();
+            worker_ports.push(worker.tcp_port_and_password().unwrap().0);
+        }
         self.run(&extension).await;
         self.let_in("postgres").await;
         let own_port = self.coordinator.tcp_port_and_password().unwrap().0;
-        let worker_port = self.worker.tcp_port_and_password().unwrap().0;
         self.run(&format!(
             "SELECT citus_set_coordinator_host('127.0.0.1', {own_port})"
         ))
         .await;
-        self.run(&format!(
-            "SELECT citus_add_node('127.0.0.1', {worker_port})"
-        ))
-        .await;
+        for port in worker_ports {
+            self.run(&format!("SELECT citus_add_node('127.0.0.1', {port})"))
+                .await;
+        }
     }
 
     /// Gives a role a password, and tells the coordinator to use it on every node.
@@ -206,7 +214,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
         .run(library::sql_file_text("reference/schema.sql").unwrap())
         .await;
     citus.run(include_str!("../fixtures/clean.sql")).await;
-    for number in 1..=16 {
+    for number in (1..=16).chain([20]) {
         let folder = env!("CARGO_MANIFEST_DIR");
         let file = format!("{folder}/tests/fixtures/violations/i{number:02}.sql");
         citus.run(&std::fs::read_to_string(file).unwrap()).await;
@@ -226,7 +234,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
         citus.run(statement).await;
     }
     citus.install().await;
-    // The worker does not know a role that is older than the cluster.
+    // A worker does not know a role that is older than the cluster.
     citus
         .run("DROP ROLE console; CREATE ROLE console LOGIN IN ROLE unstuck_operator")
         .await;
@@ -238,7 +246,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
     assert_eq!(store.installed_schema_differences().await.unwrap(), [""; 0]);
 }
 
-/// A team's tables, distributed by tenant. They are larger than what the console lets Citus copy to one server.
+/// A team's tables, distributed by tenant but not co-located. They are larger than what the console lets Citus copy to one server.
 async fn with_a_team_s_tables(test: &str) -> Option<Citus> {
     let mut citus = Citus::start(test).await?;
     citus.join().await;
@@ -383,8 +391,8 @@ async fn a_decision_is_stored_taken_and_closed() {
     );
     assert_eq!(store.installed_schema_differences().await.unwrap(), [""; 0]);
 
-    // Without the worker nothing is counted.
-    citus.worker.kill_with_sigkill().unwrap();
+    // Without a worker nothing is counted.
+    citus.workers[0].kill_with_sigkill().unwrap();
     let away = store.poll().await.unwrap();
     assert!(
         away.signals
@@ -405,7 +413,10 @@ async fn doctor_and_init_see_the_shards() {
         .with("UNSTUCK_DATABASE_URL", &url)
         .file("unstuck.toml", TEAM);
     let output = place.run(&["doctor", "--verbose"]).output;
-    assert!(output.contains("off on Citus, because"), "{output}");
+    assert!(
+        output.contains("table requests is not co-located with charges"),
+        "{output}"
+    );
 
     let by_order = "CREATE INDEX CONCURRENTLY ON charges (\"order_no\")";
     let lacks_it = async |store: PgStore| {

@@ -21,6 +21,9 @@ pub struct Table {
     /// The columns and JSON fields in which the table's recent rows hold provider ids, with the best candidate first.
     #[serde(skip)]
     pub ids: Vec<ProviderIdLocation>,
+    /// Whether Citus keeps the rows in shards.
+    #[serde(skip)]
+    pub is_sharded: bool,
     /// Whether the rows have shown that its idempotency keys are not those of the payments.
     #[serde(skip)]
     pub holds_no_records: bool,
@@ -157,6 +160,18 @@ impl Table {
         names
             .filter(|name| *name != "id")
             .filter_map(|name| self.column(name))
+    }
+
+    /// The column beside the id in a primary key such as `(tenant_id, id)`. The time of a partition is no tenant.
+    pub fn tenant_column(&self) -> Option<&CatalogueColumn> {
+        let mut scope = self.key_scope().filter(|column| {
+            !matches!(
+                column.kind(),
+                ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+            )
+        });
+        let tenant = scope.next()?;
+        scope.next().is_none().then_some(tenant)
     }
 
     /// Returns the name of the column of table `other` that `column` references through a foreign key, if there is one.

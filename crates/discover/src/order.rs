@@ -38,7 +38,7 @@ pub struct DiscoveredOrderTable {
     /// The column of the orders table that is mapped as `order_id`. It is the column that payments refer to, unless the
     /// provider identifies the order by another column.
     pub(super) key: CatalogueColumn,
-    /// Whether two tenants have orders with the same id, so that only both together identify an order.
+    /// Whether two tenants have orders with the same id, and the mapping has to join both to identify an order.
     is_numbered_per_scope: bool,
     /// The column with the order code that customers quote.
     pub code: Option<CatalogueColumn>,
@@ -90,7 +90,12 @@ impl DatabaseInspector<'_> {
                 Some(parent.foreign_key_join()),
             )
         };
+        // A tenant that both primary keys have is part of every query already.
+        let [own_tenant, order_tenant] =
+            [table, parent.table].map(|table| table.tenant_column().map(|column| &column.name));
+        let is_tenant_carried = own_tenant.is_some() && own_tenant == order_tenant;
         order.is_numbered_per_scope = !parent.scope.is_empty()
+            && !is_tenant_carried
             && self
                 .has_repeated_values(parent.table, &parent.target.written)
                 .await;

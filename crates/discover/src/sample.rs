@@ -4,7 +4,9 @@
 
 use chrono::TimeDelta;
 
-use super::catalogue::{ColumnTypeKind, ObservedValue, StoredResponsePresence, Table};
+use super::catalogue::{
+    CatalogueColumn, ColumnTypeKind, ObservedValue, StoredResponsePresence, Table,
+};
 use super::proposal::ProposedTableMapping;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
@@ -20,8 +22,8 @@ const STATUS_VALUES_SQL: &str = "SELECT s.word, count(*) AS total, min(s.made)::
 
 /// How many orders have a paid payment, and how many have several.
 const PAID_ORDER_COUNTS_SQL: &str = "SELECT count(*) AS paid, coalesce(sum(CASE WHEN o.many > 1 THEN 1 ELSE 0 END), 0)::bigint AS several \
-    FROM (SELECT s.paid_order, count(*) AS many FROM (SELECT {order} AS paid_order FROM {from} WHERE {paid} LIMIT 20000) AS s \
-    WHERE s.paid_order IS NOT NULL GROUP BY s.paid_order) AS o";
+    FROM (SELECT s.paid_order, count(*) AS many FROM (SELECT {order} AS paid_order, {tenant} AS tenant FROM {from} WHERE {paid} LIMIT 20000) AS s \
+    WHERE s.paid_order IS NOT NULL GROUP BY s.paid_order, s.tenant) AS o";
 
 /// A table with up to this many rows is read in full, once. Of a larger one, only the newest rows
 /// are read.
@@ -114,6 +116,10 @@ pub(super) async fn count_paid_orders(
         PAID_ORDER_COUNTS_SQL,
         &[
             ("order", &order.written),
+            (
+                "tenant",
+                table.tenant_column().map_or("0", |column| &column.written),
+            ),
             ("paid", &paid),
             ("from", &table.written),
         ],
@@ -151,22 +157,35 @@ pub(super) fn large_table_limit_clause(table: &Table) -> String {
     if table.rows < FULL_SCAN_ROW_LIMIT {
         return String::new();
     }
-    let in_order = |name: &String| {
-        table.column(name).filter(|column| {
+    match indexed_growing_column(table) {
+        Some(column) => [" ORDER BY ", &column.written, " DESC LIMIT 50000"].concat(),
+        None => " LIMIT 50000".to_owned(),
+    }
+}
+
+/// Like [`large_table_limit_clause`], as a WHERE clause. Citus can join a table to others only before a LIMIT.
+pub(super) fn large_table_condition_clause(table: &Table) -> String {
+    let limit = large_table_limit_clause(table);
+    let Some(column) = indexed_growing_column(table).filter(|_| !limit.is_empty()) else {
+        return String::new();
+    };
+    format!(
+        " WHERE {0} >= (SELECT min({0}) FROM (SELECT {0} FROM {1}{limit}) AS newest)",
+        column.written, table.written
+    )
+}
+
+fn indexed_growing_column(table: &Table) -> Option<&CatalogueColumn> {
+    let whole = table.indexes.iter().filter(|index| index.only.is_none());
+    whole
+        .filter_map(|index| table.column(index.columns.first()?.as_ref()?))
+        .filter(|column| table.tenant_column() != Some(column))
+        .find(|column| {
             matches!(
                 column.kind(),
                 ColumnTypeKind::Whole | ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
             )
         })
-    };
-    let whole = table.indexes.iter().filter(|index| index.only.is_none());
-    match whole
-        .filter_map(|index| index.columns.first()?.as_ref())
-        .find_map(in_order)
-    {
-        Some(column) => [" ORDER BY ", &column.written, " DESC LIMIT 50000"].concat(),
-        None => " LIMIT 50000".to_owned(),
-    }
 }
 
 /// Marks a status as transient if only recent rows have it, in a table that also has old rows.

@@ -7,7 +7,7 @@ use store::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 
 const SHARD_ROW_COUNT_SQL: &str = include_str!("shards.sql");
 
-/// Replaces the estimate of each distributed table with the sum over its shards.
+/// Marks each distributed table, and replaces its estimate with the sum over its shards.
 pub(super) async fn sum_shard_row_estimates(
     tables: &mut [Table],
     reading: &mut ReadOnlyConnection,
@@ -19,6 +19,7 @@ pub(super) async fn sum_shard_row_estimates(
     for table in tables {
         let given = [SqlParameter::Text(table.written.clone())];
         let counted: Vec<String> = reading.query_catalogue(SHARD_ROW_COUNT_SQL, &given).await?;
+        table.is_sharded = !counted.is_empty();
         if let Some(rows) = counted.first().and_then(|rows| rows.parse().ok()) {
             table.rows = rows;
         }

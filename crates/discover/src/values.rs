@@ -11,6 +11,10 @@ const RECENT_VALUES_SQL: &str = "SELECT pg_catalog.to_jsonb(ARRAY[{values}]) AS 
     SELECT {columns} FROM (SELECT {columns} FROM {from}{part}) AS t WHERE {condition}{order} LIMIT {limit}\
     ) AS t";
 
+/// The same for Citus, which joins co-located tables on each shard, and so cannot choose the rows first.
+const RECENT_VALUES_IN_SHARDS_SQL: &str = "SELECT pg_catalog.to_jsonb(ARRAY[{values}]) AS document \
+    FROM (SELECT {columns} FROM {from}{part}) AS t WHERE {condition}{order} LIMIT {limit}";
+
 const UNIQUENESS_CHECK_SQL: &str = "SELECT pg_catalog.to_jsonb(count(*) > 0 AND count(*) = count(DISTINCT {column})) AS document \
     FROM (SELECT {column} FROM {from}{part}) AS t";
 
@@ -58,13 +62,21 @@ impl DatabaseInspector<'_> {
             .or(table.primary_key_column())
             .map(|column| format!(" ORDER BY {} DESC NULLS LAST", column.written))
             .unwrap_or_default();
+        let (template, part) = if table.is_sharded {
+            (
+                RECENT_VALUES_IN_SHARDS_SQL,
+                sample::large_table_condition_clause(table),
+            )
+        } else {
+            (RECENT_VALUES_SQL, sample::large_table_limit_clause(table))
+        };
         let sql = sample::fill_sql_template(
-            RECENT_VALUES_SQL,
+            template,
             &[
                 ("values", &values.join(", ")),
                 ("columns", &table.column_list()),
                 ("from", &table.written),
-                ("part", &sample::large_table_limit_clause(table)),
+                ("part", &part),
                 ("condition", condition),
                 ("order", &order),
                 ("limit", &limit.to_string()),

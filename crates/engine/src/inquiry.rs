@@ -264,6 +264,7 @@ pub(crate) fn provider_query_for_payment(
         }),
         operator: operator.clone(),
         account: None,
+        tenant: None,
         has_paid_sibling: false,
     };
     Some((row.provider.clone(), query))
@@ -294,6 +295,7 @@ fn provider_query_for_settlement_line(
         window: line.at.map(|at| TimeWindow { from: at, to: at }),
         operator: operator.clone(),
         account: None,
+        tenant: None,
         has_paid_sibling: false,
     };
     Some((Some(ProviderName::new(id.scope.as_str())), query))

@@ -230,7 +230,7 @@ impl Rehearsal {
         if let Some(footprint) = &footprint {
             tally.add_limits_of_footprint(footprint);
         }
-        if let Some(why) = settings.obstacle {
+        if let Some(why) = &settings.obstacle {
             tally.add_uncompared_table(&table, why);
         }
         if let Some(mistake) = settings.mistake {

@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use super::catalog::{self, Catalog};
-use super::{ColumnRoleKind, DatabaseTopology, Mapping, Schema, file};
+use super::{ColumnRoleKind, Mapping, Schema, file};
 use crate::database::Database;
 use crate::library;
 use monitor::store_error::StoreError;
@@ -70,7 +70,7 @@ pub fn reference_schema() -> Schema {
     let catalog = catalog::catalog_from_create_table_sql(
         library::sql_file_text("reference/schema.sql").unwrap_or_default(),
     );
-    fit_built_in_mapping_to_catalog(catalog, DatabaseTopology::OneServer)
+    fit_built_in_mapping_to_catalog(catalog)
 }
 
 /// The built-in table mapping that matches the tables of a database.
@@ -80,7 +80,6 @@ pub(super) enum DetectedMapping {
 }
 
 pub(super) async fn detect_built_in_mapping(
-    writes: DatabaseTopology,
     reading: &mut impl Database,
 ) -> Result<DetectedMapping, StoreError> {
     let names = reference_mapping()
@@ -90,7 +89,7 @@ pub(super) async fn detect_built_in_mapping(
     let names = names
         .chain([IDEMPOTENCY_RECORDS_TABLE.to_owned()])
         .collect();
-    let mut catalog = catalog::read_catalog(names, writes, reading).await?;
+    let mut catalog = catalog::read_catalog(names, reading).await?;
     let has_records = catalog
         .remove(IDEMPOTENCY_RECORDS_TABLE)
         .is_some_and(|table| {
@@ -100,7 +99,7 @@ pub(super) async fn detect_built_in_mapping(
         });
     match describe_missing_columns(&catalog) {
         None => Ok(DetectedMapping::Reference(Box::new(
-            fit_built_in_mapping_to_catalog(catalog, writes),
+            fit_built_in_mapping_to_catalog(catalog),
         ))),
         Some(_) if has_records => Ok(DetectedMapping::Records),
         Some(why) => Err(StoreError::CannotAnswer { why }),
@@ -108,7 +107,7 @@ pub(super) async fn detect_built_in_mapping(
 }
 
 /// Returns the built-in table mapping without the optional tables and columns that the database lacks.
-fn fit_built_in_mapping_to_catalog(catalog: Catalog, writes: DatabaseTopology) -> Schema {
+fn fit_built_in_mapping_to_catalog(catalog: Catalog) -> Schema {
     let mut mapping = reference_mapping().clone();
     mapping.tables.retain(|relation, table| {
         let Some(found) = catalog.get(&table.from) else {
@@ -134,7 +133,7 @@ fn fit_built_in_mapping_to_catalog(catalog: Catalog, writes: DatabaseTopology) -
         }
         true
     });
-    let mut schema = Schema::new(mapping, catalog, writes);
+    let mut schema = Schema::new(mapping, catalog);
     schema.shipped_indexes = library::sql_file_text("reference/indexes.sql");
     schema
 }

@@ -11,29 +11,23 @@ use monitor::store_error::StoreError;
 
 const CATALOG_TABLES_SQL: &str = include_str!("catalog.sql");
 
-/// The query that finds the mapped tables of which Citus keeps several copies.
-const REPLICATED_TABLES_SQL: &str = include_str!("replicated.sql");
-
 /// The tables from PostgreSQL's catalogue, keyed by the names that the table mapping uses for them.
 pub(super) type Catalog = BTreeMap<String, CatalogTable>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
 pub(super) struct CatalogTable {
     pub schema: String,
     pub name: String,
     /// Whether this is a real table, as opposed to a view or a foreign table.
     pub is_table: bool,
     pub is_remote: bool,
-    /// Citus keeps several copies of each row, and each copy has a row version of its own.
-    #[serde(default)]
-    pub is_replicated: bool,
     /// Whether the table has user-defined triggers, which may write more than the `[finish]` section says.
     pub has_triggers: bool,
     pub columns: Vec<CatalogColumn>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
 pub(super) struct CatalogColumn {
     pub name: String,
     /// The base type in the catalogue's spelling, such as `int8`.
@@ -42,14 +36,14 @@ pub(super) struct CatalogColumn {
     pub declared_type: String,
     pub is_nullable: bool,
     pub has_default: bool,
+    pub is_in_primary_key: bool,
     /// Whether the server computes the column and refuses any other value.
     pub is_generated: bool,
     /// The values of an enum. It is empty for any other type.
     pub labels: Vec<String>,
 }
 
-/// Whether the database is one server or a distributed cluster. This decides whether a row of the payment service and
-/// the audit log can be written in one commit.
+/// Whether the database is one server or a distributed cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DatabaseTopology {
     OneServer,
@@ -85,22 +79,12 @@ impl CatalogTable {
 /// Reads the tables of these names from the catalogue, which locks none of them.
 pub(super) async fn read_catalog(
     names: Vec<String>,
-    writes: DatabaseTopology,
     reading: &mut impl Database,
 ) -> Result<Catalog, StoreError> {
-    let given = [names];
-    let tables: Value = reading.fetch_document(CATALOG_TABLES_SQL, &given).await?;
-    let mut catalog: Catalog =
-        serde_json::from_value(tables).map_err(|error| StoreError::CannotAnswer {
-            why: format!("the server's catalogue could not be read: {error}"),
-        })?;
-    if writes == DatabaseTopology::Distributed {
-        let replicated: Vec<String> = reading.fetch_texts(REPLICATED_TABLES_SQL, &given).await?;
-        for (name, table) in &mut catalog {
-            table.is_replicated = replicated.contains(name);
-        }
-    }
-    Ok(catalog)
+    let tables: Value = reading.fetch_document(CATALOG_TABLES_SQL, &[names]).await?;
+    serde_json::from_value(tables).map_err(|error| StoreError::CannotAnswer {
+        why: format!("the server's catalogue could not be read: {error}"),
+    })
 }
 
 /// Returns the column names of each given table that is on the database user's search path.
@@ -109,7 +93,7 @@ pub async fn read_table_columns(
     reading: &mut impl Database,
 ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
     let names = tables.iter().map(|table| quote_identifier(table)).collect();
-    let found = read_catalog(names, DatabaseTopology::OneServer, reading).await?;
+    let found = read_catalog(names, reading).await?;
     let with_columns = found.into_values().map(|table| {
         let columns = table.columns.into_iter().map(|column| column.name);
         (table.name, columns.collect())
@@ -130,7 +114,6 @@ pub(super) fn catalog_from_create_table_sql(script: &str) -> Catalog {
                 name: name.to_owned(),
                 is_table: true,
                 is_remote: false,
-                is_replicated: false,
                 has_triggers: false,
                 columns: body.lines().filter_map(parse_column_definition).collect(),
             };
@@ -158,6 +141,7 @@ fn parse_column_definition(line: &str) -> Option<CatalogColumn> {
         declared_type: declared_type.to_owned(),
         is_nullable: !definition.contains("NOT NULL") && !definition.contains("PRIMARY KEY"),
         has_default: definition.contains("DEFAULT") || definition.contains("GENERATED"),
+        is_in_primary_key: definition.contains("PRIMARY KEY"),
         is_generated: definition.contains("GENERATED ALWAYS"),
         labels: Vec::new(),
     })

@@ -14,6 +14,7 @@ SELECT coalesce(pg_catalog.jsonb_object_agg(asked.name, pg_catalog.jsonb_build_o
     SELECT coalesce(pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
       'name', a.attname, 'type_name', coalesce(base.typname, t.typname), 'declared_type', pg_catalog.format_type(a.atttypid, a.atttypmod),
       'labels', ARRAY(SELECT e.enumlabel FROM pg_catalog.pg_enum e WHERE e.enumtypid = coalesce(base.oid, t.oid) ORDER BY e.enumsortorder),
+      'is_in_primary_key', EXISTS (SELECT 1 FROM pg_catalog.pg_constraint k WHERE k.conrelid = c.oid AND k.contype = 'p' AND a.attnum = ANY (k.conkey)),
       'is_generated', a.attgenerated <> '' OR a.attidentity = 'a',
       'is_nullable', NOT a.attnotnull, 'has_default', a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL) ORDER BY a.attnum), '[]')
     FROM pg_catalog.pg_attribute a

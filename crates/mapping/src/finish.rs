@@ -32,13 +32,15 @@ pub use expression::{ALLOWED_FUNCTIONS, Expression};
 pub(super) use fit::{fetch_expression_types, sql_checking_constants_fit_columns};
 pub use function::target_row_condition;
 pub(super) use function::{
-    can_write_function_body, lock_rows_function_body, write_rows_function_body,
+    LOCK_TIMEOUT, can_write_function_body, lock_rows_function_body, write_rows_function_body,
 };
-pub use rehearsal::{DryRunColumnQuery, DryRunStatementQueries};
+pub use rehearsal::{CLUSTER_WIDE_XMIN_SQL, DryRunColumnQuery, DryRunStatementQueries};
 pub use render::{ColumnValue, PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
 pub(super) use same_row::DuplicateRowCheck;
 pub use statement::{WriteStatement, WriteTarget, direct_write_statements};
-pub(super) use statement::{find_table_with_lease_columns, payment_row_insert_timing};
+pub(super) use statement::{
+    configured_statements, find_table_with_lease_columns, payment_row_insert_timing,
+};
 pub use value::{ConfiguredValue, Placeholder, TemplatePiece, split_template};
 pub(super) use warnings::{finish_config_warnings, unfit_values};
 

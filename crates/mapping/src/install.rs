@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 
 use strum::VariantArray as _;
 
-use super::finish::{self, DirectWriteAction, DuplicateRowCheck, WriteStatement};
+use super::finish::{self, DirectWriteAction, DuplicateRowCheck, LOCK_TIMEOUT, WriteStatement};
 use super::readiness::row_security_tables_sql;
 use super::sql::{quote_identifier, quote_literal};
 use super::template::QueryTemplates;
@@ -71,6 +71,35 @@ struct GeneratedFunction {
     query_result: Option<&'static str>,
 }
 
+impl GeneratedFunction {
+    /// Returns a function that only runs the query `select`.
+    fn reading(
+        schema: &Schema,
+        name: &'static str,
+        takes: &str,
+        gives: &'static str,
+        select: String,
+    ) -> Self {
+        let head = format!(
+            "({takes}) RETURNS {gives}\nLANGUAGE plpgsql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS} {ONE_PLAN}"
+        );
+        if schema.is_citus_coordinator() {
+            return Self {
+                name,
+                head,
+                body: dynamic::dynamic_sql_function_body(&select, takes, gives),
+                query_result: None,
+            };
+        }
+        Self {
+            name,
+            head,
+            body: select,
+            query_result: Some(gives),
+        }
+    }
+}
+
 impl<'s> GeneratedInstallSql<'s> {
     pub fn new(schema: &'s Schema) -> Self {
         // These functions may read nothing of schema `unstuck` but the settlement reports.
@@ -89,25 +118,10 @@ impl<'s> GeneratedInstallSql<'s> {
             let body = templates
                 .render_file(&format!("install/service/{name}.sql"))
                 .map_or_else(nothing, |select| select.sql().to_owned());
-            let (body, query_result) = if schema.is_citus_coordinator() {
-                (
-                    dynamic::dynamic_sql_function_body(&body, takes, gives),
-                    None,
-                )
-            } else {
-                (body, Some(*gives))
-            };
-            functions.push(GeneratedFunction {
-                name,
-                head: format!(
-                    "({takes}) RETURNS {gives}\nLANGUAGE plpgsql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS} {ONE_PLAN}"
-                ),
-                body,
-                query_result,
-            });
+            functions.push(GeneratedFunction::reading(schema, name, takes, gives, body));
         }
         let writer = format!(
-            "LANGUAGE plpgsql SECURITY DEFINER {FUNCTION_SESSION_SETTINGS} SET lock_timeout = '3s'"
+            "LANGUAGE plpgsql SECURITY DEFINER {FUNCTION_SESSION_SETTINGS} SET lock_timeout = '{LOCK_TIMEOUT}'"
         );
         functions.push(GeneratedFunction {
             name: "service_writes",
@@ -115,12 +129,13 @@ impl<'s> GeneratedInstallSql<'s> {
             body: finish::can_write_function_body(schema),
             query_result: None,
         });
-        functions.push(GeneratedFunction {
-            name: CORRECTION_FUNCTION,
-            head: format!("(unstuck.target, text) RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"),
-            body: finish::correction_function_body(schema, &templates),
-            query_result: None,
-        });
+        functions.push(GeneratedFunction::reading(
+            schema,
+            CORRECTION_FUNCTION,
+            "unstuck.target, text",
+            "text",
+            finish::correction_function_body(schema, &templates),
+        ));
         functions.push(GeneratedFunction {
             name: "service_lock_rows",
             head: format!("(text, text, text) RETURNS void\n{writer}"),
@@ -229,6 +244,11 @@ impl<'s> GeneratedInstallSql<'s> {
                 .entry((statement.required_privilege(), table.qualified_name()))
                 .or_insert_with(|| (table, BTreeSet::new()));
             columns.extend(statement.row.values.keys().map(String::as_str));
+            // Citus computes the defaults on the coordinator, and sends them to the worker as values.
+            if self.schema.is_citus_coordinator() && statement.required_privilege() == "INSERT" {
+                let defaulted = table.columns.iter().filter(|column| column.has_default);
+                columns.extend(defaulted.map(|column| column.name.as_str()));
+            }
         }
         written
     }

@@ -9,6 +9,7 @@
 pub mod built_in;
 pub mod calls;
 mod catalog;
+mod citus;
 pub mod database;
 pub mod file;
 pub mod finish;
@@ -28,6 +29,7 @@ mod schema;
 mod sql;
 pub mod statement;
 mod template;
+mod tenant;
 mod vet;
 pub mod zone;
 
@@ -43,6 +45,7 @@ use finish::ResumeWritesConfig;
 pub use indexes::{MissingIndex, missing_indexes};
 pub use relation::ASSUMED_LEASE_SECONDS;
 pub use schema::Schema;
+pub use schema::WriteObstacle;
 pub use schema::resolve_schema;
 
 /// The table mapping from `[schemas.NAME]` of the configuration, which says what the team's tables and columns hold.

@@ -139,11 +139,9 @@ impl Schema {
         key: &str,
     ) -> String {
         let linked = self.belongs_to_record_sql(Relation::Payments, alias, scope, key);
-        let id = self
-            .mapped_relation(Relation::Payments)
-            .cast_to_mapped_column_type(key, "id");
+        let is_named = self.keyless_payment_sql(alias, key);
         let alone = format!(
-            "({scope}::text = {KEYLESS_PAYMENT_SCOPE_SQL} AND {alias}.id_raw = {id} AND NOT {alias}.has_record)"
+            "({scope}::text = {KEYLESS_PAYMENT_SCOPE_SQL} AND {is_named} AND NOT {alias}.has_record)"
         );
         match self.payment_to_record_link() {
             PaymentToRecordLink::None => alone,
@@ -155,7 +153,7 @@ impl Schema {
     }
 
     /// Returns true if the columns that link a payment to its idempotency record are NOT NULL.
-    fn is_record_link_not_null(&self) -> bool {
+    pub(super) fn is_record_link_not_null(&self) -> bool {
         let PaymentToRecordLink::Key { scope, key } = self.payment_to_record_link() else {
             return false;
         };

@@ -13,8 +13,7 @@ use super::link::PaymentToRecordLink;
 use super::schema::{PAYMENT_IDEMPOTENCY_KEY_ROLE, column_or_expression_sql, column_sql};
 use super::sql::{self, quote_identifier, quote_literal};
 use super::{
-    ColumnRoleKind, ColumnRoleSource, DatabaseTopology, Relation, RelationMapping, Schema,
-    UNFINISHED_PAYMENT_STATES,
+    ColumnRoleKind, ColumnRoleSource, Relation, RelationMapping, Schema, UNFINISHED_PAYMENT_STATES,
 };
 
 /// The payment states of a mapping, each with the console's name for it. The first state that matches applies.
@@ -197,7 +196,7 @@ impl<'s> MappedRelation<'s> {
     /// Returns the columns that are computed from several column roles. A computed column replaces the role of the same
     /// name.
     fn computed_columns_sql(&self) -> Vec<(&'static str, String)> {
-        let mut columns = Vec::new();
+        let mut columns = self.schema.tenant_columns_sql(self.relation);
         match self.relation {
             Relation::Payments => {
                 columns.extend(self.idempotency_link_columns());
@@ -326,7 +325,7 @@ impl<'s> MappedRelation<'s> {
     /// Returns an SQL expression that identifies the version of a row, and includes `xmin` where possible. Unchanged
     /// column values do not prove that nobody wrote the row, because a lock can be taken and released again.
     fn row_version_sql(&self) -> &'static str {
-        if self.has_xmin() && self.schema.writes == DatabaseTopology::OneServer {
+        if self.has_xmin() && !self.schema.is_citus_coordinator() {
             "(ROW(t.*)::text || '@' || t.xmin::text)"
         } else {
             "ROW(t.*)::text"
@@ -409,9 +408,13 @@ impl<'s> MappedRelation<'s> {
     }
 
     pub(super) fn has_xmin(&self) -> bool {
+        let cluster = self.schema.cluster.as_ref();
+        if cluster.is_some_and(|cluster| cluster.is_replicated(&self.table.from)) {
+            return false;
+        }
         self.schema
             .catalog_entry_for_relation(self.relation)
-            .is_some_and(|table| table.is_table && !table.is_remote && !table.is_replicated)
+            .is_some_and(|table| table.is_table && !table.is_remote)
     }
 
     /// Returns the SQL for a row's version on Citus, which is its `xmin`. `near_rows.sql` reads the version through a
@@ -650,7 +653,7 @@ impl<'s> MappedRelation<'s> {
 
     /// Returns the SQL of the order's id as text. A placeholder for "no order" becomes NULL, because unrelated payments
     /// share it.
-    fn order_id_text_sql(&self) -> String {
+    pub(super) fn order_id_text_sql(&self) -> String {
         let source = self.column_role_source("order_id");
         let placeholders = NO_ORDER_PLACEHOLDERS.iter().filter(|_| source.is_some());
         placeholders.fold(self.optional_id_text_sql(source), |id, none| {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::catalog::{self, Catalog, CatalogTable};
+use super::citus::{CitusObstacle, Cluster};
 use super::finish::{self, DirectWriteAction, Expression, ResumeWritesConfig};
 use super::sql::quote_identifier;
 use super::vet::{referenced_table_names, replace_table_names, validate_mapping_sql};
@@ -41,16 +42,29 @@ pub struct Schema {
     pub(super) expression_types: BTreeMap<(String, Expression), Result<String, String>>,
     /// The error, if the `[finish]` section does not match the database's tables. Such an error does not prevent
     /// reading the tables.
-    finish_mistake: Option<String>,
+    pub(super) finish_mistake: Option<String>,
     /// Whether the generated SQL is for the database functions that `unstuck install` creates, whose search path has
     /// only `pg_catalog`.
     pub(super) is_for_functions: bool,
     /// Whether the tables' rows are taken from the JSON document in `$1`, as in a rehearsal.
     pub(super) has_stand_in_rows: bool,
-    pub(super) writes: DatabaseTopology,
+    /// `None` on a single server.
+    pub(super) cluster: Option<Cluster>,
     /// The SQL script that creates the indexes for a built-in table mapping. The mapping's performance was measured
     /// with these indexes.
     pub(super) shipped_indexes: Option<&'static str>,
+}
+
+/// Why the installed function cannot write a team's tables. The text follows "because".
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum WriteObstacle {
+    #[error(
+        "your tables are on other servers, where a change and its audit log entry would not \
+         commit together"
+    )]
+    ForeignTables,
+    #[error("on Citus {0}")]
+    Citus(CitusObstacle),
 }
 
 /// Checks a mapping against the database. Without one, the database must have the tables of the built-in mapping.
@@ -60,13 +74,16 @@ pub struct Schema {
 /// is no error here: see [`Schema::direct_write_config_error`].
 pub async fn resolve_schema(
     mapping: Option<&Mapping>,
-    writes: DatabaseTopology,
+    topology: DatabaseTopology,
     reading: &mut impl Database,
 ) -> Result<Schema, StoreError> {
     let mapping = match mapping {
         Some(mapping) => mapping,
-        None => match built_in::detect_built_in_mapping(writes, reading).await? {
-            built_in::DetectedMapping::Reference(schema) => return Ok(*schema),
+        None => match built_in::detect_built_in_mapping(reading).await? {
+            built_in::DetectedMapping::Reference(mut schema) => {
+                schema.cluster = Cluster::read(topology, &schema.catalog, reading).await?;
+                return Ok(*schema);
+            }
             built_in::DetectedMapping::Records => built_in::idempotency_only_mapping(),
         },
     };
@@ -78,11 +95,12 @@ pub async fn resolve_schema(
         .flat_map(referenced_table_names)
         .collect();
     names.extend(finish::tables_that_resume_inserts_into(&mapping));
-    let mut catalog = catalog::read_catalog(names, writes, reading).await?;
+    let mut catalog = catalog::read_catalog(names, reading).await?;
     qualify_table_names(&mut mapping, &mut catalog);
     link_orders_that_are_payments(&mut mapping, &catalog);
     finish::map_columns_of_finish_instruction(&mut mapping);
-    let mut schema = Schema::new(mapping, catalog, writes);
+    let mut schema = Schema::new(mapping, catalog);
+    schema.cluster = Cluster::read(topology, &schema.catalog, reading).await?;
     for (relation, table) in schema.mapping.tables.clone() {
         schema
             .check_table_mapping(relation, &table, reading)
@@ -165,7 +183,7 @@ fn move_idempotency_roles_to_payment(mut mapping: Mapping) -> Mapping {
 }
 
 impl Schema {
-    pub(super) fn new(mapping: Mapping, catalog: Catalog, writes: DatabaseTopology) -> Self {
+    pub(super) fn new(mapping: Mapping, catalog: Catalog) -> Self {
         Self {
             mapping,
             catalog,
@@ -174,7 +192,7 @@ impl Schema {
             finish_mistake: None,
             is_for_functions: false,
             has_stand_in_rows: false,
-            writes,
+            cluster: None,
             shipped_indexes: None,
         }
     }
@@ -220,33 +238,16 @@ impl Schema {
         remote.map(|(name, _)| name.as_str()).collect()
     }
 
-    /// Whether the database is the coordinator of a Citus cluster.
-    pub fn is_citus_coordinator(&self) -> bool {
-        self.writes == DatabaseTopology::Distributed
-    }
-
-    /// Returns the reason why the writes of `[finish]` are turned off on this database server, even if the table
-    /// mapping configures them.
-    pub(super) fn direct_writes_disabled_reason(&self) -> Option<&'static str> {
-        let is_remote = |relation| {
-            self.catalog_entry_for_relation(relation)
-                .is_some_and(|table| table.is_remote)
-        };
-        if self.is_citus_coordinator() {
-            Some(
-                "Direct writes are off on Citus, because a change to your tables on a worker \
-                 node and its audit log entry would not commit together. Operators' decisions \
-                 are stored for your service to carry out.",
-            )
-        } else if is_remote(Relation::Payments) || is_remote(Relation::IdempotencyKeys) {
-            Some(
-                "Direct writes are off, because your tables are on other servers, where a \
-                 change and its audit log entry would not commit together. Operators' \
-                 decisions are stored for your service to carry out.",
-            )
-        } else {
-            None
+    /// Returns the reason why `[finish]` writes nothing on this server, whatever the mapping says.
+    pub(super) fn write_obstacle(&self) -> Option<WriteObstacle> {
+        let is_remote = [Relation::Payments, Relation::IdempotencyKeys]
+            .into_iter()
+            .filter_map(|relation| self.catalog_entry_for_relation(relation))
+            .any(|table| table.is_remote);
+        if is_remote {
+            return Some(WriteObstacle::ForeignTables);
         }
+        self.citus_obstacle().map(WriteObstacle::Citus)
     }
 
     /// Returns the `[finish]` steps that the installed function does not write, each with the reason or the
@@ -263,8 +264,11 @@ impl Schema {
         .filter(|step| finish::direct_write_statements(self, *step).is_empty());
         let described = off.map(|step| {
             let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.as_str());
-            let why = match self.direct_writes_disabled_reason() {
-                Some(why) => why.to_owned(),
+            let why = match self.write_obstacle() {
+                Some(obstacle) => format!(
+                    "Direct writes are off, because {obstacle}. Operators' decisions are stored \
+                     for your service to carry out."
+                ),
                 None if step == DirectWriteAction::Hold => {
                     format!(
                         "a hold blocks only operators and recoverers, not your service's \
@@ -283,10 +287,10 @@ impl Schema {
 
     /// Returns the `[finish]` configuration, if there is one and this server can carry it out.
     pub(super) fn finish_config_if_supported(&self) -> Option<&ResumeWritesConfig> {
-        self.mapping
-            .finish
-            .as_ref()
-            .filter(|_| self.direct_writes_disabled_reason().is_none())
+        if self.write_obstacle().is_some() {
+            return None;
+        }
+        self.mapping.finish.as_ref()
     }
 
     /// Creates an error whose message begins with the configuration file's name and the given line number.

@@ -63,6 +63,12 @@ impl<'s> QueryTemplates<'s> {
                 );
             }
         }
+        // A function's query is about its `unstuck.target`, and any other about the operation of `own_rows.sql`.
+        let own_tenant = header("-- tenant: ").unwrap_or(self.schema.own_tenant_sql());
+        kept = kept.replace(" in own tenant}", &format!(" in {own_tenant}}}"));
+        if !kept.contains("own_tenant AS") {
+            kept = kept.replace(" in own shard}", " in any shard}");
+        }
         let mut places = kept.split('{');
         let mut own = places.next().unwrap_or_default().to_owned();
         for after in places {
@@ -200,8 +206,29 @@ impl<'s> QueryTemplates<'s> {
                 "CASE WHEN lower({one}) <> lower({other}) THEN false ELSE true END"
             ));
         }
-        self.expand_belongs_to_placeholder(place)
+        self.expand_tenant_placeholder(place)
+            .or_else(|| self.expand_belongs_to_placeholder(place))
             .or_else(|| self.expand_cast_placeholder(place))
+    }
+
+    /// Expands `{refunds r in TENANT}`, and `{payments p ordered in TENANT}` for rows that are found by their order.
+    fn expand_tenant_placeholder(&self, place: &str) -> Option<String> {
+        let (relation, rest) = place.split_once(' ')?;
+        let relation: Relation = relation.parse().ok()?;
+        let (alias, rest) = rest.split_once(' ')?;
+        let tenant = match rest.strip_prefix("ordered in ") {
+            Some(_) if self.schema.tenant_column(Relation::Orders).is_none() => {
+                return Some("true".to_owned());
+            }
+            Some(tenant) => tenant,
+            None => rest.strip_prefix("in ")?,
+        };
+        let condition = match tenant {
+            "own shard" => self.schema.in_own_shard_sql(relation, alias),
+            "any shard" => None,
+            _ => self.schema.in_tenant_sql(relation, alias, tenant),
+        };
+        Some(condition.unwrap_or_else(|| "true".to_owned()))
     }
 
     /// Expands the placeholders `{payments p of SCOPE, KEY}` and `{payments p is SCOPE, KEY}` to the condition that a
@@ -256,7 +283,7 @@ impl Schema {
                 );
             }
             "payments.once" => return Ok(()),
-            "payments.corrected" if self.allows_corrections() && !self.is_citus_coordinator() => {
+            "payments.corrected" if self.allows_corrections() && self.can_check_corrections() => {
                 return Ok(());
             }
             "payments.corrected" => return Err("corrections are off".to_owned()),
@@ -302,6 +329,10 @@ impl Schema {
             (_, "unfinished") => (
                 table.has_unfinished_state_mapping(),
                 UNFINISHED_PAYMENT_STATES.join(", "),
+            ),
+            (_, "tenant") => (
+                self.tenant_column(relation).is_some(),
+                "a tenant in the primary key".to_owned(),
             ),
             (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
             (Relation::Orders, "written") => {

@@ -46,6 +46,8 @@ text_id! {
     OrderId;
     /// The id of one payment in our database.
     PaymentId;
+    /// The tenant of a payment, where it is part of the primary key. Ids of payments and orders may repeat between tenants.
+    Tenant;
     /// The provider's id for a charge.
     ProviderRef;
     /// The idempotency key that is sent to the provider. It is identical on every retry and recovery.

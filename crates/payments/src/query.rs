@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::ids::{
-    Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId,
+    Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId, Tenant,
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
@@ -21,6 +21,8 @@ pub struct ProviderLookUpQuery {
     pub provider_key: Option<ProviderKey>,
     pub payment: Option<PaymentId>,
     pub order: Option<OrderId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<Tenant>,
     /// The payment's amount, which is used to match charges to the payment.
     pub money: Option<Money>,
     /// The time range in which the charge may have been requested, if known.
@@ -51,6 +53,7 @@ impl ProviderLookUpQuery {
             provider_key: detail.provider_key.clone(),
             payment: record.payment.clone(),
             order: record.order.clone(),
+            tenant: detail.terms.rows.tenant.clone(),
             money: record.money.clone(),
             window: Some(TimeWindow {
                 from: record.first_key_use.unwrap_or(record.created_at),

@@ -392,6 +392,7 @@ mod tests {
             window: None,
             operator: Operator::new("ada"),
             account: None,
+            tenant: None,
             has_paid_sibling: false,
         }
     }

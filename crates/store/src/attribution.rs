@@ -5,13 +5,14 @@ use serde::Serialize;
 use super::postgres::PgStore;
 use super::reading::SqlParameter;
 use crate::rows;
+use crate::rows::{Field, ResultRowReader};
 use mapping::Relation;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidPaymentSample};
 use payments::environment::Environment;
 use payments::evidence::{LinkedRowIds, ObservedCharge, OrderTimeSpan, RowStoringChargeId};
-use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef};
+use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef, Tenant};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::policy::Policy;
 use payments::query::ProviderLookUpQuery;
@@ -23,6 +24,9 @@ const TEST_LOOKUP_CANDIDATE_PAYMENTS: i64 = 50;
 /// The maximum number of database rows that may match one set of charges. With more rows than this, nothing is
 /// concluded.
 const MAX_ROWS_PER_CHARGE_MATCH_QUERY: usize = 20_000;
+
+/// A charge usually matches three rows, so this many stay well below that limit.
+const MAX_CHARGES_PER_QUERY: usize = 2_000;
 
 /// A charge's ids, in the form that the query `get_owners` takes to find the rows that the charge belongs to.
 #[derive(Serialize)]
@@ -41,6 +45,7 @@ struct PaymentIdsToTranslate<'q> {
     n: usize,
     payment: Option<&'q PaymentId>,
     order: Option<&'q OrderId>,
+    tenant: Option<&'q Tenant>,
 }
 
 struct RowMatchingCharge {
@@ -48,6 +53,29 @@ struct RowMatchingCharge {
     how: String,
     payment: Option<PaymentId>,
     order: Option<OrderId>,
+    /// The tenant within which the row's purchase is unique.
+    tenant: Option<Tenant>,
+    own_tenant: Option<Tenant>,
+}
+
+impl Field for RowMatchingCharge {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok(Self {
+            nth: reader.get("nth")?,
+            how: reader.get("how")?,
+            payment: reader.get("payment_id")?,
+            order: reader.get("order_id")?,
+            tenant: reader.get_if_present("tenant")?,
+            own_tenant: reader.get_if_present("own_tenant")?,
+        })
+    }
+}
+
+impl RowMatchingCharge {
+    /// Whether a link names both rows, because their tenants use the same id.
+    fn is_rival_of(&self, other: Option<&Self>) -> bool {
+        other.is_some_and(|other| self.how != "stored" && self.own_tenant != other.own_tenant)
+    }
 }
 
 struct IdsSentToProvider {
@@ -69,7 +97,6 @@ pub struct LookUpQueryWithIdsAsSent {
 }
 
 rows! {
-    RowMatchingCharge { nth, how, payment: "payment_id", order: "order_id" }
     IdsSentToProvider { nth, reference, order_code, account: "provider_account", began_at, changed_at }
     PaidPaymentSample {
         id: "key", payment: "payment_id", reference, order: "order_id", order_code, provider_key, provider_ref,
@@ -140,6 +167,7 @@ impl PgStore {
                 n,
                 payment: query.payment.as_ref(),
                 order: query.order.as_ref(),
+                tenant: query.tenant.as_ref(),
             });
         let given = [SqlParameter::json(&asked.collect::<Vec<_>>())];
         let (rows, _) = self
@@ -179,9 +207,18 @@ impl PgStore {
         charges: &mut [ObservedCharge],
         links: &ChargeFieldLinks,
     ) -> Result<Vec<LinkedRowIds>, StoreError> {
-        if charges.is_empty() {
-            return Ok(Vec::new());
+        let mut named = Vec::with_capacity(charges.len());
+        for batch in charges.chunks_mut(MAX_CHARGES_PER_QUERY) {
+            named.extend(self.attribute_batch(batch, links).await?);
         }
+        Ok(named)
+    }
+
+    async fn attribute_batch(
+        &self,
+        charges: &mut [ObservedCharge],
+        links: &ChargeFieldLinks,
+    ) -> Result<Vec<LinkedRowIds>, StoreError> {
         let by_reference = links.has_link_for_column(ChargeLinkColumn::Reference);
         let by_code = links.has_link_for_column(ChargeLinkColumn::OrderCode);
         let asked = charges
@@ -230,6 +267,7 @@ impl PgStore {
                     })
                 })
                 .collect();
+            let closest = closest_rows(own);
             let payment = unique_row_matching_charge(own, "payment");
             let order = unique_row_matching_charge(own, "order").and_then(|row| row.order.clone());
             if by_reference {
@@ -239,12 +277,32 @@ impl PgStore {
                 charge.order.clone_from(&order);
             }
             named.push(LinkedRowIds {
+                tenants: closest
+                    .iter()
+                    .filter_map(|row| row.tenant.clone())
+                    .collect(),
+                is_ambiguous: closest
+                    .iter()
+                    .any(|row| row.is_rival_of(closest.first().copied())),
                 payment: payment.and_then(|row| row.payment.clone()),
                 order: order.or_else(|| payment?.order.clone()),
             });
         }
         Ok(named)
     }
+}
+
+/// Returns the rows that a charge's most specific ids lead to: those that store it, else the payments that it names,
+/// narrowed by the order that it names, else those orders.
+fn closest_rows(rows: &[RowMatchingCharge]) -> Vec<&RowMatchingCharge> {
+    let [stored, payments, orders] = ["stored", "payment", "order"]
+        .map(|how| rows.iter().filter(|row| row.how == how).collect::<Vec<_>>());
+    let mut of_named_order = payments.clone();
+    of_named_order.retain(|payment| orders.iter().any(|order| order.order == payment.order));
+    [stored, of_named_order, payments, orders]
+        .into_iter()
+        .find(|rows| !rows.is_empty())
+        .unwrap_or_default()
 }
 
 /// Returns the database row that matched a charge in the way that `how` names, if there is exactly one such row.

@@ -46,6 +46,13 @@ const INSTALLED_ROLE_NAMES: &[&str] = &[
     "recoverer",
 ];
 
+/// Whether an installation on Citus that does not write the team's tables begins to. A new installation always does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CitusWrites {
+    AsInstalled,
+    TurnOn,
+}
+
 /// The SQL script that installs schema `unstuck`, generated from a table mapping. The console never runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SchemaInstallScript {
@@ -107,6 +114,11 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "settlement",
             "live",
         ]),
+        fixed(if schema.has_consent_on_citus() {
+            &["citus_writes"]
+        } else {
+            &[]
+        }),
         generated.grant_privileges_sql(),
         generated.create_functions_sql(),
         fixed(&[
@@ -121,6 +133,11 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "default_privileges",
             "rights",
         ]),
+        fixed(if schema.writes_on_citus() {
+            &["citus_commit"]
+        } else {
+            &[]
+        }),
     ];
     SchemaInstallScript {
         text: parts.join("\n"),
@@ -137,6 +154,18 @@ pub async fn generate_install_script(
     mapping: Option<&Mapping>,
     options: &StoreOptions,
 ) -> Result<SchemaInstallScript, StoreError> {
+    generate_install_script_with(mapping, options, CitusWrites::AsInstalled).await
+}
+
+/// Like [`generate_install_script`], and may turn on the writes of an existing installation on Citus.
+///
+/// # Errors
+/// No connection, or a mapping that does not fit the tables.
+pub async fn generate_install_script_with(
+    mapping: Option<&Mapping>,
+    options: &StoreOptions,
+    citus_writes: CitusWrites,
+) -> Result<SchemaInstallScript, StoreError> {
     let work = async |reading: &mut ReadOnlyConnection| {
         let is_citus: bool = expect_single_row(reading.query_catalogue(IS_CITUS_SQL, &[]).await?)?;
         let writes = if is_citus {
@@ -144,22 +173,29 @@ pub async fn generate_install_script(
         } else {
             DatabaseTopology::OneServer
         };
-        let schema = mapping::resolve_schema(mapping, writes, reading).await?;
+        let mut schema = mapping::resolve_schema(mapping, writes, reading).await?;
+        if citus_writes == CitusWrites::TurnOn {
+            schema = schema.with_consent_on_citus();
+        }
         if let Some(mistake) = schema.direct_write_config_error() {
             return Err(StoreError::CannotAnswer {
                 why: mistake.to_owned(),
             });
         }
         // The checks read rows, and a slow one must not keep the schema from being installed.
-        let warnings = match readiness::find_all_mapping_problems(&schema, reading).await {
-            Ok(problems) => problems
-                .iter()
-                .map(MappingProblem::message_with_fix)
-                .collect(),
-            Err(why) => vec![format!(
-                "The mapping could not be checked against the rows ({why}). Run unstuck doctor."
-            )],
-        };
+        let mut warnings: Vec<String> =
+            match readiness::find_all_mapping_problems(&schema, reading).await {
+                Ok(problems) => problems
+                    .iter()
+                    .map(MappingProblem::message_with_fix)
+                    .collect(),
+                Err(why) => vec![format!(
+                    "The mapping could not be checked against the rows ({why}). Run unstuck doctor."
+                )],
+            };
+        if let Some(obstacle) = schema.why_finish_is_ignored() {
+            warnings.push(format!("[finish] writes nothing, because {obstacle}."));
+        }
         Ok((schema, warnings))
     };
     let mut reading = ReadOnlyConnection::open(options, QueryPlanCaching::AsNeeded).await?;

@@ -17,9 +17,9 @@ use monitor::store_error::StoreError;
 /// writes the file from a fresh installation.
 const EXPECTED_OBJECT_HASHES: &str = include_str!("installed.txt");
 
-/// The hashes of the tables that an earlier version created and this version no longer writes. An upgrade keeps those
-/// tables and their rows.
-const LEGACY_TABLE_HASHES: &str = include_str!("installed_before.txt");
+/// The hashes of the tables that only some installations have: those of an earlier version, which an upgrade keeps with
+/// their rows, and the one that writes on Citus need.
+const OPTIONAL_TABLE_HASHES: &str = include_str!("installed_optional.txt");
 
 /// The query that lists the objects of schema `unstuck` with their hashes.
 pub const OBJECT_HASHES_SQL: &str = include_str!("installed.sql");
@@ -45,9 +45,9 @@ impl PgStore {
         }
         let mut found = self.installed_object_hashes().await?;
         found.retain(|what, hash| {
-            !LEGACY_TABLE_HASHES
+            !OPTIONAL_TABLE_HASHES
                 .lines()
-                .any(|left| left == format!("{what} {hash}"))
+                .any(|line| line == format!("{what} {hash}"))
         });
         Ok(describe_hash_differences(
             &parse_object_hashes(EXPECTED_OBJECT_HASHES),

@@ -45,6 +45,9 @@ const RECORDS_PER_TRANSACTION: usize = 100;
 /// The time that each idempotency record in a batch adds to the timeout of the transaction that reads it.
 const EXTRA_TIMEOUT_PER_RECORD: Duration = Duration::from_millis(250);
 
+/// Citus answers the queries about one record in some fifty steps, of which a few reach every shard.
+const TIMEOUT_PER_RECORD_ON_CITUS: Duration = Duration::from_secs(2);
+
 /// One result row of the query `get_record`, before the table mapping's resume settings have been added to it.
 struct IdempotencyRecordRow {
     detail: RecordDetail,
@@ -297,7 +300,11 @@ impl PgStore {
             Ok(all)
         };
         let others = u32::try_from(ids.len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let time = self.options.read_within + EXTRA_TIMEOUT_PER_RECORD * others;
+        let time = if bound.schema.is_citus_coordinator() {
+            self.options.read_within + TIMEOUT_PER_RECORD_ON_CITUS * (others + 1)
+        } else {
+            self.options.read_within + EXTRA_TIMEOUT_PER_RECORD * others
+        };
         self.read_interactive_with_prefetch(
             time,
             "reading the record",

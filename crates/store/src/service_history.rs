@@ -328,6 +328,10 @@ impl PgStore {
                     ("key".to_owned(), json!(record.id.key)),
                     ("payment_id".to_owned(), json!(record.payment)),
                     ("order_id".to_owned(), json!(record.order)),
+                    (
+                        "tenant".to_owned(),
+                        json!(operation.detail.terms.rows.tenant),
+                    ),
                     ("created_at".to_owned(), json!(record.created_at)),
                 ])
             })

@@ -1,11 +1,22 @@
 -- The first reason why other rows prevent finishing this operation with a charge, or NULL if there
 -- is none.
 -- $1 unstuck.target; $2 text: one id of the charge; $3 text: the outcome, such as `succeeded` or `failed`.
+-- if orders.total, payments.once
+WITH
+{order_parts}
+-- end
 SELECT coalesce(
   (SELECT format('Charge %s already belongs to payment %s, and a charge can pay for only one payment. Open triage for order %s.', $2, o.id, ($1).order_id)
   FROM payments o
-  WHERE o.provider_ref_raw = {$2 as payments.provider_ref} AND {o.provider may be ($1).provider} AND o.id IS DISTINCT FROM ($1).payment_id
+  WHERE o.provider_ref_raw = {$2 as payments.provider_ref} AND {o.provider may be ($1).provider}
+    AND (o.id IS DISTINCT FROM ($1).payment_id OR o.tenant <> ($1).tenant)
   ORDER BY o.id_raw LIMIT 1),
+-- if payments.tenant
+  (SELECT format('Several tenants have a payment %s. Name it as TENANT/%1$s.', o.id)
+  FROM payments o
+  WHERE {payments o is ($1).scope, ($1).key} AND o.tenant <> ($1).tenant
+  LIMIT 1),
+-- end
 -- if payments.record or payments.last
   (SELECT format('Charge %s is stored with record %s %s. Open triage for order %s.', $2, r.scope, r.key, ($1).order_id)
   FROM idempotency_keys r
@@ -26,19 +37,12 @@ SELECT coalesce(
   ORDER BY s.id_raw LIMIT 1),
   (SELECT format('Order %s was already paid by payment %s. Recording charge %s would make it paid twice. Open triage, and refund one of the charges first.',
     ($1).order_id, other.id, coalesce(($1).payment_id, $2))
--- if distributed
-  -- Citus may run this query on a worker, from where a function cannot read the other shards.
   FROM (
-    SELECT payer.id FROM (
     {other_payer}
-    ) payer (id) WHERE $3::text = 'succeeded' AND {has payments.once}
-  ) other
--- else
-  FROM (SELECT unstuck.service_paid_by($1) AS id WHERE $3::text = 'succeeded'
-  -- if orders.total
+  ) other (id)
+  WHERE $3::text = 'succeeded' AND {has payments.once}
+-- if orders.total, payments.once
     -- A charge that exists may be the missing part of the total. A retry, which has none, is still refused.
-    AND ($2::text IS NOT NULL AND (unstuck.service_parts($1) ->> 'completes')::boolean) IS NOT TRUE
-  -- end
-  ) other
+    AND ($2::text IS NOT NULL AND (SELECT x.completes FROM order_parts x)) IS NOT TRUE
 -- end
-  WHERE other.id IS NOT NULL))
+  ))

@@ -6,6 +6,13 @@ WITH around AS (
 SELECT coalesce(
   (SELECT 'payment ' || o.id FROM payments o
   WHERE o.id_raw = {($2 ->> 'reference') as payments.id} AND o.id IS DISTINCT FROM ($1).payment_id AND ($1).payment_id IS NOT NULL LIMIT 1),
+-- if payments.tenant
+  -- Nothing but an id that another tenant uses too ties the charge to this payment.
+  (SELECT 'payment ' || o.id || ' of tenant ' || o.tenant FROM payments o
+  WHERE o.id_raw = {($2 ->> 'reference') as payments.id} AND o.tenant <> ($1).tenant AND (o.order_id = $2 ->> 'order') IS NOT FALSE
+    AND ($2 ->> 'provider_key' = ($1).provider_key OR $2 ->> 'ref' = ($1).stored_ref OR $2 -> 'aliases' ? ($1).stored_ref) IS NOT TRUE
+  LIMIT 1),
+-- end
   (SELECT 'order ' || o.order_id FROM payments o
   WHERE o.order_id_raw = {($2 ->> 'order') as payments.order_id} AND o.order_id <> ($1).order_id
     AND o.order_id_raw IS DISTINCT FROM {($1).order_id as payments.order_id} LIMIT 1),

@@ -1,9 +1,14 @@
 -- What decides whether an operation's customer is served: the state of its order, and whether its record would be replayed.
 -- $1 unstuck.target.
--- roles: not distributed
+-- tenant: ($1).tenant
 WITH its AS MATERIALIZED (
   SELECT ($1).scope AS scope, ($1).key AS key, ($1).order_id AS order_id
 ),
+-- if distributed
+near_idempotency_keys AS MATERIALIZED (
+  SELECT k.* FROM idempotency_keys k WHERE {idempotency_keys k of ($1).scope, ($1).key}
+),
+-- end
 {order_standing}
 SELECT jsonb_build_object(
   'order_standing', o.standing, 'order_status', o.status, 'order_version', o.version, 'order_must_be_paid', o.must_be_paid,
@@ -14,5 +19,5 @@ SELECT jsonb_build_object(
     OR (k.lacks_body AND k.response_code IS DISTINCT FROM 204)))
 FROM its i
 LEFT JOIN order_standing o ON true
-LEFT JOIN idempotency_keys k ON {idempotency_keys k of i.scope, i.key}
+LEFT JOIN near_idempotency_keys k ON {idempotency_keys k of i.scope, i.key}
 LIMIT 1

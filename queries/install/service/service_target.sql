@@ -20,7 +20,7 @@ seen AS (
 {rowless_charge}
 -- end
 line AS (
-  SELECT k.order_id AS record_order, pay.order_id AS payment_order, pay.id AS own_payment, pay.status AS own_status, pay.provider_ref AS own_ref,
+  SELECT coalesce(pay.tenant, k.tenant) AS tenant, k.order_id AS record_order, pay.order_id AS payment_order, pay.id AS own_payment, pay.status AS own_status, pay.provider_ref AS own_ref,
     coalesce(pay.provider, k.provider) AS own_provider, nullif(coalesce(k.provider_key, pay.provider_key), '') AS provider_key,
     CASE WHEN lease.until IS NOT NULL THEN greatest(k.created_at, lease.until, called.last_at, taken.last_at) END AS last_attempt,
     CASE WHEN k.is_open THEN 'open' WHEN k.key IS NOT NULL THEN 'done' END AS record_state,
@@ -35,7 +35,7 @@ SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key,
   l.amount, upper(l.currency), l.own_provider, l.own_ref,
   l.record_state, EXISTS (SELECT 1 FROM own_payments), {has payments.last}, {has payments.order_id or idempotency_keys.order_id}, {has payments.once},
   l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
-  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}
+  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}, l.tenant
 FROM line l
 -- if payments.resent, payments.provider_ref, not distributed
 UNION ALL
@@ -45,7 +45,7 @@ SELECT $1::text, $2::text, c.status, NULL, c.provider_ref, NULL, -1, NULL, NULL,
   c.amount, c.currency, c.provider, NULL,
   NULL, c.payment_id IS NOT NULL, true, false, {has payments.once},
   c.created_at, 0, c.created_at,
-  c.version, {live in staging}
+  c.version, {live in staging}, NULL
 FROM rowless c
 -- end
 LIMIT 1

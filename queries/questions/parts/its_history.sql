@@ -1,5 +1,11 @@
 -- Everything else that is known about the operation of a record `k` and a payment `pay`, one of which may be missing.
-CROSS JOIN LATERAL (SELECT coalesce(k.scope, pay.scope) AS scope, coalesce(k.key, pay.key) AS key) op
+CROSS JOIN LATERAL (
+  SELECT coalesce(k.scope, pay.scope) AS scope, coalesce(k.key,
+-- if single, payments.tenant
+    CASE WHEN $2::text = pay.tenant || '/' || pay.id THEN $2::text END,
+-- end
+    pay.key) AS key
+) op
 LEFT JOIN LATERAL (
   SELECT count(*) AS payments, count(DISTINCT p.provider_key) AS provider_keys, string_agg(p.row_version, '|' ORDER BY p.id_raw) AS row_version,
     string_agg(p.row_text, '|' ORDER BY p.id_raw) AS row_text, min(p.created_at) AS first_at, max(p.changed_at) AS changed_at

@@ -12,10 +12,11 @@ me AS MATERIALIZED (
   ) AS order_id
 ),
 of_order AS (
-  SELECT p.id, p.order_id, p.scope, p.key, p.has_record, p.customer_id, p.status, p.status_word, p.amount, p.currency, p.provider,
+  SELECT p.id, p.tenant, p.order_id, p.scope, p.key, p.has_record, p.customer_id, p.status, p.status_word, p.amount, p.currency, p.provider,
     p.provider_ref, p.failure_reason, p.created_at, p.changed_at,
   {buyer}
     AS buyer
   FROM payments p
-  WHERE {payments p is $1, $2} OR p.order_id_raw = {(SELECT me.order_id FROM me) as payments.order_id}
+  WHERE {payments p is $1, $2}
+    OR (p.order_id_raw = {(SELECT me.order_id FROM me) as payments.order_id} AND {payments p ordered in own tenant})
 ),

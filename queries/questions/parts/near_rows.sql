@@ -3,6 +3,7 @@
 -- The two entries that end in `_stamped` are the relations with xmin as their row version.
 near_idempotency_keys AS MATERIALIZED (
   SELECT k.* FROM operations o JOIN unstuck_idempotency_keys_stamped k ON {idempotency_keys k of o.scope, o.key}
+  WHERE {idempotency_keys k in own shard}
 ),
 -- if api_requests
 near_api_requests AS MATERIALIZED (
@@ -26,4 +27,5 @@ near_idempotency_keys_by_lease AS MATERIALIZED (
 -- end
 near_payments AS MATERIALIZED (
   SELECT p.* FROM operations o JOIN unstuck_payments_stamped p ON {payments p is o.scope, o.key}
+  WHERE {payments p in own shard}
 )

@@ -1,29 +1,30 @@
--- After an entry `paid_rows` of succeeded payments: `order_states` has those whose order is not in the state `paid`.
+-- After an entry `paid_rows` of succeeded payments, each with its `tenant`: `order_states` has those whose order is not in the state `paid`.
 -- The values of `order_state` are those of `OrderStateAfterSuccessfulPayment` in crates/triage/src/case.rs.
 -- if distributed
 near_orders AS MATERIALIZED (
-  SELECT o.* FROM orders o WHERE o.id_raw IN (SELECT {p.order_id as orders.id} FROM paid_rows p)
+  SELECT o.* FROM orders o WHERE EXISTS (SELECT 1 FROM paid_rows p WHERE o.id_raw = {p.order_id as orders.id} AND {orders o in p.tenant})
+    AND {orders o in own shard}
 ),
 -- end
 unserved AS MATERIALIZED (
   SELECT p.*, o.id_raw AS order_key, coalesce(o.status, '') AS order_status, o.is_cancelled IS TRUE AS is_cancelled,
     o.is_waiting IS TRUE AS is_waiting
   FROM paid_rows p
-  LEFT JOIN near_orders o ON o.id_raw = {p.order_id as orders.id}
+  LEFT JOIN near_orders o ON o.id_raw = {p.order_id as orders.id} AND {orders o in p.tenant}
   WHERE o.is_paid IS NOT TRUE AND p.order_id IS NOT NULL AND (p.amount > 0) IS NOT FALSE
 ),
 -- if distributed, refunds
 near_refunds AS MATERIALIZED (
-  SELECT r.* FROM refunds r WHERE r.payment_id_raw IN (SELECT {u.id as refunds.payment_id} FROM unserved u)
+  SELECT r.* FROM refunds r WHERE r.payment_id_raw IN (SELECT {u.id as refunds.payment_id} FROM unserved u) AND {refunds r ordered in own shard}
 ),
 -- end
 -- The mapping lists only the paid statuses. Common names decide first, because in an incident many
 -- paid orders are cancelled, and in a new shop only one is shipped.
 status_names AS MATERIALIZED (
-  SELECT s.order_status, s.order_key, s.created_at,
+  SELECT s.order_status, s.order_key, s.tenant, s.created_at,
     CASE WHEN named.meaning IN ('expired', 'payment_failed') THEN 'cancelled' ELSE named.meaning END AS meaning
   FROM (
-    SELECT DISTINCT ON (u.order_status) u.order_status, u.order_key, u.created_at,
+    SELECT DISTINCT ON (u.order_status) u.order_status, u.order_key, u.tenant, u.created_at,
       translate(lower(u.order_status), '_- ', '') AS letters
     FROM unserved u
     ORDER BY u.order_status, u.created_at DESC
@@ -58,18 +59,21 @@ status_meanings AS MATERIALIZED (
     FROM (
       SELECT n.status, n.is_paid, CASE WHEN n.status = s.order_status THEN count(p.id) > 0 END AS has_money
       FROM (
-        (SELECT o.id, o.status, o.is_paid FROM orders o WHERE o.id_raw <= s.order_key ORDER BY o.id_raw DESC LIMIT 200)
+        (SELECT o.id, o.tenant, o.status, o.is_paid FROM orders o
+        WHERE o.id_raw <= s.order_key AND {orders o in s.tenant} ORDER BY o.id_raw DESC LIMIT 200)
         UNION
-        (SELECT o.id, o.status, o.is_paid FROM orders o WHERE o.id_raw > s.order_key ORDER BY o.id_raw LIMIT 200)
+        (SELECT o.id, o.tenant, o.status, o.is_paid FROM orders o
+        WHERE o.id_raw > s.order_key AND {orders o in s.tenant} ORDER BY o.id_raw LIMIT 200)
         UNION
-        SELECT o.id, o.status, o.is_paid
+        SELECT o.id, o.tenant, o.status, o.is_paid
         FROM (
-          SELECT p.order_id FROM payments p WHERE p.created_at_raw <= {s.created_at as payments.created_at} ORDER BY p.created_at_raw DESC LIMIT 200
+          SELECT p.order_id, p.tenant FROM payments p
+          WHERE p.created_at_raw <= {s.created_at as payments.created_at} ORDER BY p.created_at_raw DESC LIMIT 200
         ) p
-        JOIN orders o ON o.id_raw = {p.order_id as orders.id}
+        JOIN orders o ON o.id_raw = {p.order_id as orders.id} AND {orders o in p.tenant}
       ) n
-      LEFT JOIN payments p ON p.order_id_raw = {n.id as payments.order_id} AND p.is_succeeded
-      GROUP BY n.id, n.status, n.is_paid
+      LEFT JOIN payments p ON p.order_id_raw = {n.id as payments.order_id} AND {payments p ordered in n.tenant} AND p.is_succeeded
+      GROUP BY n.id, n.tenant, n.status, n.is_paid
     ) h)
   FROM status_names s
   WHERE s.meaning IS NULL OR s.meaning = 'first_status'
@@ -84,7 +88,7 @@ order_states AS MATERIALIZED (
       WHEN (
         SELECT count(*) > 0 AND (m.meaning = 'cancelled' OR (sum(abs({refund of r.amount_raw in coalesce(r.currency, u.currency)})) >= u.amount) IS NOT FALSE)
         FROM near_refunds r
-        WHERE r.payment_id_raw = {u.id as refunds.payment_id} AND r.is_booked
+        WHERE r.payment_id_raw = {u.id as refunds.payment_id} AND {refunds r in u.tenant} AND r.is_booked
       ) THEN 'refunded'
 -- end
 -- if not refunds, not payments.refunded

@@ -2,7 +2,8 @@
 -- if payments
 SELECT o.id
 FROM payments o
-WHERE o.order_id_raw = {($1).order_id as payments.order_id} AND o.id IS DISTINCT FROM ($1).payment_id AND o.is_succeeded
+WHERE o.order_id_raw = {($1).order_id as payments.order_id} AND {payments o ordered in ($1).tenant}
+  AND o.id IS DISTINCT FROM ($1).payment_id AND o.is_succeeded
 ORDER BY o.id_raw
 -- else
 SELECT 'of key ' || k.key

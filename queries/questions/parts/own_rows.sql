@@ -1,10 +1,19 @@
--- The rows of the operation $1, $2: its record `own_key` and its payments `own_payments`.
+-- The rows of the operation $1, $2: its record `own_key`, its payments `own_payments`, and their tenant `own_tenant`.
 own_key AS (
   SELECT k.* FROM near_idempotency_keys k WHERE {idempotency_keys k of $1, $2} LIMIT 1
 ),
 own_payments AS (
   SELECT p.* FROM near_payments p WHERE {payments p is $1, $2}
 ),
+-- if payments.tenant
+own_tenant AS MATERIALIZED (
+  SELECT coalesce((SELECT min(p.tenant) FROM own_payments p), (SELECT k.tenant FROM own_key k)) AS tenant
+),
+-- else
+own_tenant AS (
+  SELECT NULL::text AS tenant
+),
+-- end
 -- if current
 -- The latest decision about the operation. If no column links record and payment, only this names
 -- the payment that a resume inserted.

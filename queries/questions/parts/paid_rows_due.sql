@@ -2,7 +2,7 @@
 -- Cancelling an order does not change its payment, so a check of the present also reads the 1,000
 -- newest payments of the last three days.
 paid_rows AS MATERIALIZED (
-  SELECT p.scope, p.key, p.id, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at
+  SELECT p.scope, p.key, p.id, p.tenant, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at
   FROM payments p
   WHERE p.is_succeeded AND p.is_refunded IS NOT TRUE AND (
     (p.changed_at_raw > {($1::timestamptz - interval '5 minutes') as payments.changed_at}
@@ -10,7 +10,7 @@ paid_rows AS MATERIALIZED (
     OR (p.changed_at_raw IS NULL AND p.created_at_raw > {($1::timestamptz - interval '5 minutes') as payments.created_at}
       AND p.created_at_raw <= {($2::timestamptz - interval '5 minutes') as payments.created_at}))
   UNION
-  (SELECT p.scope, p.key, p.id, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at
+  (SELECT p.scope, p.key, p.id, p.tenant, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at
   FROM payments p
   WHERE $2::timestamptz > now() - interval '1 second' * (180 + coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
     AND p.is_succeeded AND p.is_refunded IS NOT TRUE AND p.changed_at <= $2::timestamptz - interval '5 minutes'

@@ -24,7 +24,12 @@ CROSS JOIN (SELECT false AS is_rowless, NULL::text AS stored_by) resent
 LEFT JOIN LATERAL (
   SELECT p.* FROM near_payments p
   WHERE d.is_asked AND (p.id_raw = {(CASE WHEN resent.is_rowless THEN resent.stored_by ELSE d.payment_id END) as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
+-- if payments.tenant
+  -- Another tenant may use the same id.
+  ORDER BY ({payments p is d.scope, d.key}) IS NOT TRUE, p.urgency
+-- else
   ORDER BY p.urgency
+-- end
   LIMIT 1
 ) pay ON true
 CROSS JOIN LATERAL (
@@ -54,7 +59,8 @@ CROSS JOIN LATERAL (
       SELECT 1
       FROM near_orders o
       CROSS JOIN LATERAL (SELECT o.status AS order_status, translate(lower(o.status), '_- ', '') AS letters) s
-      WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND o.is_paid IS NOT TRUE AND ({has orders.paid_by_status} AND
+      WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND (o.tenant = coalesce(pay.tenant, k.tenant)) IS NOT FALSE
+        AND o.is_paid IS NOT TRUE AND ({has orders.paid_by_status} AND
       {status_name}
       = 'later_status') IS NOT TRUE))
 -- end

@@ -197,6 +197,7 @@ fn provider_query_for_payment_row(row: &PaymentRow) -> ProviderLookUpQuery {
             to: DEFAULT_CHARGE_REQUEST_WINDOW.after(row.created_at),
         }),
         account: row.account.clone(),
+        tenant: None,
         has_paid_sibling: false,
         operator: Operator::new("live reconciliation"),
     }

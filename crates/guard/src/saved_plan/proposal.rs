@@ -11,7 +11,7 @@ use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::evidence::{Evidence, LookupOutcome};
-use payments::ids::{EvidenceId, OrderId, ProviderRef};
+use payments::ids::{EvidenceId, OrderId, ProviderRef, Tenant};
 use payments::next_step::{NextStep, ResumeKind};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
@@ -31,6 +31,8 @@ pub struct ProposedRecoveryStep {
     pub record: Record,
     /// The order code that customers quote.
     pub order_code: Option<String>,
+    /// The tenant within which the order's id is unique.
+    pub(super) order_tenant: Option<Tenant>,
     /// What the provider look-up has shown about the payment's money.
     pub state: Option<PaymentState>,
     pub step: NextStep,
@@ -70,6 +72,13 @@ impl ProposedRecoveryStep {
         let is_open = record.detail.record.status != RecordStatus::Done;
         Self {
             order_code: record.detail.terms.step_facts.order_code.clone(),
+            order_tenant: record
+                .detail
+                .terms
+                .rows
+                .order
+                .as_ref()
+                .and_then(|order| order.tenant.clone()),
             state: PaymentState::from_newest_look_up(&record).filter(|_| is_open),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
@@ -189,6 +198,7 @@ impl ProposedRecoveryStep {
             charge: None,
             approval: ApprovalRequirement::No,
             order_code: None,
+            order_tenant: None,
             state: None,
             instruction: None,
             awaits_payment: false,
@@ -217,6 +227,7 @@ impl ProposedRecoveryStep {
             charge: change.charge_id().cloned(),
             approval: plan.approval_requirement().clone(),
             order_code: None,
+            order_tenant: None,
             state: None,
             instruction: None,
             awaits_payment: false,
@@ -262,11 +273,11 @@ impl ProposedRecoveryStep {
         self.planned.is_some() && self.step.goes_before_corrections()
     }
 
-    fn order_to_mark_paid(&self) -> Option<&OrderId> {
+    fn order_to_mark_paid(&self) -> Option<(OrderId, Option<Tenant>)> {
         if !self.step.marks_paid() {
             return None;
         }
-        self.record.order.as_ref()
+        Some((self.record.order.clone()?, self.order_tenant.clone()))
     }
 
     fn exclude_as_conflict(&mut self, why: &str) {
@@ -320,11 +331,11 @@ pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> BulkSelection 
 /// Removes the recovery steps that must not run in bulk from the plan. These are all steps except marking as paid,
 /// failed or reversed, steps that mark the same order as paid, steps that share a charge, and acknowledged purchases.
 pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
-    let mut orders: BTreeMap<OrderId, usize> = BTreeMap::new();
+    let mut orders: BTreeMap<_, usize> = BTreeMap::new();
     let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();
     for proposal in &*proposals {
         if let Some(order) = proposal.order_to_mark_paid() {
-            *orders.entry(order.clone()).or_default() += 1;
+            *orders.entry(order).or_default() += 1;
         }
         if let Some(charge) = &proposal.charge {
             *charges.entry(charge.clone()).or_default() += 1;
@@ -333,7 +344,7 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
     for proposal in &mut *proposals {
         let shared_order = proposal
             .order_to_mark_paid()
-            .filter(|order| orders.get(*order) > Some(&1));
+            .filter(|order| orders.get(order) > Some(&1));
         let shared_charge = proposal
             .charge
             .as_ref()
@@ -341,7 +352,7 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
         if proposal.is_acknowledged && proposal.step.resume_kind().is_some() {
             let id = &proposal.record.id;
             proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with unstuck resume {} {}", id.scope, id.key));
-        } else if let Some(order) = shared_order {
+        } else if let Some((order, _)) = shared_order {
             proposal
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
         } else if let Some(charge) = shared_charge {

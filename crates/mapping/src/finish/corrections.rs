@@ -51,9 +51,9 @@ pub(crate) fn correction_function_body(schema: &Schema, templates: &QueryTemplat
 }
 
 fn gap(schema: &Schema, correction: Correction) -> Option<StepRefusal> {
-    if schema.is_citus_coordinator() {
+    if !schema.can_check_corrections() {
         return Some(StepRefusal::new(
-            "The conditions of a correction cannot be checked on Citus.",
+            "On Citus, a correction needs a [finish] that writes the rows.",
             "Correct the payment in your application.",
         ));
     }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use strum::VariantArray as _;
 
 use super::render::{PLACEHOLDER_VALUES_VARIABLE, expression_sql, placeholder_type};
-use super::statement::{WriteStatement, WriteTarget, direct_write_statements};
+use super::statement::{WriteStatement, WriteTarget, configured_statements};
 use super::{ConfiguredValue, DirectWriteAction, Expression, Placeholder, TemplatePiece};
 use crate::Schema;
 use crate::database::Database;
@@ -30,7 +30,7 @@ pub(crate) async fn fetch_expression_types(
 ) -> Result<(), StoreError> {
     let all: Vec<WriteStatement> = DirectWriteAction::VARIANTS
         .iter()
-        .flat_map(|step| direct_write_statements(schema, *step))
+        .flat_map(|step| configured_statements(schema, *step))
         .collect();
     for statement in &all {
         let Some(table) = statement.catalog_table(schema) else {

@@ -17,6 +17,9 @@ use crate::{ColumnRoleSource, Relation, Schema, zone};
 /// The clause that ends a PL/pgSQL `RAISE` whose message is shown to the operator as the reason for a refusal.
 const REFUSAL_ERRCODE_CLAUSE: &str = "USING ERRCODE = 'UN001'";
 
+/// How long an action waits for a row that the service has locked.
+pub(crate) const LOCK_TIMEOUT: &str = "3s";
+
 const PAYMENT_NOT_FINAL_CONDITION: &str =
     "p_target.payment_status IN ('created', 'pending', 'unknown')";
 
@@ -47,9 +50,20 @@ pub(crate) fn can_write_function_body(schema: &Schema) -> String {
 ///
 /// The order comes before the payments, so that a payment which the service records under the order's lock is seen and locked too.
 /// Locking needs a right to update, so only tables that `[finish]` updates are locked. Where the service carries a decision
-/// out, it locks its own rows, and the decision is checked again then.
+/// out, it locks its own rows, and the decision is checked again then. Each row has its own statement, because Citus locks in one
+/// shard at a time.
 pub(crate) fn lock_rows_function_body(schema: &Schema, templates: &QueryTemplates<'_>) -> String {
-    let mut body = "BEGIN\n".to_owned();
+    let mut body =
+        "#variable_conflict use_column\nDECLARE\n  unstuck_row record;\nBEGIN\n".to_owned();
+    if schema.writes_on_citus() {
+        // These settings last for the whole action. Citus finds a tenant's shard only in a plan for the actual
+        // values, and workers get only the settings of a SET LOCAL.
+        writeln!(
+            body,
+            "  SET LOCAL plan_cache_mode = force_custom_plan;\n  SET LOCAL citus.propagate_set_commands = 'local';\n  SET LOCAL lock_timeout = '{LOCK_TIMEOUT}';"
+        )
+        .ok();
+    }
     if schema.updates_relation(Relation::IdempotencyKeys) {
         let record = idempotency_key_condition(schema, Relation::IdempotencyKeys, "$1", "$2");
         let keys = schema.qualified_table_name(Relation::IdempotencyKeys);
@@ -71,9 +85,11 @@ pub(crate) fn lock_rows_function_body(schema: &Schema, templates: &QueryTemplate
         let id = bound.comparable_id_sql(bound.column_role_source("id"));
         writeln!(
             body,
-            "  PERFORM 1 FROM {} AS t WHERE {id} = ANY (ARRAY(\n{})){} ORDER BY {id} FOR UPDATE;",
-            schema.qualified_table_name(relation),
+            "  FOR unstuck_row IN\n{}\n  LOOP\n    \
+             PERFORM 1 FROM {} AS t WHERE {id} = unstuck_row.id{}{} FOR UPDATE;\n  END LOOP;",
             ids.sql(),
+            schema.qualified_table_name(relation),
+            schema.row_in_tenant_clause(relation, "unstuck_row.tenant"),
             row_filter_clause(schema, relation)
         )
         .ok();
@@ -114,8 +130,9 @@ pub(crate) fn write_rows_function_body(schema: &Schema) -> String {
         }
         body.push_str("  END IF;\n");
     }
+    let set_zone = set_time_zone_sql(schema, "unstuck_zone");
     body + &format!(
-        "  PERFORM set_config('timezone', unstuck_zone, true);\n  \
+        "  {set_zone}\n  \
          SET CONSTRAINTS ALL IMMEDIATE;\n  \
          RETURN {PLACEHOLDER_VALUES_VARIABLE} ->> 'payment';\n\
          EXCEPTION WHEN data_exception OR check_violation OR not_null_violation THEN\n  \
@@ -123,6 +140,15 @@ pub(crate) fn write_rows_function_body(schema: &Schema) -> String {
          RAISE EXCEPTION 'The value that [finish.%] gives % is NULL or does not fit its column (SQLSTATE %). Correct that value or \
          the row that it is computed from, and make a new plan.', p_step, unstuck_column, SQLSTATE {REFUSAL_ERRCODE_CLAUSE};\nEND"
     )
+}
+
+/// Returns the statement that sets the time zone until the function ends, also for the triggers on a Citus worker.
+fn set_time_zone_sql(schema: &Schema, zone: &str) -> String {
+    if schema.is_citus_coordinator() {
+        format!("EXECUTE format('SET LOCAL timezone = %L', {zone});")
+    } else {
+        format!("PERFORM set_config('timezone', {zone}, true);")
+    }
 }
 
 fn load_row_sql(schema: &Schema, relation: Relation, name: &str) -> String {
@@ -165,13 +191,14 @@ fn idempotency_key_condition(
     condition + &row_filter_clause(schema, relation)
 }
 
-/// Returns the SQL condition that the row `t` of a mapped table has this id.
+/// Returns the SQL condition that the row `t` of a mapped table has this id in the tenant of `p_target`.
 fn row_id_condition(schema: &Schema, relation: Relation, id: &str) -> String {
     let bound = schema.mapped_relation(relation);
     format!(
-        "{} = {}{}",
+        "{} = {}{}{}",
         bound.comparable_id_sql(bound.column_role_source("id")),
         bound.cast_to_mapped_column_type(id, "id"),
+        schema.row_in_tenant_clause(relation, "p_target.tenant"),
         row_filter_clause(schema, relation)
     )
 }
@@ -287,7 +314,7 @@ fn statement_block_sql(
         lines.extend(column_assignment_sql(&found.name, value, &old_row));
     }
     lines.push("unstuck_column := NULL;".to_owned());
-    lines.push("PERFORM set_config('timezone', unstuck_zone, true);".to_owned());
+    lines.push(set_time_zone_sql(schema, "unstuck_zone"));
     match statement.target {
         WriteTarget::Update(relation) => {
             lines.extend(update_row_sql(schema, step, relation, &values));
@@ -302,7 +329,7 @@ fn statement_block_sql(
             ));
         }
     }
-    lines.push("PERFORM set_config('timezone', 'UTC', true);".to_owned());
+    lines.push(set_time_zone_sql(schema, "'UTC'"));
     format!(
         "    IF {} THEN\n      DECLARE\n        unstuck_new {table}%ROWTYPE;\n      BEGIN\n        {}\n      END;\n    END IF;\n",
         statement_precondition_sql(schema, step, statement),
@@ -398,9 +425,14 @@ fn insert_payment_sql(schema: &Schema, values: &[ColumnValue]) -> Vec<String> {
         &format!("({PLACEHOLDER_VALUES_VARIABLE} ->> 'payment')"),
     );
     vec![
+        // Citus allows no function in RETURNING that depends on a setting.
         format!(
-            "{} RETURNING {PLACEHOLDER_VALUES_VARIABLE} || jsonb_build_object('payment', {id}, 'payment_row', to_jsonb(t.*)) INTO STRICT {PLACEHOLDER_VALUES_VARIABLE};",
+            "{} RETURNING t.* INTO STRICT unstuck_new;",
             insert_row_sql(&table, values)
+        ),
+        format!(
+            "SELECT {PLACEHOLDER_VALUES_VARIABLE} || jsonb_build_object('payment', {id}, 'payment_row', to_jsonb(t.*)) \
+             INTO {PLACEHOLDER_VALUES_VARIABLE} FROM (SELECT (unstuck_new).*) AS t;"
         ),
         format!(
             "IF NOT EXISTS (SELECT 1 FROM {table} AS t WHERE {is_seen}) THEN RAISE EXCEPTION 'The new payment would be outside the \
@@ -421,9 +453,10 @@ fn insert_if_missing_sql(
     let mut lines = Vec::new();
     let is_final = format!("NOT {PAYMENT_NOT_FINAL_CONDITION}");
     match (statement.how_to_detect_existing_row(schema, step), statement.catalog_table(schema)) {
-        (DuplicateRowCheck::Where { condition, columns }, Some(table)) => {
-            let exists = format!("EXISTS (SELECT 1 FROM {} AS t WHERE {condition})", table.qualified_name());
-            lines.push(format!("unstuck_rows := 0; IF {is_final} THEN unstuck_rows := ({exists})::int; END IF;"));
+        (DuplicateRowCheck::Where { condition, in_tenant, columns }, Some(table)) => {
+            let rows = format!("SELECT 1 FROM {} AS t WHERE {condition}", table.qualified_name());
+            let exists = format!("EXISTS ({rows})");
+            lines.push(format!("unstuck_rows := 0; IF {is_final} THEN unstuck_rows := (EXISTS ({rows}{in_tenant}))::int; END IF;"));
             if corrects_failures(schema, step) {
                 lines.push(format!(
                     "IF unstuck_rows > 0 AND {PAYMENT_FAILED_CONDITION} THEN RAISE EXCEPTION 'Table % already has a row of this payment \

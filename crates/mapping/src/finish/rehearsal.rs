@@ -11,12 +11,17 @@ use crate::profile::SchemaInstallLevel;
 use crate::sql::quote_literal;
 use crate::statement::Checked;
 use crate::template::QueryTemplates;
-use crate::{Relation, Schema, zone};
+use crate::{Relation, Schema, WriteObstacle, zone};
 
 /// The SQL that turns the JSON list of payment operations in `$1` into rows. They have the columns of the installed
 /// function's `p_target`.
 const OPERATIONS_FROM_JSON_SQL: &str = "jsonb_to_recordset($1::jsonb) AS p_target (n int, scope text, key text, amount bigint, currency text, \
-    provider text, order_id text, payment_id text, attempt bigint, created_at timestamptz, p_values jsonb)";
+    provider text, order_id text, payment_id text, attempt bigint, created_at timestamptz, tenant text, p_values jsonb)";
+
+/// The transaction that wrote the row `t` of a Citus cluster. Its servers repeat each other's numbers, so the microsecond at which
+/// a server started is put above them.
+pub const CLUSTER_WIDE_XMIN_SQL: &str = "(t.xmin::text::bigint + 4294967296 * \
+    (extract(microseconds FROM pg_postmaster_start_time() AT TIME ZONE 'UTC')::bigint + 1))::text";
 
 /// The name under which errors report the queries of a rehearsal, which is a dry run of `[finish]`.
 const DRY_RUN_QUERY_NAME: &str = "the rehearsal";
@@ -60,11 +65,12 @@ impl Schema {
     }
 
     /// Says why the writes that `[finish]` names are not made on this server, and so cannot be rehearsed.
-    pub fn why_writes_cannot_be_rehearsed(&self) -> Option<&'static str> {
+    pub fn why_finish_is_ignored(&self) -> Option<WriteObstacle> {
         let finish = self.mapping.finish.as_ref()?;
-        let has_writes = finish.steps.keys().any(|step| step.marks_paid_or_failed());
-        let why = self.direct_writes_disabled_reason().filter(|_| has_writes);
-        why.map(|_| "its rows are on other servers, where unstuck neither compares nor writes them")
+        if !finish.steps.keys().any(|step| step.marks_paid_or_failed()) {
+            return None;
+        }
+        self.write_obstacle()
     }
 
     /// Whether the table mapping provides what a query template's condition names, such as `payments.unfinished`. The
@@ -82,20 +88,28 @@ impl Schema {
     pub fn operation_rows_query(&self, relation: Relation) -> Option<Checked> {
         let table = self.catalog_entry_for_relation(relation)?.qualified_name();
         let zone = zone::table_time_zone_sql(self, &self.table(relation)?.from);
-        let xmin = if self.mapped_relation(relation).has_xmin() && !self.is_citus_coordinator() {
-            "t.xmin::text"
+        let xmin = if !self.mapped_relation(relation).has_xmin() {
+            "NULL::text"
+        } else if self.is_citus_coordinator() {
+            CLUSTER_WIDE_XMIN_SQL
         } else {
-            "NULL"
+            "t.xmin::text"
         };
+        // The rows are joined beforehand, because Citus cannot look them up for each operation.
+        let operations = format!(
+            "(WITH stored AS MATERIALIZED (SELECT p_target.n, to_jsonb(t.*) AS content, {xmin} AS transaction \
+             FROM {OPERATIONS_FROM_JSON_SQL} JOIN {table} AS t ON {}) \
+             SELECT DISTINCT ON (p_target.n) p_target.n, p_target.created_at, s.content, s.transaction \
+             FROM {OPERATIONS_FROM_JSON_SQL} LEFT JOIN stored s ON s.n = p_target.n) AS o",
+            target_row_condition(self, relation)
+        );
         Some(json_array_per_operation_query(
             &format!(
-                "coalesce((SELECT jsonb_build_object('row', to_jsonb(t.*), 'xmin', {xmin}) FROM {table} AS t WHERE {} LIMIT 1), '{{}}') \
-                 || jsonb_build_object('utc_offset', \
-                 extract(epoch FROM (p_target.created_at AT TIME ZONE {zone}) - (p_target.created_at AT TIME ZONE 'UTC'))::bigint)",
-                target_row_condition(self, relation)
+                "jsonb_build_object('row', o.content, 'xmin', o.transaction, 'utc_offset', \
+                 extract(epoch FROM (o.created_at AT TIME ZONE {zone}) - (o.created_at AT TIME ZONE 'UTC'))::bigint)"
             ),
-            "p_target.n",
-            OPERATIONS_FROM_JSON_SQL,
+            "o.n",
+            &operations,
         ))
     }
 

@@ -23,7 +23,9 @@ pub(crate) enum DuplicateRowCheck {
     NeverWritten,
     Where {
         condition: String,
-        /// The columns that the condition reads.
+        /// A further condition that begins with AND, or nothing if the row has no tenant.
+        in_tenant: String,
+        /// The columns that the conditions read.
         columns: Vec<String>,
     },
     /// A duplicate row cannot be detected, because none of the inserted columns holds an id of the payment operation.
@@ -50,9 +52,21 @@ impl WriteStatement {
             let condition = format!("{}::text = {}", column_sql(column), quote_literal(kind));
             matches.push((column.to_owned(), condition));
         }
-        let (columns, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
+        let (mut columns, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
+        let mut in_tenant = String::new();
+        if let Some(tenant) = schema.tenant_column(Relation::Payments)
+            && self.row.values.contains_key(tenant)
+        {
+            in_tenant = format!(
+                " AND {} = {}",
+                column_sql(tenant),
+                new_row_field_sql(tenant)
+            );
+            columns.push(tenant.to_owned());
+        }
         DuplicateRowCheck::Where {
             condition: conditions.join(" AND "),
+            in_tenant,
             columns,
         }
     }

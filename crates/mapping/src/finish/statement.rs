@@ -98,7 +98,18 @@ pub(crate) fn payment_row_insert_timing(schema: &Schema) -> PaymentRowInsertTimi
 /// Returns the UPDATE and INSERT statements of a `[finish]` step in the order in which they run. The list is empty if
 /// that step writes nothing on this database.
 pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<WriteStatement> {
-    let Some(finish) = schema.finish_config_if_supported() else {
+    if schema.write_obstacle().is_some() {
+        return Vec::new();
+    }
+    configured_statements(schema, step)
+}
+
+/// Returns the statements of a step, whether or not this server can run them.
+pub(crate) fn configured_statements(
+    schema: &Schema,
+    step: DirectWriteAction,
+) -> Vec<WriteStatement> {
+    let Some(finish) = &schema.mapping.finish else {
         return Vec::new();
     };
     let mut writes = match (

@@ -134,8 +134,7 @@ fn determine_direct_write_support(schema: &Schema) -> ServiceRowWriteSupport {
         .into_iter()
         .filter_map(|relation| schema.table(relation));
     let has_own_step = finish::application_mark_paid_config(&schema.mapping).is_some();
-    if !has_own_step && schema.direct_writes_disabled_reason().is_none() && written.all(is_ordinary)
-    {
+    if !has_own_step && schema.write_obstacle().is_none() && written.all(is_ordinary) {
         ServiceRowWriteSupport::Possible {
             schema: schema.mapping.name.clone(),
         }

@@ -11,7 +11,7 @@ use super::{
     UnpaidAttemptState, is_offline_payment_method,
 };
 use crate::evidence::ObservedCharge;
-use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId};
+use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId, Tenant};
 use crate::money::Money;
 use crate::terms::ProviderIdempotencyKeyOwner;
 use crate::time::Instant;
@@ -36,6 +36,9 @@ pub struct StoredRow {
     pub payment: Option<PaymentId>,
     pub operation: Option<RecordId>,
     pub order: Option<OrderId>,
+    /// The tenant within which the id of the row's purchase is unique.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<Tenant>,
     /// The provider or payment method, in lower case. It is empty if the row names neither.
     pub method: String,
     pub account: Option<ProviderAccount>,
@@ -58,6 +61,7 @@ impl StoredRow {
             payment: None,
             operation: Some(operation),
             order: None,
+            tenant: None,
             method: String::new(),
             account: None,
             provider_ref: None,

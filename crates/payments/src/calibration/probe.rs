@@ -151,6 +151,7 @@ impl PaidPaymentSample {
             money: self.money.clone(),
             window: Some(self.charge_search_window()),
             account: self.account.clone(),
+            tenant: None,
             has_paid_sibling: false,
             operator: Operator::new("calibration"),
         }

@@ -1,11 +1,13 @@
 //! Uses our database to attribute the charges of a look-up, and drops those that belong to other
 //! payments.
 
+use std::collections::BTreeSet;
+
 use super::{
     AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
     OrderTimeSpan, RowStoringChargeId,
 };
-use crate::ids::{OrderId, PaymentId};
+use crate::ids::{OrderId, PaymentId, Tenant};
 use crate::links::{ChargeFieldLinks, ChargeLinkColumn};
 use crate::query::ProviderLookUpQuery;
 
@@ -19,6 +21,16 @@ pub struct LinkedRowIds {
     pub payment: Option<PaymentId>,
     /// The order that an id on the charge refers to, or else the order of the referenced payment.
     pub order: Option<OrderId>,
+    /// The tenants that have a purchase with the charge's ids. It is empty where ids do not depend on a tenant.
+    pub tenants: BTreeSet<Tenant>,
+    /// Whether no row stores the charge, and its ids fit the rows of several tenants.
+    pub is_ambiguous: bool,
+}
+
+impl LinkedRowIds {
+    fn excludes(&self, tenant: Option<&Tenant>) -> bool {
+        !self.tenants.is_empty() && tenant.is_some_and(|tenant| !self.tenants.contains(tenant))
+    }
 }
 
 impl ObservedCharge {
@@ -43,7 +55,8 @@ impl ObservedCharge {
     pub fn may_belong_to_order(&self, query: &ProviderLookUpQuery, named: &LinkedRowIds) -> bool {
         let mut charge = self.clone();
         charge.details.found_by = ChargeMatchBasis::AmountAndTime;
-        attribute_or_reject_charge(&mut charge, query, named)
+        !named.excludes(query.tenant.as_ref())
+            && attribute_or_reject_charge(&mut charge, query, named)
     }
 
     /// Returns true if all of our ids on the charge are numeric row ids, which are not unique across tables. An order
@@ -102,15 +115,16 @@ impl Evidence {
                 .as_ref()
                 .is_some_and(|id| hit.is_known_by_id(id))
                 && (query.provider_key.is_none() || hit.provider_key != query.provider_key);
-            if is_only_linked && is_charge_id_only_on_other_orders(hit, query) {
+            let is_strangers = named.excludes(query.tenant.as_ref())
+                || is_charge_id_only_on_other_orders(hit, query);
+            if is_only_linked && is_strangers {
                 return false;
             }
-            if is_only_linked
-                && hit.details.stored_by.is_empty()
+            let is_coincidence = hit.details.stored_by.is_empty()
                 && (hit.order.is_some() || hit.reference.is_some())
                 && hit.has_only_row_numbers_as_our_ids(links)
-                && hit.predates_order(life)
-            {
+                && hit.predates_order(life);
+            if is_only_linked && (is_coincidence || named.is_ambiguous) {
                 mark_charge_unattributed(hit);
                 return query.money.as_ref().is_none_or(|ours| *ours == hit.money());
             }

@@ -15,7 +15,9 @@ pub(super) enum ChargeAttribution<'m> {
     Nobody,
     /// The charge's purchase is not known, because it may be in a database that cannot be read.
     NotKnown,
-    /// The order id on the charge exists in several databases, and one of them has a paid payment row that stores no
+    /// A database responds, but cannot read the rows of this charge. The text says why.
+    Unreadable(&'m str),
+    /// The order id on the charge exists in several databases or tenants, and one of them has a paid payment row that stores no
     /// provider id.
     SomePaidRow,
 }
@@ -67,9 +69,11 @@ fn attribute_one_charge<'m>(
     let Some(&(database, best)) = best else {
         return ChargeAttribution::Nobody;
     };
-    let is_rival =
-        |(other, hit): &(usize, &ChargeRowMatch)| *other != database && hit.tie == best.tie;
-    if best.tie != RowMatchStrength::Stored && hits.iter().any(is_rival) {
+    let tenant = &best.stored.tenant;
+    let has_rival = hits.iter().any(|(other, hit)| {
+        hit.tie == best.tie && (*other != database || hit.stored.tenant != *tenant)
+    });
+    if best.tie != RowMatchStrength::Stored && has_rival {
         return if could_record(best) {
             ChargeAttribution::SomePaidRow
         } else {
@@ -98,14 +102,16 @@ fn attribute_one_charge<'m>(
     };
     ChargeAttribution::Purchase(MatchedPurchase {
         purchase: match order {
-            Some(order) => PurchaseKey::Order(database, order.clone()),
-            None => PurchaseKey::Payment(database, best.row.payment.clone()),
+            Some(order) => PurchaseKey::Order(database, order.clone(), tenant.clone()),
+            None => PurchaseKey::Payment(database, best.row.payment.clone(), tenant.clone()),
         },
         best,
         decisions: &matches.decisions,
         rows: hits
             .iter()
-            .filter(|(other, hit)| *other == database && belongs(hit))
+            .filter(|(other, hit)| {
+                *other == database && hit.stored.tenant == *tenant && belongs(hit)
+            })
             .map(|(_, hit)| *hit)
             .collect(),
     })

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::balance::{Decisions, PaymentRowState, StoredPurchases, StoredRow};
 use crate::evidence::{ObservedCharge, OrderTimeSpan};
-use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
+use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId, Tenant};
 use crate::links::ChargeFieldLinks;
 use crate::money::Money;
 use crate::query::TimeWindow;
@@ -86,6 +86,7 @@ pub struct ChargeTie {
     strength: RowMatchStrength,
     payment: Option<PaymentId>,
     order: Option<OrderId>,
+    tenant: Option<Tenant>,
 }
 
 /// A payment for which the shop has booked a refund, and the time of its newest one.
@@ -135,6 +136,9 @@ impl DatabaseRowMatches {
         let mut matches = BTreeMap::new();
         for tie in ties {
             for (position, of_order) in by_order.get(&tie.order).into_iter().flatten().enumerate() {
+                if tie.tenant.is_some() && tie.tenant != of_order.stored.tenant {
+                    continue;
+                }
                 let is_named = tie
                     .payment
                     .as_ref()

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::finding::ReconciliationFinding;
 use crate::balance::FindingKind;
 use crate::evidence::{ChargeDetails, ChargeStatusClass, ObservedCharge};
-use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef};
+use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, Tenant};
+use crate::shared::Shared;
 use crate::time::{Instant, Seconds, age};
 
 /// The longest time before a tracked charge is fetched again.
@@ -34,19 +35,27 @@ pub struct ChargeId {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum PurchaseKey {
-    Order(usize, OrderId),
-    Payment(usize, PaymentId),
+    Order(
+        usize,
+        OrderId,
+        #[serde(default, skip_serializing_if = "Option::is_none")] Option<Tenant>,
+    ),
+    Payment(
+        usize,
+        PaymentId,
+        #[serde(default, skip_serializing_if = "Option::is_none")] Option<Tenant>,
+    ),
 }
 
 impl PurchaseKey {
     pub fn database_index(&self) -> usize {
-        let (Self::Order(database, _) | Self::Payment(database, _)) = self;
+        let (Self::Order(database, ..) | Self::Payment(database, ..)) = self;
         *database
     }
 
     pub fn order(&self) -> Option<&OrderId> {
         match self {
-            Self::Order(_, order) => Some(order),
+            Self::Order(_, order, _) => Some(order),
             Self::Payment(..) => None,
         }
     }

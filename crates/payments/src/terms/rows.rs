@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::FinalPaymentFacts;
 use crate::balance::StoredPurchases;
-use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Version};
+use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Tenant, Version};
 use crate::payment::PaymentStatus;
 use crate::time::Instant;
 
@@ -17,6 +17,8 @@ pub struct RowDataForResumeChecks {
     /// The state of the payment's order row. It is `None` if the payment has no order, or the orders table is not
     /// mapped.
     pub order: Option<OrderRowState>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<Tenant>,
     /// Whether the idempotency record's own row is finished. A payment with the same idempotency key may still be open.
     pub is_record_done: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -67,6 +69,9 @@ pub struct OrderRowState {
     pub standing: OrderStatusCategory,
     /// The order's status, as the team's application writes it.
     pub status: Option<String>,
+    /// The tenant within which the order's id is unique.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<Tenant>,
     /// The version of the order's row. It is set only if the `[finish]` section writes to orders.
     pub version: Option<Version>,
     /// Whether a paid payment must have a paid order.

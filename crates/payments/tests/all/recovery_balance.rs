@@ -45,6 +45,7 @@ pub fn with_order(standing: OrderStatusCategory, mut detail: RecordDetail) -> Re
         writes.order = ColumnWriteOnResume::Written;
     }
     detail.terms.rows.order = Some(OrderRowState {
+        tenant: None,
         may_be_held: false,
         standing,
         status: Some(standing.to_string()),

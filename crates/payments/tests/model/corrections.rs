@@ -197,6 +197,7 @@ impl World {
         }
         detail.terms.corrections = corrections;
         detail.terms.rows.order = Some(OrderRowState {
+            tenant: None,
             may_be_held: false,
             standing: match self.order {
                 Order::Waiting => OrderStatusCategory::Unpaid,

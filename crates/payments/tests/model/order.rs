@@ -114,6 +114,7 @@ fn plan(state: State) -> Option<Plan> {
         Seconds(60).after(sample_now())
     });
     detail.terms.rows.order = Some(OrderRowState {
+        tenant: None,
         may_be_held: false,
         standing: match state.order {
             Order::Unpaid | Order::PaymentFailed => OrderStatusCategory::Unpaid,

@@ -54,6 +54,7 @@ fn query() -> ProviderLookUpQuery {
         window: None,
         operator: Operator::new("ada"),
         account: None,
+        tenant: None,
         has_paid_sibling: false,
     }
 }

@@ -72,7 +72,7 @@ fn first_value(table: &Table, column: &Column, rows: &[WrittenRow]) -> FirstValu
             touched.iter().filter(|row| cell(row) != first).count() * 2 > touched.len();
         let may_be_mark = first.is_null()
             || is_mark(column)
-            || (untouched.len() > 1 && column.kind == Kind::Integer);
+            || (untouched.len() > 1 && column.kind == Kind::Integer && !column.may_hold_ids());
         return if is_constant && is_changed && may_be_mark {
             FirstValue::Was(first)
         } else {

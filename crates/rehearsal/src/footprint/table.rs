@@ -25,6 +25,8 @@ pub struct Table {
 pub enum Storage {
     Plain,
     Partitioned,
+    /// Citus keeps the rows in shards, whose size and last pages are not known here.
+    Sharded,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]

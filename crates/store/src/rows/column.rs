@@ -12,7 +12,8 @@ use payments::balance::PaymentRowState;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
-    ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
+    ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Tenant,
+    Version,
 };
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
@@ -94,6 +95,7 @@ ids!(
     PaymentId,
     ProviderRef,
     ProviderAccount,
+    Tenant,
     ProviderKey,
     ProviderName,
     Holder,

@@ -76,6 +76,17 @@ impl<'r> ResultRowReader<'r> {
         T::field(self, column)
     }
 
+    /// Reads a column that the query has only for some mappings.
+    pub(crate) fn get_if_present<T>(&self, column: &str) -> Result<Option<T>, StoreError>
+    where
+        Option<T>: Field,
+    {
+        if self.row.try_column(column).is_err() {
+            return Ok(None);
+        }
+        self.get(column)
+    }
+
     /// Reads a column by its position.
     pub(crate) fn get_by_position<T: Field>(&self, place: usize) -> Result<T, StoreError> {
         self.get(self.row.columns().get(place).map_or("", Column::name))

@@ -8,6 +8,7 @@ use crate::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
     expect_single_row,
 };
+use mapping::finish::CLUSTER_WIDE_XMIN_SQL;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use rehearsal::footprint::FootprintSearch;
@@ -113,36 +114,51 @@ fn traces_sql(table: &Table) -> String {
         |clock| format!("t.{}", clock.written),
     );
     let filter = filter_sql(table);
+    let xmin = match table.storage {
+        Storage::Sharded => CLUSTER_WIDE_XMIN_SQL,
+        Storage::Plain | Storage::Partitioned => "t.xmin::text",
+    };
     let matching: Vec<String> = scans
         .iter()
         .map(|scan| {
             format!(
-                "(SELECT t.* FROM (SELECT t.*, t.xmin::text AS unstuck_xmin, t.tableoid AS unstuck_part, t.ctid AS unstuck_place \
+                "(SELECT t.* FROM (SELECT t.*, {xmin} AS unstuck_xmin, t.tableoid AS unstuck_part, t.ctid AS unstuck_place \
                  FROM {name} t {scan}) t, given WHERE {filter} ORDER BY {newest_first} DESC LIMIT {MAX_ROWS})"
             )
         })
         .collect();
-    // The last pages of a table whose free space is used again need not hold its newest rows, so an index is preferred.
-    let since = table.clock().zip(scans.first()).map_or_else(
-        || "NULL".to_owned(),
-        |(clock, scan)| {
-            format!(
-                "(SELECT CASE WHEN (SELECT pages FROM given) > {LAST_PAGES} AND count(*) > 0 AND isfinite(min({0})) THEN min({0}) END \
-                 FROM (SELECT t.* FROM {name} t {scan}) t)",
-                instant_sql(clock)
-            )
-        },
-    );
+    let since = scans
+        .first()
+        .and_then(|scan| oldest_time_read_sql(table, scan))
+        .unwrap_or_else(|| "NULL".to_owned());
     let values: Vec<String> = table.columns.iter().map(bounded_value_sql).collect();
     format!(
         "WITH given AS MATERIALIZED (SELECT $1::text::tstzmultirange AS periods, $2::text[] AS transactions, $3::text[] AS ids, $5::text[] AS provider_ids, \
          pg_relation_size($4::text::regclass) / current_setting('block_size')::bigint AS pages) \
          SELECT jsonb_build_object('since', {since}, 'is_empty', NOT EXISTS (SELECT 1 FROM {name}), 'rows', (\
          SELECT coalesce(jsonb_agg(jsonb_build_object('xmin', t.unstuck_xmin, 'values', (SELECT to_jsonb(v.*) FROM (SELECT {}) v))), '[]') \
-         FROM (SELECT DISTINCT ON (t.unstuck_part, t.unstuck_place) t.* FROM ({}) t) t)) AS document",
+         FROM (SELECT DISTINCT ON (t.unstuck_part, t.unstuck_place, t.unstuck_xmin) t.* FROM ({}) t) t)) AS document",
         values.join(", "),
         matching.join(" UNION ALL ")
     )
+}
+
+/// Returns the query for the time of the oldest row that `scan` reads. Its result is NULL if the scan reads the whole table.
+fn oldest_time_read_sql(table: &Table, scan: &str) -> Option<String> {
+    let clock = table.clock()?;
+    let is_partly_read = match table.storage {
+        Storage::Sharded if scan.is_empty() => return None,
+        Storage::Sharded => format!("count(*) = {NEWEST_ROWS}"),
+        Storage::Plain | Storage::Partitioned => {
+            format!("(SELECT pages FROM given) > {LAST_PAGES} AND count(*) > 0")
+        }
+    };
+    Some(format!(
+        "(SELECT CASE WHEN {is_partly_read} AND isfinite(min({0})) THEN min({0}) END FROM (SELECT t.{1} FROM {2} t {scan}) t)",
+        instant_sql(clock),
+        clock.written,
+        table.name
+    ))
 }
 
 /// Returns the clauses that each select a bounded part of the table `t`. The first has its newest rows.
@@ -150,25 +166,16 @@ fn scans(table: &Table) -> Vec<String> {
     let last_pages = format!(
         "WHERE t.ctid >= (SELECT format('(%s,0)', greatest(pages - {LAST_PAGES}, 0))::tid FROM given)"
     );
-    if table.pages <= LAST_PAGES / 2 {
+    if table.pages <= LAST_PAGES / 2 && table.storage != Storage::Sharded {
         return vec![last_pages];
     }
-    let is_serial = |column: &&Column| {
-        column.kind == Kind::Integer && column.is_key && column.definition.default.is_some()
-    };
-    let indexed = || table.columns.iter().filter(|column| column.is_indexed);
-    let in_order = table.clock().filter(|clock| clock.is_indexed);
-    let newest = in_order
-        .or_else(|| indexed().find(is_serial))
-        .map(|column| {
-            format!(
-                "WHERE t.{0} IS NOT NULL ORDER BY t.{0} DESC LIMIT {NEWEST_ROWS}",
-                column.written
-            )
-        });
+    // The last pages of a table whose free space is used again need not hold its newest rows, so an index is preferred.
+    let newest = newest_rows_sql(table);
     let at_end = match (table.storage, table.clock()) {
         (Storage::Plain, _) => Some(last_pages),
-        (Storage::Partitioned, _) if newest.is_some() => None,
+        (Storage::Partitioned | Storage::Sharded, _) if newest.is_some() => None,
+        // Each shard is searched whole, within the time limit of the query.
+        (Storage::Sharded, _) => Some(String::new()),
         // Such a table is usually partitioned by its time, so only the newest partitions are read.
         (Storage::Partitioned, Some(clock)) => Some(format!(
             "WHERE t.{} >= (SELECT upper(periods) - interval '1 day' FROM given)",
@@ -176,8 +183,24 @@ fn scans(table: &Table) -> Vec<String> {
         )),
         (Storage::Partitioned, None) => Some(format!("LIMIT {NEWEST_ROWS}")),
     };
-    let by_id = indexed().filter_map(by_id_sql).take(MAX_ID_INDEXES);
+    let indexed = table.columns.iter().filter(|column| column.is_indexed);
+    let by_id = indexed.filter_map(by_id_sql).take(MAX_ID_INDEXES);
     newest.into_iter().chain(at_end).chain(by_id).collect()
+}
+
+/// Returns the clause that selects a table's newest rows through an index on its time or on a serial key.
+fn newest_rows_sql(table: &Table) -> Option<String> {
+    let serial = table.columns.iter().find(|column| {
+        column.is_indexed
+            && column.kind == Kind::Integer
+            && column.is_key
+            && column.definition.default.is_some()
+    });
+    let column = table.clock().filter(|clock| clock.is_indexed).or(serial)?;
+    Some(format!(
+        "WHERE t.{0} IS NOT NULL ORDER BY t.{0} DESC LIMIT {NEWEST_ROWS}",
+        column.written
+    ))
 }
 
 fn by_id_sql(column: &Column) -> Option<String> {

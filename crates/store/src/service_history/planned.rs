@@ -18,7 +18,7 @@ pub struct RehearsedSettings {
     /// The first mistake in `[finish]`, with its line number.
     pub mistake: Option<String>,
     /// Why this server allows no comparison, as a phrase that follows "because".
-    pub obstacle: Option<&'static str>,
+    pub obstacle: Option<String>,
     /// Whether the installed function would write the service's rows.
     pub has_writes: bool,
     pub ignored_tables: Vec<String>,
@@ -36,12 +36,12 @@ impl PgStore {
         step: RehearsedRecoveryStep,
         inputs: &[Value],
     ) -> Result<Option<PlannedRecoveryWrites>, StoreError> {
-        let bound = self.get_or_inspect_database().await?;
+        let schema = &self.schema_as_rehearsed().await?;
         let written = match step {
             RehearsedRecoveryStep::Adopt => finish::DirectWriteAction::Adopt,
             RehearsedRecoveryStep::Fail => finish::DirectWriteAction::Fail,
         };
-        let Some((line, statements)) = bound.schema.dry_run_queries_for_action(written) else {
+        let Some((line, statements)) = schema.dry_run_queries_for_action(written) else {
             return Ok(None);
         };
         let given = [SqlParameter::json(&inputs)];
@@ -49,17 +49,15 @@ impl PgStore {
             line,
             ..PlannedRecoveryWrites::default()
         };
-        let all = finish::direct_write_statements(&bound.schema, written).into_iter();
+        let all = finish::direct_write_statements(schema, written).into_iter();
         planned.also_updated = all
             .map(|statement| statement.table)
             .filter(|table| statements.iter().all(|rehearsed| rehearsed.table != *table))
             .collect();
         // History does not say which state a payment was in before its finish, so the usual one is rehearsed.
-        let usual = ["open", "unknown", "created"].into_iter().find(|state| {
-            bound
-                .schema
-                .meets_mapping_condition(&format!("payments.{state}"))
-        });
+        let usual = ["open", "unknown", "created"]
+            .into_iter()
+            .find(|state| schema.meets_mapping_condition(&format!("payments.{state}")));
         for statement in statements {
             let is_for_other_states = matches!(
                 &statement.target,
@@ -72,9 +70,7 @@ impl PgStore {
                 planned.rows.push(row);
             }
         }
-        planned.payment_states = self
-            .states_after_step(&bound.schema, &planned, inputs)
-            .await?;
+        planned.payment_states = self.states_after_step(schema, &planned, inputs).await?;
         Ok(Some(planned))
     }
 
@@ -112,12 +108,20 @@ impl PgStore {
         }
     }
 
+    /// Returns the schema with its writes turned on, so that an owner on Citus can rehearse before agreeing to them.
+    async fn schema_as_rehearsed(&self) -> Result<Schema, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        Ok(bound.schema.clone().with_consent_on_citus())
+    }
+
     pub async fn rehearsed_settings(&self) -> Result<RehearsedSettings, StoreError> {
-        let schema = &self.get_or_inspect_database().await?.schema;
+        let schema = &self.schema_as_rehearsed().await?;
         let mapping = schema.mapping();
         Ok(RehearsedSettings {
             mistake: schema.direct_write_config_error().map(str::to_owned),
-            obstacle: schema.why_writes_cannot_be_rehearsed(),
+            obstacle: schema
+                .why_finish_is_ignored()
+                .map(|obstacle| obstacle.to_string()),
             has_writes: [
                 finish::DirectWriteAction::Adopt,
                 finish::DirectWriteAction::Fail,

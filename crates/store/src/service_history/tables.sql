@@ -18,7 +18,12 @@ own_functions AS MATERIALIZED (
 )
 SELECT pg_catalog.jsonb_build_object(
   'name', pg_catalog.quote_ident(n.nspname) || '.' || pg_catalog.quote_ident(c.relname),
-  'storage', CASE c.relkind WHEN 'p' THEN 'partitioned' ELSE 'plain' END,
+  'storage', CASE
+    -- Citus puts this trigger on each table that has shards.
+    WHEN EXISTS (SELECT 1 FROM pg_catalog.pg_trigger g WHERE g.tgrelid = c.oid AND g.tgfoid = pg_catalog.to_regproc('pg_catalog.citus_truncate_trigger'))
+      THEN 'sharded'
+    WHEN c.relkind = 'p' THEN 'partitioned'
+    ELSE 'plain' END,
   'access', CASE
     WHEN s.is_remote THEN 'remote'
     WHEN NOT pg_catalog.has_schema_privilege(n.oid, 'USAGE') OR NOT pg_catalog.has_table_privilege(c.oid, 'SELECT') THEN 'no_privilege'

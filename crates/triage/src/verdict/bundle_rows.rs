@@ -6,12 +6,9 @@ use payments::balance::{
     Books, OrderState, PaymentRowState, RefundBooking, StoredRow, UncapturedOrderState,
 };
 
-pub(super) fn stored_row(
-    case: &SupportCase,
-    purchase: &Purchase<'_>,
-    row: &PaymentRow,
-) -> StoredRow {
+pub(super) fn stored_row(row: &PaymentRow, assumed: &Books) -> StoredRow {
     StoredRow {
+        tenant: None,
         payment: row.id.clone(),
         operation: row.record_id(),
         order: row.order.clone(),

@@ -79,11 +79,12 @@ impl LookedUpPayment<'_> {
             _ if names_order || charge.has_any_id_from_query(self.sent) => {
                 Some(CandidateMatchStrength::Named)
             }
-            Some(PurchaseKey::Order(_, order)) => {
+            Some(PurchaseKey::Order(_, order, _)) => {
                 (self.own.order.as_ref() == Some(order)).then_some(CandidateMatchStrength::OfOrder)
             }
-            Some(PurchaseKey::Payment(_, payment)) => (self.own.payment.as_ref() == Some(payment))
-                .then_some(CandidateMatchStrength::OfOrder),
+            Some(PurchaseKey::Payment(_, payment, _)) => (self.own.payment.as_ref()
+                == Some(payment))
+            .then_some(CandidateMatchStrength::OfOrder),
             None => self.rate_match_by_amount_and_time(open),
         }
     }
