@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::executor::LookupStorage;
-use engine::group::PlanningJob;
 use engine::session::OperatorSession;
 use payments::ids::RecordId;
 use serde_json::Value;
@@ -128,28 +126,4 @@ async fn the_batches_of_a_run_share_one_connection() {
     // The canary and the two batches would otherwise open one each. A long wait for the provider may renew it once.
     let writers = "SELECT count(DISTINCT pid) FROM writers HAVING count(*) = 30";
     assert!(shop.ground.number(writers).await < 3);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_large_plan_is_looked_up_newest_first_and_listed_oldest_first() {
-    let mut shop = Shop::open().await;
-    let rows = "INSERT INTO pays (cart, state, made)
-        SELECT 'ord-' || n, 'open', now() - interval '1 day' + n * interval '1 s' FROM generate_series(100, 609) n";
-    shop.ground.run(rows).await;
-    let context = crate::support::acting::context();
-    let session = OperatorSession::connect(shop.store(), Vec::new(), context)
-        .await
-        .unwrap();
-    let ids: Vec<RecordId> = (6..516)
-        .map(|id| RecordId::new("payment", id.to_string()))
-        .collect();
-    let mut planning = PlanningJob::new(&session, &ids, LookupStorage::Memory).with_batch_size(200);
-    let mut firsts = Vec::new();
-    while let Some(batch) = Box::pin(planning.next_batch()).await {
-        firsts.push(batch[0].0.key.to_string());
-    }
-    assert_eq!(firsts, ["316", "116", "6"]);
-    let proposals = planning.into_proposals(None).await.steps;
-    let listed: Vec<RecordId> = proposals.into_iter().map(|one| one.record.id).collect();
-    assert_eq!(listed, ids);
 }

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use engine::executor::LookupStorage;
+use engine::group::PlanningJob;
 use engine::lookup::look_up_idempotency_records;
+use engine::session::OperatorSession;
 use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::ids::{Operator, RecordId};
 use payments::query::ProviderLookUpQuery;
@@ -12,6 +15,7 @@ use payments::time::Seconds;
 use serde_json::{Value, json};
 
 use super::{Shop, charges};
+use crate::support::acting::context;
 
 const STUCK: std::ops::Range<i32> = 10..40;
 
@@ -96,18 +100,47 @@ async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
 }
 
+async fn sell_since_the_crash(shop: &mut Shop, count: i32) {
+    let last = 999 + count;
+    let sales = format!(
+        "INSERT INTO shop.orders SELECT 100 + n, 'CODE-' || n FROM generate_series(1000, {last}) n;
+        INSERT INTO shop.payments
+        SELECT n, 100 + n, 'token-' || n, 4900, 'paid', 'pi_' || n, NULL, now() - interval '15 minutes'
+        FROM generate_series(1000, {last}) n"
+    );
+    shop.ground.run(&sales).await;
+    for number in 1_000..=last {
+        shop.pay(&number.to_string(), 15, &fields_for(number));
+    }
+}
+
+#[tokio::test]
+async fn listing_is_weighed_against_all_batches_of_a_plan() {
+    let (mut shop, account) = after_a_crash().await;
+    // These are more pages than one batch has payments, and fewer than the plan has.
+    sell_since_the_crash(&mut shop, 1_500).await;
+    let session = OperatorSession::connect(Arc::clone(&shop.store), vec![account], context());
+    let session = session.await.unwrap();
+    let ids: Vec<RecordId> = STUCK
+        .map(|number| RecordId::new("payment", number.to_string()))
+        .collect();
+
+    let mut planning = PlanningJob::new(&session, &ids, LookupStorage::Memory).with_batch_size(10);
+    let mut answered = Vec::new();
+    while let Some(batch) = Box::pin(planning.next_batch()).await {
+        for (id, result) in batch {
+            let (_, evidence) = result.unwrap();
+            assert!(evidence.is_from_saved_evidence(), "{evidence:?}");
+            answered.push(id);
+        }
+    }
+    assert_eq!(answered, ids);
+}
+
 #[tokio::test]
 async fn a_busy_shop_is_not_listed_for_a_few_payments() {
     let (mut shop, account) = after_a_crash().await;
-    let sales = "
-        INSERT INTO shop.orders SELECT 100 + n, 'CODE-' || n FROM generate_series(1000, 2999) n;
-        INSERT INTO shop.payments
-        SELECT n, 100 + n, 'token-' || n, 4900, 'paid', 'pi_' || n, NULL, now() - interval '15 minutes'
-        FROM generate_series(1000, 2999) n";
-    shop.ground.run(sales).await;
-    for number in 1_000..3_000 {
-        shop.pay(&number.to_string(), 15, &fields_for(number));
-    }
+    sell_since_the_crash(&mut shop, 3_100).await;
 
     let planned = look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
     for (number, evidence) in STUCK.zip(&planned) {

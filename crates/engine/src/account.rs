@@ -59,6 +59,8 @@ struct SharedState {
     is_loaded: bool,
     /// The charges that were read ahead for the next batch of a plan. They are never saved.
     readings: ChargeReadings,
+    /// The number of batches that follow the next look-up, and will use what it lists.
+    later_batches: usize,
 }
 
 pub struct ProviderAccountContext {
@@ -117,6 +119,7 @@ impl ProviderAccountContext {
                 added: None,
                 is_loaded: false,
                 readings: ChargeReadings::new(),
+                later_batches: 0,
             }),
             scope,
         })
@@ -207,6 +210,14 @@ impl ProviderAccountContext {
     /// Removes and returns what was read ahead, so that a reading is used only once.
     pub(crate) fn take_readings(&self) -> ChargeReadings {
         std::mem::take(&mut self.lock().readings)
+    }
+
+    pub(crate) fn expect_batches(&self, later: usize) {
+        self.lock().later_batches = later;
+    }
+
+    pub(crate) fn take_later_batches(&self) -> usize {
+        std::mem::take(&mut self.lock().later_batches)
     }
 
     fn lock(&self) -> MutexGuard<'_, SharedState> {

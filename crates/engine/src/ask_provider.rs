@@ -76,6 +76,8 @@ struct BatchLookup<'a> {
     learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
     list_failure: Option<String>,
+    /// The number of batches of the same plan that follow this one.
+    later_batches: usize,
 }
 
 /// Looks up several payments at the provider, and returns one result for each, in the same order. A
@@ -174,6 +176,7 @@ impl<'a> BatchLookup<'a> {
             state,
             learned: ProviderChargeCache::default(),
             list_failure: None,
+            later_batches: account.take_later_batches(),
         }
     }
 

@@ -239,6 +239,13 @@ impl OperatorSession {
         plan.authorise(record, &OperatorInput::default(), &self.context, now)
     }
 
+    /// Announces that the next look-up is a batch of a plan, which has `later` more payments after it.
+    pub(crate) fn expect_more_lookups(&self, batch: usize, later: usize) {
+        for account in &self.providers {
+            account.expect_batches(later.div_ceil(batch.max(1)));
+        }
+    }
+
     /// Looks up several idempotency records at their providers together, and returns the results in the same order.
     pub async fn look_up_at_providers(
         &self,

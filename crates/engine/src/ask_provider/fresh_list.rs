@@ -24,6 +24,9 @@ const MAX_CONCURRENT_LISTS: usize = 10;
 /// The length of a slice, in tenths of a page. Shorter slices would waste requests on pages that are half empty.
 const SLICE_TENTHS_OF_PAGE: u64 = 54;
 
+/// Providers filter by whole seconds, so each slice reads up to one second more than it needs.
+const SHORTEST_SLICE: Seconds = Seconds(8);
+
 /// A charge as this process has read it.
 #[derive(Debug, Clone)]
 pub(crate) struct ChargeReading {
@@ -154,6 +157,7 @@ fn slices_worth_listing(
         times.map_or(0, |(one, later)| age(one, later).0)
     };
     let longest = page_length.0.saturating_mul(SLICE_TENTHS_OF_PAGE) / 10;
+    let longest = longest.max(SHORTEST_SLICE.0);
     let (mut slices, mut rest) = (Vec::new(), charges);
     while let Some(first) = rest.first() {
         let count = rest.partition_point(|one| seconds_between(first, one) <= longest);

@@ -2,6 +2,7 @@
 //! payment and nothing else of its order. The other payments are looked up one by one.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use futures_util::future::join;
 
@@ -20,6 +21,7 @@ use payments::time::{Instant, Seconds, age, format_timestamp};
 use super::fresh_list::{ChargeReading, ChargeReadings, read_from_list};
 use super::{BatchLookup, EvidenceFreshness, PaymentBeingLookedUp};
 use crate::account::ProviderAccountContext;
+use crate::clock;
 
 /// Fewer payments than this are always looked up one by one.
 const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
@@ -28,9 +30,14 @@ const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
 /// each payment is faster.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
 
-/// How many of the shop's paid payments a list may have to page through for each payment that it answers. This is about
-/// half a page, and looking a payment up in a batch takes at least half a request.
-const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 50;
+/// How many of the shop's paid payments a list may have to page through for each payment of the plan. This is one page.
+/// Without the list, a payment costs at least half a request in the plan, and a whole one when the plan is applied.
+const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 100;
+
+/// The time limit of a plan's listing. It is long, because the listing is known to be cheaper than what it replaces.
+const PLAN_LISTING_TIME_LIMIT: Duration = Duration::from_mins(15);
+
+const LONG_LISTING: Seconds = Seconds(60);
 
 /// The age up to which a saved charge is used without reading it again, at a provider that cannot list refunds and
 /// disputes.
@@ -56,12 +63,18 @@ impl BatchLookup<'_> {
         let read_ahead = current_readings(self.account, self.freshness, self.asked_at);
         let (is_listed, readings) = join(self.list_uncovered_periods(subjects), read_ahead).await;
         if !is_listed {
-            vec![None; subjects.len()]
-        } else if self.freshness == EvidenceFreshness::Saved {
-            self.look_up_in_saved_charges(subjects).await
-        } else {
-            self.look_up_in_fresh_charge_list(subjects, readings).await
+            return vec![None; subjects.len()];
         }
+        if self.freshness != EvidenceFreshness::Saved {
+            return self.look_up_in_fresh_charge_list(subjects, readings).await;
+        }
+        let now = clock::now().0;
+        if age(self.asked_at, now) > LONG_LISTING {
+            // The answers would be old on arrival. Only the charges of the meantime are missing for new ones.
+            self.asked_at = now;
+            self.list_uncovered_periods(subjects).await;
+        }
+        self.look_up_in_saved_charges(subjects).await
     }
 
     /// Lists the provider's charges in those periods of the orders' lifetimes that have not been listed yet. Returns
@@ -78,29 +91,32 @@ impl BatchLookup<'_> {
         let short: Vec<Vec<TimeWindow>> = each
             .filter(|gaps| total_duration(gaps) <= MAX_UNLISTED_DURATION)
             .collect();
-        let payments = short.len();
-        let gaps = merge_touching_windows(short.into_iter().flatten());
-        let is_worth_it = payments >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
-            && total_duration(&gaps) <= MAX_UNLISTED_DURATION
-            && self
-                .has_fewer_paid_payments(&gaps, payments * MAX_LISTED_CHARGES_PER_PAYMENT)
-                .await;
-        if is_worth_it {
-            self.list_charges_in_periods(None, gaps, &[]).await;
+        if short.len() < MIN_PAYMENTS_TO_USE_CHARGE_LISTS {
+            return false;
         }
-        is_worth_it
+        // A plan begins with its oldest payments, and their periods reach until now. So they cover the later batches too.
+        let payments = short.len().saturating_mul(1 + self.later_batches);
+        let gaps = merge_touching_windows(short.into_iter().flatten());
+        if total_duration(&gaps) > MAX_UNLISTED_DURATION {
+            return false;
+        }
+        let most = payments.saturating_mul(MAX_LISTED_CHARGES_PER_PAYMENT);
+        if self.count_paid(&gaps).await.is_none_or(|paid| paid >= most) {
+            return false;
+        }
+        let time_limit = match self.freshness {
+            EvidenceFreshness::Saved => PLAN_LISTING_TIME_LIMIT,
+            EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => self.listing_time_limit(),
+        };
+        self.list_charges_within(time_limit, None, gaps, &[]).await;
+        true
     }
 
-    /// Returns true if the database is known to have fewer than `limit` paid payments in these periods.
-    async fn has_fewer_paid_payments(&self, periods: &[TimeWindow], limit: usize) -> bool {
-        let mut left = limit;
-        for period in periods {
-            match self.store.newest_paid_payments(*period, left).await {
-                Ok(paid) if paid.len() < left => left -= paid.len(),
-                Ok(_) | Err(_) => return false,
-            }
-        }
-        true
+    /// Counts the paid payments of these periods, which are given newest first.
+    async fn count_paid(&self, periods: &[TimeWindow]) -> Option<usize> {
+        let oldest_first: Vec<TimeWindow> = periods.iter().rev().copied().collect();
+        let checksums = self.store.paid_row_checksums(&oldest_first).await.ok()?;
+        usize::try_from(checksums.iter().map(|period| period.count).sum::<u64>()).ok()
     }
 
     async fn look_up_in_saved_charges(

@@ -89,7 +89,7 @@ impl BatchLookup<'_> {
             charges.extend(own.filter(|hit| hit.has_any_id_from_query(&found.subject.sent)));
         }
         for (account, (periods, charges)) in missing {
-            self.list_charges_in_periods(account, periods, &charges)
+            self.list_charges_within(self.listing_time_limit(), account, periods, &charges)
                 .await;
         }
         let lacks_calibration = |found: &&PartialLookup<'_>| {
@@ -141,9 +141,17 @@ impl BatchLookup<'_> {
         }
     }
 
+    pub(super) fn listing_time_limit(&self) -> Duration {
+        match self.freshness {
+            EvidenceFreshness::Saved => TICKET_CHARGE_LISTING_TIME_LIMIT,
+            EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => FRESH_LOOK_UP_TIME_LIMIT,
+        }
+    }
+
     /// Lists the provider's charges in these periods, and adds them to the evidence.
-    pub(super) async fn list_charges_in_periods(
+    pub(super) async fn list_charges_within(
         &mut self,
+        budget: Duration,
         account: Option<ProviderAccount>,
         periods: Vec<TimeWindow>,
         found: &[&ObservedCharge],
@@ -151,10 +159,6 @@ impl BatchLookup<'_> {
         if periods.is_empty() || self.list_failure.is_some() {
             return;
         }
-        let budget = match self.freshness {
-            EvidenceFreshness::Saved => TICKET_CHARGE_LISTING_TIME_LIMIT,
-            EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => FRESH_LOOK_UP_TIME_LIMIT,
-        };
         let listing =
             list_charges_for_lookup(self.account, &self.state, account, periods, found, budget);
         match Box::pin(listing).await {
@@ -253,8 +257,13 @@ impl BatchLookup<'_> {
             from: CALIBRATION_WINDOW_MARGIN.before(at),
             to: CALIBRATION_WINDOW_MARGIN.after(at).min(end),
         };
-        self.list_charges_in_periods(account, times.map(around).collect(), &[])
-            .await;
+        self.list_charges_within(
+            self.listing_time_limit(),
+            account,
+            times.map(around).collect(),
+            &[],
+        )
+        .await;
     }
 
     fn coverage_of_incomplete_order_search(

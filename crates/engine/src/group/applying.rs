@@ -265,6 +265,7 @@ impl<'a> ApplyPlanJob<'a> {
             | EvidenceFreshness::FreshInBulk) => freshness,
         };
         let session = self.session;
+        session.expect_more_lookups(records.len(), self.rest.len());
         if records.len() < FIRST_BATCH_SIZE {
             let answers = session.look_up_at_providers(records, LookupStorage::Database, freshness);
             return self

@@ -12,26 +12,6 @@ use payments::live::ReconciliationFinding;
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
 
-#[derive(Debug, Clone, Copy)]
-enum BatchOrder {
-    OldestFirst,
-    /// A batch needs the provider's list from its oldest payment until now, so each only adds its own period to those
-    /// before it. Its proposals are inserted at this position, which keeps the plan itself oldest first.
-    NewestFirst {
-        position: usize,
-    },
-}
-
-impl BatchOrder {
-    fn for_payments(ids: &[RecordId], position: usize) -> Self {
-        if ids.len() > LOOK_UP_BATCH_SIZE {
-            Self::NewestFirst { position }
-        } else {
-            Self::OldestFirst
-        }
-    }
-}
-
 pub struct BulkProposals {
     pub steps: Vec<ProposedRecoveryStep>,
     pub charged_left_out: Vec<ChargedLeftOut>,
@@ -46,7 +26,6 @@ pub struct PlanningJob<'a> {
     storage: LookupStorage,
     /// The payments that are still to be looked up, oldest first.
     ids: &'a [RecordId],
-    order: BatchOrder,
     at_once: usize,
     proposals: Vec<ProposedRecoveryStep>,
     /// A sentence for each payment that could not be read or looked up.
@@ -59,15 +38,14 @@ impl<'a> PlanningJob<'a> {
             session,
             storage,
             ids,
-            order: BatchOrder::for_payments(ids, 0),
             at_once: LOOK_UP_BATCH_SIZE,
             proposals: Vec::new(),
             gaps: Vec::new(),
         }
     }
 
-    /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but fewer
-    /// payments share each list of charges from the provider.
+    /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but the
+    /// database is asked more often.
     #[must_use]
     pub fn with_batch_size(self, at_once: usize) -> Self {
         Self { at_once, ..self }
@@ -82,23 +60,17 @@ impl<'a> PlanningJob<'a> {
     /// Goes on with more payments, after all earlier ones were looked up.
     #[must_use]
     pub fn followed_by(self, ids: &'a [RecordId]) -> Self {
-        Self {
-            ids,
-            order: BatchOrder::for_payments(ids, self.proposals.len()),
-            ..self
-        }
+        Self { ids, ..self }
     }
 
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
     pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, RecordLookupResult)>> {
-        let size = self.at_once.min(self.ids.len());
-        let (ids, position) = match self.order {
-            _ if size == 0 => return None,
-            BatchOrder::OldestFirst => (self.ids.split_off(..size)?, self.proposals.len()),
-            BatchOrder::NewestFirst { position } => {
-                (self.ids.split_off(self.ids.len() - size..)?, position)
-            }
-        };
+        if self.ids.is_empty() {
+            return None;
+        }
+        let (ids, rest) = self.ids.split_at(self.at_once.min(self.ids.len()));
+        self.ids = rest;
+        self.session.expect_more_lookups(ids.len(), rest.len());
         let context = &self.session.context;
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(ids.len());
@@ -118,11 +90,10 @@ impl<'a> PlanningJob<'a> {
             freshness,
         ))
         .await;
-        let mut proposals = Vec::new();
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
             results.push((id.clone(), answer.clone()));
-            proposals.push(match answer {
+            self.proposals.push(match answer {
                 Ok((record, evidence)) => {
                     if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
                         self.gaps.push(format!(
@@ -142,7 +113,6 @@ impl<'a> PlanningJob<'a> {
                 }
             });
         }
-        self.proposals.splice(position..position, proposals);
         Some(results)
     }
 
