@@ -1,6 +1,7 @@
 //! The reply to the customer, which has no internal ids or promises, and the summary for
 //! engineering.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::case::{Charge, RecommendedRecoveryStep, SupportCase, money_if_known};
@@ -24,10 +25,8 @@ pub fn customer_reply_text(
     language: &ReplyLanguage,
 ) -> String {
     let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
-    let made: Option<Vec<Instant>> = triage
-        .charges
-        .iter()
-        .map(|name| find_charge_by_id(case, name)?.created_at)
+    let made: Option<Vec<Instant>> = rows_of_charges(case, triage)
+        .map(|charge| charge?.created_at)
         .collect();
     let first = made.and_then(|made| made.into_iter().min());
     // These texts never name an amount or a date, even if a team's own file has the placeholders.
@@ -60,10 +59,7 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     let asked = case.payments.is_some() || triage.confidence == Confidence::High;
     let listed = asked
         && case.charges.is_some()
-        && triage
-            .charges
-            .iter()
-            .all(|name| find_charge_by_id(case, name).is_some());
+        && rows_of_charges(case, triage).all(|charge| charge.is_some());
     // Only calibrated cases need high confidence. Bundles and look-ups from earlier releases have
     // no calibration, and keep their reply.
     let is_unproven = case.calibration.is_some()
@@ -233,10 +229,8 @@ enum PartialRefundAmount {
 
 /// Returns the refunds of the charges that were refunded in part.
 fn partial_refunds(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<PartialRefundAmount> {
-    let of = |name: &ProviderRef| {
-        let is_its = |id: &ProviderRef| {
-            id == name || find_charge_by_id(case, name).is_some_and(|row| row.has_id(id))
-        };
+    let of = |(name, charge): (&ProviderRef, Option<&Charge>)| {
+        let is_its = |id: &ProviderRef| id == name || charge.is_some_and(|row| row.has_id(id));
         let reported = case
             .settlements
             .iter()
@@ -246,34 +240,39 @@ fn partial_refunds(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<Parti
             .map(|line| line.amount)
             .try_fold(0_i64, |sum, amount| sum.checked_add(amount?))
             != Some(0);
-        let back = find_charge_by_id(case, name)
-            .and_then(|row| row.refunded)
-            .filter(|back| *back > 0);
+        let back = charge.and_then(|row| row.refunded).filter(|back| *back > 0);
         if reported {
             Some(PartialRefundAmount::InReport)
         } else {
             back.map(PartialRefundAmount::Of)
         }
     };
-    triage.charges.iter().filter_map(of).collect()
+    let charges = triage.charges.iter().zip(rows_of_charges(case, triage));
+    charges.filter_map(of).collect()
 }
 
-fn find_charge_by_id<'a>(case: &'a SupportCase, name: &ProviderRef) -> Option<&'a Charge> {
-    case.charges
-        .iter()
-        .flatten()
-        .find(|row| row.provider_ref.as_ref() == Some(name))
+/// Returns the provider's row for each charge of the verdict, in their order.
+fn rows_of_charges<'a>(
+    case: &'a SupportCase,
+    triage: &'a SupportCaseVerdict,
+) -> impl Iterator<Item = Option<&'a Charge>> {
+    let mut rows = BTreeMap::new();
+    for row in case.charges.iter().flatten() {
+        rows.entry(row.provider_ref.as_ref()).or_insert(row);
+    }
+    let names = triage.charges.iter();
+    names.map(move |name| rows.get(&Some(name)).copied())
 }
 
 /// Returns the amount to name in the customer reply. It is the net amount if the customer was charged once, possibly in
 /// parts, and otherwise the amount of each charge, if all are equal.
 fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<Money> {
-    let took = |name: &ProviderRef| {
-        let charge = find_charge_by_id(case, name)?;
+    let took = |charge: Option<&Charge>| {
+        let charge = charge?;
         money_if_known(charge.captured.or(charge.amount), charge.currency.as_ref())
             .filter(|money| money.minor > 0)
     };
-    let mut parts = triage.charges.iter().map(took);
+    let mut parts = rows_of_charges(case, triage).map(took);
     let first = parts.next()??;
     if triage.verdict != DoubleChargeVerdict::ChargedOnce {
         let same = parts.all(|other| other.as_ref() == Some(&first))

@@ -37,16 +37,13 @@ pub(super) fn stored_row(row: &PaymentRow, assumed: &Books) -> StoredRow {
         } else {
             UncapturedOrderState::None
         },
-        books: row
-            .books
-            .clone()
-            .unwrap_or_else(|| assumed_books(case, purchase)),
+        books: row.books.as_ref().unwrap_or(assumed).clone(),
     }
 }
 
 /// Returns the books of a bundle that does not describe them. Its shop books the refund of a whole purchase, by a
 /// status or by importing a settlement report.
-fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
+pub(super) fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
     let mut lines = case.settlements.iter().flatten();
     let is_imported = lines.any(|line| line.kind.as_deref() == Some("refund"));
     Books {

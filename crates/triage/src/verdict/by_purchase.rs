@@ -475,9 +475,12 @@ impl<'a> Purchase<'a> {
         &self,
         id: &RecordId,
     ) -> Option<&'a IdempotencyKeyRecord> {
-        self.records
-            .iter()
-            .copied()
+        // The records are sorted by key.
+        let key = Some(&id.key);
+        let first = self.records.partition_point(|row| row.key.as_ref() < key);
+        let later = self.records.iter().skip(first).copied();
+        later
+            .take_while(|record| record.key.as_ref() == key)
             .find(|record| record.belongs_to_record(id))
     }
 }

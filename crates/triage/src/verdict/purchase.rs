@@ -8,7 +8,7 @@ use crate::case::{
     SupportCase,
 };
 use payments::balance::{
-    self, Balance, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, RecordState,
+    self, Balance, Books, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, RecordState,
     RowReading, ShortPayment, StoredRow, Terms,
 };
 use payments::evidence::ObservedCharge;
@@ -28,8 +28,9 @@ pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<
         .iter()
         .map(|linked| tied_charge(evidence, linked, &order));
     let payments = purchase.payments.iter().chain(&purchase.other_methods);
+    let books = bundle_rows::assumed_books(case, purchase);
     let mut rows: Vec<ReadRow> = payments
-        .map(|row| read_row(evidence, purchase, row))
+        .map(|row| read_row(evidence, purchase, row, &books))
         .collect();
     rows.extend(rows_of_lone_records(case, purchase));
     let read = ReadCharges {
@@ -94,11 +95,12 @@ fn read_row(
     evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     row: &PaymentRow,
+    assumed: &Books,
 ) -> ReadRow {
     let case = evidence.case;
     let mut stored = match row.original.get() {
         Some(stored) => stored.clone(),
-        None => bundle_rows::stored_row(case, purchase, row),
+        None => bundle_rows::stored_row(row, assumed),
     };
     stored.provider_ref = stored
         .provider_ref
