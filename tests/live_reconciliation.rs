@@ -1,5 +1,6 @@
 //! Live reconciliation between a real database and a provider on loopback.
 
+mod bad_items;
 mod catching_up;
 mod check;
 mod closing;

@@ -188,6 +188,10 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(payments::live::MAX_TRACKED_CHARGES),
                 ),
                 (
+                    "Charges or records of one batch that may fail alone. Each is named, and the rest go on.",
+                    count(engine::batches::MAX_BAD_ITEMS),
+                ),
+                (
                     "Shortest time that a shop gets to record a new charge.",
                     seconds(payments::live::SHORTEST_GRACE.0),
                 ),
@@ -213,7 +217,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(unstuck::cli::triage::MAX_ORDERS_PER_VERDICT),
                 ),
                 (
-                    "Candidates that are listed for one search term.",
+                    "Candidates that are listed for one search term. The answer says when there may be more.",
                     count(triage::candidates::MAX_SEARCH_CANDIDATES),
                 ),
                 (
@@ -242,8 +246,12 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     bytes(config::MAX_FILE_BYTES),
                 ),
                 (
-                    "Timeout of `password_command`.",
+                    "Timeout of `password_command`, `secret_command` and `secret_file`.",
                     seconds(pgconnect::PASSWORD_COMMAND_TIMEOUT.as_secs()),
+                ),
+                (
+                    "A password or key from one of those.",
+                    bytes(pgconnect::MAX_SECRET_BYTES),
                 ),
                 (
                     "One line of an access log.",

@@ -255,7 +255,7 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
             version: Some(ItemFile::FORMAT_VERSION),
             subject: self.subject.clone(),
             environments: self.environments.clone(),
-            items: read.into_stored(),
+            items: read.into_stored()?,
         };
         write_json(&file, &merged)?;
         self.lock().local.merge(items);

@@ -7,6 +7,7 @@ pub mod account;
 mod acknowledged_violations;
 pub mod ask_provider;
 pub mod background_lookups;
+pub mod batches;
 pub mod calibration;
 pub mod changes;
 pub mod clock;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::account::ProviderAccountContext;
 use crate::ask_provider::EvidenceFreshness;
+use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::executor::{LookupStorage, find_stored_lookup};
 use crate::live::{Reconciler, ReconciliationRunMode};
@@ -31,12 +32,6 @@ const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
 
 /// Up to this many abandoned payments are part of a plan over all payments, which may mark them as failed.
 pub const MAX_ABANDONED_TO_ASK_ABOUT: usize = 50;
-
-/// The number of parts into which a batch is split after a timeout.
-const BATCH_SPLIT_FACTOR: usize = 5;
-
-/// After this many single records have timed out, the database counts as too slow for the others too.
-const MAX_SLOW_RECORDS: usize = 2;
 
 /// The database, the payment providers and the operator with which a plan is made and carried out.
 pub struct OperatorSession {
@@ -201,33 +196,30 @@ impl OperatorSession {
         record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
     }
 
-    /// Reads several records, and returns them in the same order. A batch that times out is read in smaller parts.
+    /// Reads several records, and returns them in the same order. A record that cannot be read fails alone.
     pub async fn read_records(
         &self,
         ids: &[RecordId],
     ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         Box::pin(rowless::load_operations(&self.store, &self.providers, ids)).await;
         let mut all = Vec::with_capacity(ids.len());
-        let (mut size, mut slow_records) = (ids.len(), 0);
-        while let Some(part) = ids
-            .get(all.len()..)
-            .and_then(|rest| rest.chunks(size.max(1)).next())
-        {
-            match self.store.load_records_with_history(part).await {
-                Ok(read) => {
-                    all.extend(read.into_iter().zip(part).map(|(record, id)| {
-                        record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
-                    }));
-                    size = size.saturating_mul(2);
+        let mut batches = Batches::new(ids.len(), ids.len());
+        while let Some(batch) = batches.current().and_then(|positions| ids.get(positions)) {
+            match self.store.load_records_with_history(batch).await {
+                Ok(records) => {
+                    for (id, record) in batch.iter().zip(records) {
+                        all.push(record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone())));
+                    }
+                    batches.note_success();
                 }
-                Err(StoreError::TimedOut { .. }) if part.len() > 1 => {
-                    size = part.len().div_ceil(BATCH_SPLIT_FACTOR);
-                }
-                Err(error @ StoreError::TimedOut { .. }) if slow_records < MAX_SLOW_RECORDS => {
-                    slow_records += 1;
-                    all.push(Err(error.into()));
-                }
-                Err(error) => all.resize(ids.len(), Err(error.into())),
+                Err(error) => match batches.note_failure(&error) {
+                    Remedy::Divide => {}
+                    Remedy::LeaveOut => all.push(Err(error.into())),
+                    Remedy::GiveUp => {
+                        all.resize(ids.len(), Err(error.into()));
+                        break;
+                    }
+                },
             }
         }
         all

@@ -47,3 +47,22 @@ pub enum StoreError {
     #[error("the database reported an error: {meaning} (SQLSTATE {sqlstate})")]
     Database { sqlstate: String, meaning: String },
 }
+
+impl StoreError {
+    /// Whether the values of a single row can be the cause, so that a query without that row may succeed.
+    pub fn may_concern_one_row(&self) -> bool {
+        // Cardinality violations, data exceptions, and errors that a function of the team raises.
+        const SQLSTATE_CLASSES: [&str; 3] = ["21", "22", "P0"];
+        match self {
+            Self::Contract { .. } => true,
+            Self::Database { sqlstate, .. } => SQLSTATE_CLASSES
+                .iter()
+                .any(|class| sqlstate.starts_with(class)),
+            Self::Unreachable { .. }
+            | Self::Denied { .. }
+            | Self::TimedOut { .. }
+            | Self::WrongRule { .. }
+            | Self::CannotAnswer { .. } => false,
+        }
+    }
+}

@@ -27,6 +27,7 @@ pub mod rule;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
 pub mod settlement;
+pub mod shared;
 pub mod spelling;
 pub mod terms;
 pub mod text;

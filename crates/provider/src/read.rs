@@ -538,6 +538,27 @@ impl ParsedProviderCharge {
         self.merge_ids_from_related_object(checkout)
     }
 
+    /// Returns the charge as an item of a list. One that cannot be read keeps its ids, so that it stops only its own
+    /// purchase. Fails if it has no id to name it by.
+    pub fn into_listed(self) -> Result<ObservedCharge, String> {
+        let why = match self.whole {
+            Ok(whole) => return Ok(whole),
+            Err(why) => why,
+        };
+        let mut ids = self.refs.into_iter();
+        let Some(id) = ids.next() else {
+            return Err(why);
+        };
+        Ok(ObservedCharge {
+            aliases: ids.collect(),
+            reference: self.reference,
+            order: self.order,
+            provider_key: self.provider_key,
+            created_at: self.created_at,
+            ..ObservedCharge::unreadable(id, why)
+        })
+    }
+
     pub fn checkout_ids(&self) -> &[ProviderRef] {
         &self.checkouts
     }

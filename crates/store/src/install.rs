@@ -321,7 +321,7 @@ pub async fn execute_install_script_accepting(
 /// Stores open items as the installing user, whom the guard of an operator's calls would refuse.
 pub(crate) async fn save_open_items(
     options: &StoreOptions,
-    order: serde_json::Value,
+    order: &(impl serde::Serialize + Sync),
 ) -> Result<(), StoreError> {
     const SAVE_ITEMS_SQL: &str = "SELECT d.why FROM unstuck.do_save_open_items($1) d";
     let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
@@ -330,7 +330,7 @@ pub(crate) async fn save_open_items(
         connection.execute(BEGIN_READ_WRITE_SQL).await?;
         let call = sqlx::query_scalar(SAVE_ITEMS_SQL)
             .persistent(false)
-            .bind(order);
+            .bind(sqlx::types::Json(order));
         let refusal: Option<String> = call.fetch_one(&mut *connection).await?;
         connection.execute("COMMIT").await.map(|_| refusal)
     };

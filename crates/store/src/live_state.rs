@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::act::call::{GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use super::act::open_write_session;
@@ -15,6 +16,22 @@ use super::stored_items::StoredItems;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::live::{OpenItems, ReconciliationState};
+
+/// The number of items that one call stores. All items of a large incident would be a message of many megabytes.
+const ITEMS_PER_CALL: usize = 2_000;
+
+#[derive(Serialize)]
+struct ItemsToSave<'a> {
+    subject: &'a str,
+    #[serde(flatten)]
+    items: StoredItems,
+}
+
+#[derive(Serialize)]
+struct ProgressToSave<'a> {
+    key: &'a str,
+    state: &'a ReconciliationState,
+}
 
 impl PgStore {
     /// Returns the progress under a key, and then the items of a subject as [`Self::load_open_items`] does.
@@ -83,34 +100,58 @@ impl PgStore {
         items: &OpenItems<T>,
         progress: Option<(&str, &ReconciliationState)>,
     ) -> Result<(), StoreError> {
-        let stored = StoredItems::of(items);
-        let order = json!({ "subject": subject, "compared_to": stored.compared_to, "entries": stored.entries });
         if self.options.lifetime == StoreClientKind::Installer {
-            return crate::install::save_open_items(&self.options, order).await;
+            for part in parts_to_save(subject, items) {
+                crate::install::save_open_items(&self.options, &part?).await?;
+            }
+            return Ok(());
         }
         let mut line = open_write_session(self).await?;
-        let mut saved = Ok(());
-        if !items.is_empty() {
-            saved = expect_done(
-                call_guarded_function(self, &mut line, "do_save_open_items", order).await,
-            );
-        }
-        if let Some((key, state)) = progress.filter(|_| saved.is_ok()) {
-            let order = json!({ "key": key, "state": state });
-            saved = expect_done(
-                call_guarded_function(self, &mut line, "do_save_live_state", order).await,
-            );
-        }
+        let saving = async {
+            for part in parts_to_save(subject, items) {
+                let part = part?;
+                let call = call_guarded_function(self, &mut line, "do_save_open_items", &part);
+                expect_done(call.await)?;
+            }
+            let Some((key, state)) = progress else {
+                return Ok(());
+            };
+            let order = ProgressToSave { key, state };
+            expect_done(call_guarded_function(self, &mut line, "do_save_live_state", &order).await)
+        };
+        let saved = saving.await;
         line.close().await;
         saved
     }
 }
 
-fn last_document<T: DeserializeOwned>(mut found: Vec<Value>) -> Option<T> {
-    serde_json::from_value(found.pop()?).ok()
+/// Only the last part has the position, because that says that no older item is missing.
+fn parts_to_save<'a, T: Serialize + Clone + PartialEq>(
+    subject: &'a str,
+    items: &'a OpenItems<T>,
+) -> impl Iterator<Item = Result<ItemsToSave<'a>, StoreError>> {
+    let least = usize::from(!items.is_empty());
+    let count = items.entries.len().div_ceil(ITEMS_PER_CALL).max(least);
+    (0..count).map(move |part| {
+        let position = if part + 1 == count {
+            items.compared_to
+        } else {
+            None
+        };
+        let entries = items.entries.iter().skip(part * ITEMS_PER_CALL);
+        let items = StoredItems::of(position, entries.take(ITEMS_PER_CALL));
+        let items = items.map_err(|error| StoreError::CannotAnswer {
+            why: format!("the open items cannot be written as JSON: {error}"),
+        })?;
+        Ok(ItemsToSave { subject, items })
+    })
 }
 
-pub(super) fn items_in(found: Vec<Value>) -> Result<StoredItems, StoreError> {
+fn last_document<T: DeserializeOwned>(mut found: Vec<Box<RawValue>>) -> Option<T> {
+    serde_json::from_str(found.pop()?.get()).ok()
+}
+
+pub(super) fn items_in(found: Vec<Box<RawValue>>) -> Result<StoredItems, StoreError> {
     last_document(found).ok_or_else(|| StoreError::CannotAnswer {
         why: "the time in unstuck.live_position cannot be read. Have the schema's owner correct it"
             .to_owned(),

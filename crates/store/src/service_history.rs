@@ -7,6 +7,7 @@ mod planned;
 
 use std::collections::BTreeMap;
 
+use chrono::Datelike as _;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -252,9 +253,14 @@ impl PgStore {
     ) -> Result<Vec<T>, StoreError> {
         let query = schema.render_dry_run_query(name);
         let query = query.map_err(|why| StoreError::CannotAnswer { why })?;
-        parse_sampled_json(Value::Array(
-            self.fetch_rehearsal_rows(&query, given).await?,
-        ))
+        let rows: Vec<Value> = self.fetch_rehearsal_rows(&query, given).await?;
+        let (parsed, failed): (Vec<_>, Vec<_>) = rows
+            .into_iter()
+            .map(parse_sampled_json)
+            .partition(Result::is_ok);
+        // A sample can do without a few bad rows. If all are bad, the mapping is wrong.
+        let kept = if parsed.is_empty() { failed } else { parsed };
+        kept.into_iter().collect()
     }
 
     async fn fetch_rehearsal_rows<T: crate::rows::Field>(
@@ -390,7 +396,9 @@ fn operation_from_sample(
         (None, outcome) => outcome,
     };
     let is_services = history.resumes.is_empty() && record.status == RecordStatus::Done;
-    (is_sampled_payment && is_services).then(|| SampledPaymentOperation {
+    // PostgreSQL also has infinite times, from which no duration can be measured.
+    let has_real_time = (1..=9999).contains(&record.created_at.year());
+    (is_sampled_payment && is_services && has_real_time).then(|| SampledPaymentOperation {
         outcome,
         detail: history.detail,
         rows: BTreeMap::new(),

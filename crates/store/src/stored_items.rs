@@ -1,13 +1,13 @@
 //! Open items as the database and the state directory hold them.
 //!
-//! Each entry stays JSON until it is read by itself, so that one which is damaged, or comes from a later release,
+//! Each entry stays JSON text until it is read by itself, so that one which is damaged, or comes from a later release,
 //! neither hides the others nor is lost when they are saved.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::value::{RawValue, to_raw_value};
 
 use payments::live::{OpenItem, OpenItems};
 use payments::time::Instant;
@@ -18,30 +18,50 @@ const FORMAT_VERSION: u64 = 1;
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct StoredItems {
     pub(crate) compared_to: Option<Instant>,
-    pub(crate) entries: BTreeMap<String, Value>,
+    pub(crate) entries: BTreeMap<String, Box<RawValue>>,
 }
 
 /// The items of one place, and the entries there that this release cannot read.
 #[derive(Debug)]
 pub struct ReadItems<T> {
     pub items: OpenItems<T>,
-    unreadable: BTreeMap<String, Value>,
+    unreadable: BTreeMap<String, Box<RawValue>>,
+}
+
+#[derive(Serialize)]
+struct VersionedEntry<'a, T> {
+    version: u64,
+    #[serde(flatten)]
+    item: &'a OpenItem<T>,
+}
+
+#[derive(Deserialize)]
+struct EntryHeader {
+    #[serde(default = "first_version")]
+    version: u64,
+    /// It has to be present, because only an explicit null says that an item has ended.
+    #[serde(rename = "content")]
+    _content: IgnoredAny,
+}
+
+fn first_version() -> u64 {
+    1
 }
 
 impl StoredItems {
-    pub(crate) fn of<T: Serialize>(items: &OpenItems<T>) -> Self {
+    pub(crate) fn of<'a, T: Serialize + 'a>(
+        compared_to: Option<Instant>,
+        items: impl IntoIterator<Item = (&'a String, &'a OpenItem<T>)>,
+    ) -> serde_json::Result<Self> {
         let mut entries = BTreeMap::new();
-        for (id, item) in &items.entries {
-            let mut entry = json!(item);
-            if let Some(fields) = entry.as_object_mut() {
-                fields.insert("version".to_owned(), FORMAT_VERSION.into());
-            }
-            entries.insert(id.clone(), entry);
+        for (id, item) in items {
+            let version = FORMAT_VERSION;
+            entries.insert(id.clone(), to_raw_value(&VersionedEntry { version, item })?);
         }
-        Self {
-            compared_to: items.compared_to,
+        Ok(Self {
+            compared_to,
             entries,
-        }
+        })
     }
 
     pub fn read<T: DeserializeOwned>(self) -> ReadItems<T> {
@@ -67,18 +87,17 @@ impl<T: Serialize> ReadItems<T> {
     }
 
     /// Returns what to store. An unreadable entry stays as it was, even if there is a new item with its id.
-    pub fn into_stored(self) -> StoredItems {
-        let mut stored = StoredItems::of(&self.items);
+    pub fn into_stored(self) -> serde_json::Result<StoredItems> {
+        let mut stored = StoredItems::of(self.items.compared_to, &self.items.entries)?;
         stored.entries.extend(self.unreadable);
-        stored
+        Ok(stored)
     }
 }
 
-fn read_entry<T: DeserializeOwned>(entry: &Value) -> Option<OpenItem<T>> {
-    let version = entry.get("version").map_or(Some(1), Value::as_u64)?;
-    // Only an explicit null says that an item has ended.
-    if version > FORMAT_VERSION || entry.get("content").is_none() {
+fn read_entry<T: DeserializeOwned>(entry: &RawValue) -> Option<OpenItem<T>> {
+    let header: EntryHeader = serde_json::from_str(entry.get()).ok()?;
+    if header.version > FORMAT_VERSION {
         return None;
     }
-    OpenItem::deserialize(entry).ok()
+    serde_json::from_str(entry.get()).ok()
 }

@@ -1,7 +1,7 @@
 //! Reads and writes the files of the state directory.
 
 use std::fs::{self, DirBuilder, File};
-use std::io::{self, ErrorKind, Write as _};
+use std::io::{self, BufWriter, ErrorKind, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
@@ -76,7 +76,10 @@ pub(super) fn create_parent(file: &Path) -> io::Result<&Path> {
 pub(super) fn write_json(file: &Path, value: &impl Serialize) -> io::Result<()> {
     let directory = create_parent(file)?;
     let mut new = tempfile::NamedTempFile::new_in(directory)?;
-    new.write_all(&serde_json::to_vec(value)?)?;
+    let mut writer = BufWriter::new(&mut new);
+    serde_json::to_writer(&mut writer, value)?;
+    writer.flush()?;
+    drop(writer);
     new.as_file().sync_all()?;
     new.persist(file)?;
     match File::open(directory)?.sync_all() {

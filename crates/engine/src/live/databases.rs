@@ -8,13 +8,13 @@ use futures_util::future::join_all;
 use tokio::sync::SetOnce;
 use tokio::time::{Instant as Moment, sleep_until, timeout};
 
+use crate::batches::{Batches, Remedy};
 use crate::clock;
 use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
-use payments::links::ChargeLinkColumn;
-use payments::live::{
-    ChargeRowMatch, DatabaseRowMatches, FindingAcknowledgementKey, ReconciliationFailure,
-};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::live::{DatabaseRowMatches, FindingAcknowledgementKey, ReconciliationFailure};
+use payments::shared::Shared;
 use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
 use store::postgres::PgStore;
@@ -181,33 +181,18 @@ impl SharedDatabases {
         provider: &HttpProvider,
         charges: &[ObservedCharge],
     ) -> Vec<Option<DatabaseRowMatches>> {
+        let shared: Vec<_> = charges.iter().cloned().map(Shared::from).collect();
+        self.rows_matching_shared_charges(provider, &shared).await
+    }
+
+    pub async fn rows_matching_shared_charges(
+        &mut self,
+        provider: &HttpProvider,
+        charges: &[Shared<ObservedCharge>],
+    ) -> Vec<Option<DatabaseRowMatches>> {
         let links = provider.charge_fields_holding_our_ids();
-        self.run_query_on_each(|store| {
-            let mut charges = charges.to_vec();
-            let links = links.clone();
-            async move {
-                let mut all = DatabaseRowMatches::default();
-                let firsts = (0..).step_by(MAX_CHARGES_PER_QUERY);
-                for (piece, first) in charges.chunks_mut(MAX_CHARGES_PER_QUERY).zip(firsts) {
-                    if links.has_link_for_column(ChargeLinkColumn::OrderCode)
-                        || links.has_link_for_column(ChargeLinkColumn::Reference)
-                    {
-                        store.attribute_charges_to_rows(piece, &links).await?;
-                    }
-                    let mut found = match_charges_and_check_clock(&store, piece).await?;
-                    found.drop_coincidental_row_number_matches(piece, &links);
-                    all.paid_once = found.paid_once;
-                    all.decisions.merge(found.decisions);
-                    all.rows
-                        .extend(found.rows.into_iter().map(|hit| ChargeRowMatch {
-                            charge: first + hit.charge,
-                            ..hit
-                        }));
-                }
-                Ok(all)
-            }
-        })
-        .await
+        self.run_query_on_each(|store| match_in_batches(store, charges.to_vec(), links.clone()))
+            .await
     }
 
     /// Returns those findings in `keys` that an operator has acknowledged in any database. An
@@ -222,6 +207,51 @@ impl SharedDatabases {
         });
         found.await.into_iter().flatten().flatten().collect()
     }
+}
+
+async fn match_in_batches(
+    store: Arc<PgStore>,
+    charges: Vec<Shared<ObservedCharge>>,
+    links: ChargeFieldLinks,
+) -> Result<DatabaseRowMatches, StoreError> {
+    let mut all = DatabaseRowMatches::default();
+    let mut batches = Batches::new(charges.len(), MAX_CHARGES_PER_QUERY);
+    while let Some(positions) = batches.current() {
+        let first = positions.start;
+        let batch = charges.get(positions).unwrap_or_default();
+        let mut batch: Vec<ObservedCharge> = batch.iter().map(Shared::to_inner).collect();
+        match match_batch(&store, &mut batch, &links).await {
+            Ok(found) => {
+                all.append(found, first);
+                batches.note_success();
+            }
+            // A slow database is not asked again. The next round goes on where this one ends.
+            Err(error @ StoreError::TimedOut { .. }) => return Err(error),
+            Err(error) => match batches.note_failure(&error) {
+                Remedy::Divide => {}
+                Remedy::LeaveOut => {
+                    all.unreadable.insert(first, error.to_string());
+                }
+                Remedy::GiveUp => return Err(error),
+            },
+        }
+    }
+    Ok(all)
+}
+
+async fn match_batch(
+    store: &PgStore,
+    charges: &mut [ObservedCharge],
+    links: &ChargeFieldLinks,
+) -> Result<DatabaseRowMatches, StoreError> {
+    if links.has_link_for_column(ChargeLinkColumn::OrderCode)
+        || links.has_link_for_column(ChargeLinkColumn::Reference)
+    {
+        store.attribute_charges_to_rows(charges, links).await?;
+    }
+    let mut found = match_charges_and_check_clock(store, charges).await?;
+    found.drop_coincidental_row_number_matches(charges, links);
+    Ok(found)
 }
 
 /// Runs a query in its own task, so that it is never cancelled. Cancelling would close its

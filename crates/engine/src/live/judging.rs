@@ -21,7 +21,7 @@ pub(super) async fn read_purchases(
     now: Instant,
 ) -> Vec<Option<DatabaseRowMatches>> {
     let rows = databases
-        .rows_matching_charges(account.provider(), &state.tracked_charges())
+        .rows_matching_shared_charges(account.provider(), &state.tracked_charges())
         .await;
     let wanted = state.foreign_charges_to_read(&account.scope, &rows);
     for peer in &account.peers {

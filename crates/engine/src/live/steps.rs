@@ -10,7 +10,6 @@ use super::slices::{ListedPages, SliceQueue, split_into_slices};
 use crate::account::ProviderAccountContext;
 use crate::calibration::calibrate_provider;
 use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::live::{
     ChargeId, ChargeListingPurpose, ChargePeriodToList, ListedCharge, ListedPeriod,
@@ -319,7 +318,7 @@ impl ReconciliationWorker<'_> {
             .map(|(charge, fields)| ListedCharge { charge, fields })
             .collect();
         round.add_known_aliases(&mut page);
-        let charges: Vec<ObservedCharge> = page.iter().map(|one| one.charge.clone()).collect();
+        let charges: Vec<_> = page.iter().map(|listed| listed.charge.clone()).collect();
         let rows = self
             .databases
             .rows_matching_charges(self.provider, &charges)

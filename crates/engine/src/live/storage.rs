@@ -10,6 +10,7 @@ use guard::plan::hash_plan_parts;
 use monitor::snapshot::StorageFaults;
 use payments::ids::ProviderName;
 use payments::live::{ChargeItems, ReconciliationState, TrackedCharge};
+use payments::shared::Shared;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
@@ -45,7 +46,7 @@ struct SavedVersion {
 pub struct ReconciliationStorage {
     provider: ProviderName,
     key: String,
-    items: ItemStorage<TrackedCharge>,
+    items: ItemStorage<Shared<TrackedCharge>>,
     last_error: Mutex<Option<StorageError>>,
 }
 

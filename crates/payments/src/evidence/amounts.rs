@@ -28,6 +28,23 @@ impl ObservedCharge {
         }
     }
 
+    /// Returns what stands for a listed charge that could not be parsed. Its status is not known, so it rules out any
+    /// conclusion about its purchase.
+    pub fn unreadable(id: ProviderRef, why: String) -> Self {
+        Self {
+            raw: why,
+            ..Self::with_id_only(id, ChargeStatusClass::Unrecognised)
+        }
+    }
+
+    /// Returns the reason that was given to [`Self::unreadable`].
+    pub fn why_unreadable(&self) -> Option<&str> {
+        let is_unreadable = self.class == ChargeStatusClass::Unrecognised
+            && self.money.currency.is_empty()
+            && !self.raw.is_empty();
+        is_unreadable.then_some(&self.raw)
+    }
+
     /// Returns the status that the amounts support. Providers call a refunded charge succeeded, a partly refunded one
     /// reversed, and a partly captured one authorised.
     pub fn status(&self) -> ChargeStatusClass {

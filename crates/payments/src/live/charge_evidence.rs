@@ -8,6 +8,7 @@ mod candidates;
 mod proving;
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,7 @@ use crate::balance::PaymentRowState;
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{ProviderAccount, ProviderRef};
 use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, TimeWindow};
+use crate::shared::Shared;
 use crate::time::{Instant, Seconds};
 
 pub use candidates::{CandidateCharge, CandidateMatchStrength, LookedUpPayment};
@@ -55,7 +57,7 @@ struct LastSuccessfulCalibration {
 #[serde(default)]
 pub struct ProviderChargeCache {
     /// The provider's charges that are not recorded in any paid payment row, by their primary provider id.
-    open: BTreeMap<ProviderRef, TrackedCharge>,
+    open: BTreeMap<ProviderRef, Shared<TrackedCharge>>,
     /// The periods whose charges were listed completely, by provider account. The account that owns the API key has the
     /// empty name.
     listed: BTreeMap<String, ListedChargePeriods>,
@@ -77,7 +79,7 @@ impl ProviderChargeCache {
         let (is_open, purchase) = match owner {
             ChargeAttribution::NotKnown => return,
             ChargeAttribution::SomePaidRow => (false, None),
-            ChargeAttribution::Nobody => (
+            ChargeAttribution::Nobody | ChargeAttribution::Unreadable(_) => (
                 !charge.is_filtered && charge.charge.class != ChargeStatusClass::Failed,
                 None,
             ),
@@ -104,10 +106,12 @@ impl ProviderChargeCache {
     /// Stores a charge. If it is already stored, the more recently fetched version is kept, with the ids of both.
     pub(super) fn upsert_charge_without_paid_row(&mut self, mut charge: TrackedCharge) {
         let ids: Vec<ProviderRef> = charge_id_and_aliases(&charge.charge).cloned().collect();
+        let mut entry = None;
         for id in &ids {
-            let Some(mut earlier) = self.open.remove(id) else {
+            let Some(stored) = self.open.remove(id) else {
                 continue;
             };
+            let mut earlier = entry.insert(stored).to_inner();
             if earlier.read_at > charge.read_at {
                 std::mem::swap(&mut earlier, &mut charge);
             }
@@ -115,7 +119,9 @@ impl ProviderChargeCache {
             charge.merge_earlier_fetch(earlier);
             (charge.purchase, charge.finding) = (purchase, None);
         }
-        self.open.insert(charge.id().clone(), charge);
+        let mut entry = entry.unwrap_or_else(|| charge.clone().into());
+        entry.set(charge);
+        self.open.insert(entry.id().clone(), entry);
     }
 
     /// Updates the cached copy of a charge after it was fetched again by its id. This applies to charges that no paid
@@ -173,7 +179,7 @@ impl ProviderChargeCache {
         end: impl Fn(&ListedChargePeriod) -> Instant,
     ) {
         for charge in more.open.values() {
-            self.upsert_charge_without_paid_row(charge.clone());
+            self.upsert_charge_without_paid_row(charge.to_inner());
         }
         for (account, periods) in &more.listed {
             let known = self.listed.entry(account.clone()).or_default();
@@ -189,7 +195,7 @@ impl ProviderChargeCache {
     /// Returns true if the cache `more` adds enough new information to this one to justify saving the state again.
     pub fn is_update_worth_saving(&self, more: &Self) -> bool {
         const MIN_NEW_TIME_SPAN_TO_SAVE: Seconds = Seconds(900);
-        let is_new = |(id, charge): (&ProviderRef, &TrackedCharge)| {
+        let is_new = |(id, charge): (&ProviderRef, &Shared<TrackedCharge>)| {
             let known = self.open.get(id);
             known.is_none_or(|known| known.charge.class != charge.charge.class)
         };
@@ -223,7 +229,7 @@ impl ProviderChargeCache {
         let is_decline = |one: &TrackedCharge| one.charge.class == ChargeStatusClass::Failed;
         self.evict_oldest(MAX_DECLINES, is_decline);
         let evicted = self.evict_oldest(MAX_UNRECORDED_CHARGES, |one| !is_decline(one));
-        let end = |one: &TrackedCharge| ASSUMED_CLOCK_SKEW.after(one.made_at());
+        let end = |one: &Shared<TrackedCharge>| ASSUMED_CLOCK_SKEW.after(one.made_at());
         let Some(until) = evicted.iter().map(end).max() else {
             return;
         };
@@ -242,8 +248,10 @@ impl ProviderChargeCache {
         &mut self,
         most: usize,
         is_of_kind: impl Fn(&TrackedCharge) -> bool,
-    ) -> Vec<TrackedCharge> {
-        let of_kind = self.open.values().filter(|one| is_of_kind(one));
+    ) -> Vec<Shared<TrackedCharge>> {
+        let of_kind = self
+            .charges_without_paid_row()
+            .filter(|one| is_of_kind(one));
         let mut times: Vec<Instant> = of_kind.map(TrackedCharge::made_at).collect();
         times.sort_unstable();
         let newest = times.iter().rev().nth(most).copied();
@@ -281,7 +289,7 @@ impl ProviderChargeCache {
         &self,
         from: Instant,
     ) -> impl Iterator<Item = &TrackedCharge> {
-        self.open.values().filter(move |kept| {
+        self.charges_without_paid_row().filter(move |kept| {
             kept.purchase.is_none() && kept.made_at() >= from && kept.charge.is_fully_refunded()
         })
     }
@@ -296,12 +304,12 @@ impl ProviderChargeCache {
             .filter(|kept| {
                 kept.charge.is_fully_refunded() || kept.charge.is_being_refunded_in_full()
             })
-            .map(|kept| kept.charge.clone())
+            .map(|kept| kept.charge.to_inner())
             .collect()
     }
 
     pub(super) fn charges_without_paid_row(&self) -> impl Iterator<Item = &TrackedCharge> {
-        self.open.values()
+        self.open.values().map(Deref::deref)
     }
 
     /// Records that a charge could not be fetched again, so that other charges are fetched before it is retried.

@@ -18,13 +18,10 @@ use crate::balance::{
 };
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
+use crate::shared::Shared;
 use crate::time::{Instant, Seconds};
 
 /// The result of comparing a tracked charge with our rows.
-#[expect(
-    clippy::large_enum_variant,
-    reason = "most kept charges have a finding, so a box would save nothing"
-)]
 pub(super) enum ChargeComparisonOutcome {
     /// The charge agrees with our payment rows, so live reconciliation stops tracking it.
     Agrees,
@@ -33,7 +30,7 @@ pub(super) enum ChargeComparisonOutcome {
     Unchanged,
     Kept {
         purchase: Option<PurchaseKey>,
-        finding: Option<ReconciliationFinding>,
+        finding: Option<Shared<ReconciliationFinding>>,
         may_pay: Vec<PaymentId>,
         is_awaited: bool,
     },
@@ -90,7 +87,9 @@ impl ChargeComparer<'_> {
         let owners = match_to_purchases(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
             let outcome = match owner {
-                ChargeAttribution::NotKnown => ChargeComparisonOutcome::Unchanged,
+                ChargeAttribution::NotKnown | ChargeAttribution::Unreadable(_) => {
+                    ChargeComparisonOutcome::Unchanged
+                }
                 ChargeAttribution::SomePaidRow => ChargeComparisonOutcome::Agrees,
                 ChargeAttribution::Nobody if charge.is_filtered => ChargeComparisonOutcome::Agrees,
                 ChargeAttribution::Purchase(owned)
@@ -292,7 +291,7 @@ impl ChargeComparer<'_> {
             .foreign
             .get(id)
             .filter(|reading| reading.presence == ChargePresenceAtProvider::Found)?;
-        let mut charge = reading.charge.clone();
+        let mut charge = reading.charge.to_inner();
         charge.aliases.push(id.clone());
         charge.order.clone_from(&hit.row.order);
         charge.reference = Some(hit.row.payment.clone());
@@ -372,8 +371,8 @@ impl ChargeComparer<'_> {
         charge: &TrackedCharge,
         row: Option<(usize, &PaymentRow)>,
         what: &Discrepancy,
-    ) -> ReconciliationFinding {
-        ReconciliationFinding {
+    ) -> Shared<ReconciliationFinding> {
+        let finding = ReconciliationFinding {
             kind: what.kind,
             provider: self.provider.clone(),
             charge: charge.id().clone(),
@@ -390,6 +389,10 @@ impl ChargeComparer<'_> {
                 _ => charge.made_at(),
             },
             detail: what.detail.clone(),
+        };
+        match &charge.finding {
+            Some(earlier) if **earlier == finding => earlier.clone(),
+            Some(_) | None => finding.into(),
         }
     }
 }

@@ -45,9 +45,17 @@ pub(super) fn match_to_purchases(
             }
         }
     }
-    hits.iter()
-        .map(|hits| attribute_one_charge(hits, databases))
-        .collect()
+    let mut owners = Vec::with_capacity(count);
+    for (index, hits) in hits.iter().enumerate() {
+        let mut responding = databases.iter().flatten();
+        owners.push(
+            match responding.find_map(|matches| matches.unreadable.get(&index)) {
+                Some(why) => ChargeAttribution::Unreadable(why),
+                None => attribute_one_charge(hits, databases),
+            },
+        );
+    }
+    owners
 }
 
 fn attribute_one_charge<'m>(

@@ -113,6 +113,8 @@ pub struct DatabaseRowMatches {
     /// Whether each order is paid only once, so that a second charge is a duplicate.
     pub paid_once: bool,
     pub decisions: Decisions,
+    /// The reason why the rows of a charge could not be read, by the charge's index.
+    pub unreadable: BTreeMap<usize, String>,
 }
 
 impl DatabaseRowMatches {
@@ -161,6 +163,17 @@ impl DatabaseRowMatches {
             rows: matches.into_values().collect(),
             paid_once,
             decisions: purchases.decisions,
+            unreadable: BTreeMap::new(),
+        }
+    }
+
+    /// Adds the matches of a later batch, whose first charge has the index `first`.
+    pub fn append(&mut self, batch: Self, first: usize) {
+        self.paid_once = batch.paid_once;
+        self.decisions.merge(batch.decisions);
+        for mut hit in batch.rows {
+            hit.charge += first;
+            self.rows.push(hit);
         }
     }
 

@@ -11,6 +11,7 @@ mod saved;
 mod wanted;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
@@ -27,7 +28,7 @@ use super::foreign::ForeignCharges;
 use super::grace::RecordingDelays;
 use super::list_check::ListCompletenessCheck;
 use super::periods::Periods;
-use super::purchases::match_to_purchases;
+use super::purchases::{ChargeAttribution, match_to_purchases};
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup};
 use super::rule_candidates::{CandidateProgress, RuleCandidate};
 use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
@@ -40,6 +41,7 @@ use crate::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{PaymentId, ProviderAccount, ProviderName, ProviderRef};
 use crate::query::TimeWindow;
+use crate::shared::Shared;
 use crate::time::{Instant, Seconds};
 
 pub use items::ChargeItems;
@@ -221,7 +223,7 @@ pub struct ReconciliationState {
     #[serde(default)]
     open_items: usize,
     pub(super) newest_charge: Option<Instant>,
-    pub(super) tracked: BTreeMap<ProviderRef, TrackedCharge>,
+    pub(super) tracked: BTreeMap<ProviderRef, Shared<TrackedCharge>>,
     /// The ids of the charges that still have to be fetched from the provider before the reconciliation is complete.
     pub(super) unread: BTreeSet<ChargeId>,
     /// The charges that may have changed since they were compared. They are read too, unless a list shows them first.
@@ -436,7 +438,7 @@ impl ReconciliationState {
     }
 
     /// Returns the tracked charges, in the order in which [`Self::compare_tracked_charges`] expects their rows.
-    pub fn tracked_charges(&self) -> Vec<ObservedCharge> {
+    pub fn tracked_charges(&self) -> Vec<Shared<ObservedCharge>> {
         self.tracked
             .values()
             .map(|one| one.charge.clone())
@@ -476,12 +478,20 @@ impl ReconciliationState {
             capabilities: scope.capabilities,
             unread_ids: self.unread.len(),
         };
-        let charges: Vec<&TrackedCharge> = self.tracked.values().collect();
+        let charges: Vec<&TrackedCharge> = self.all_tracked().collect();
         let mut judgement = judge.compare_charges_with_rows(&charges, databases);
-        for (charge, owner) in charges
-            .iter()
-            .zip(match_to_purchases(charges.len(), databases))
-        {
+        let owners = match_to_purchases(charges.len(), databases);
+        for (charge, owner) in self.tracked.values_mut().zip(owners) {
+            let rows_error = match owner {
+                ChargeAttribution::Unreadable(why) => Some(why.into()),
+                ChargeAttribution::Purchase(_)
+                | ChargeAttribution::Nobody
+                | ChargeAttribution::NotKnown
+                | ChargeAttribution::SomePaidRow => None,
+            };
+            if charge.rows_error != rows_error {
+                charge.rows_error = rows_error;
+            }
             if charge.presence == ChargePresenceAtProvider::Found
                 && charge.custody != Custody::Inherited
             {
@@ -509,10 +519,14 @@ impl ReconciliationState {
                     may_pay,
                     is_awaited,
                 }) => {
-                    one.purchase = purchase;
-                    one.finding = finding;
-                    one.may_pay = may_pay;
-                    one.is_awaited = is_awaited;
+                    let judged = TrackedCharge {
+                        purchase,
+                        finding,
+                        may_pay,
+                        is_awaited,
+                        ..one.to_inner()
+                    };
+                    one.set(judged);
                 }
             }
             true
@@ -559,6 +573,10 @@ impl ReconciliationState {
         self.unread.len() > before
     }
 
+    pub(super) fn all_tracked(&self) -> impl Iterator<Item = &TrackedCharge> {
+        self.tracked.values().map(Deref::deref)
+    }
+
     pub(super) fn is_tracked(&self, id: &ProviderRef) -> bool {
         let tracked = &self.tracked;
         tracked.contains_key(id) || tracked.values().any(|one| one.charge.aliases.contains(id))
@@ -567,7 +585,7 @@ impl ReconciliationState {
     /// Returns all mismatches that reconciliation has found, acknowledged or not.
     pub fn findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
         let own = (self.tracked.values()).filter(|one| one.custody != Custody::Inherited);
-        own.filter_map(|one| one.finding.as_ref())
+        own.filter_map(|one| one.finding.as_deref())
     }
 
     /// Builds the reconciliation summary for one database. `problem` is an error that occurred since the last
@@ -598,10 +616,7 @@ impl ReconciliationState {
             (Some(problem), _) => LiveReconciliationStatus::NotKnown {
                 why: problem.to_string(),
             },
-            (None, LiveReconciliationPhase::Current) if self.count_just_paid() > 0 => {
-                LiveReconciliationStatus::CatchingUp
-            }
-            (None, LiveReconciliationPhase::Current) => LiveReconciliationStatus::Compared,
+            (None, LiveReconciliationPhase::Current) => self.status_after_whole_round(scope),
             (None, LiveReconciliationPhase::CatchingUp) if self.unread.is_empty() => {
                 LiveReconciliationStatus::CatchingUp
             }
@@ -641,6 +656,30 @@ impl ReconciliationState {
                 .collect(),
             not_covered: self.blind_spots(scope, database),
         }
+    }
+
+    fn status_after_whole_round(
+        &self,
+        scope: &LiveReconciliationSettings,
+    ) -> LiveReconciliationStatus {
+        // A charge that stays unreadable is given up when it leaves the window, unless it has a finding.
+        let since = self.round_at.map(|at| scope.comparison_window(at).from);
+        let mut obstacles = self
+            .tracked
+            .values()
+            .filter(|charge| Some(charge.made_at()) >= since || charge.finding.is_some())
+            .filter_map(|charge| Some((charge.id(), charge.obstacle()?)));
+        if let Some((id, why)) = obstacles.next() {
+            let why = match obstacles.count() {
+                0 => format!("only {id}, because {why}"),
+                more => format!("only {id} and {more} more, the first because {why}"),
+            };
+            return LiveReconciliationStatus::NotKnown { why };
+        }
+        if self.count_just_paid() > 0 {
+            return LiveReconciliationStatus::CatchingUp;
+        }
+        LiveReconciliationStatus::Compared
     }
 
     fn count_just_paid(&self) -> usize {

@@ -91,7 +91,7 @@ pub(super) enum Custody {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrackedCharge {
-    pub(super) charge: ObservedCharge,
+    pub(super) charge: Shared<ObservedCharge>,
     pub(super) presence: ChargePresenceAtProvider,
     pub(super) source: ChargeFetchMethod,
     /// Whether the charge filter excludes this charge. An excluded charge is compared only if a payment row stores its
@@ -100,7 +100,7 @@ pub struct TrackedCharge {
     pub(super) account: Option<ProviderAccount>,
     pub(super) read_at: Instant,
     pub(super) purchase: Option<PurchaseKey>,
-    pub(super) finding: Option<ReconciliationFinding>,
+    pub(super) finding: Option<Shared<ReconciliationFinding>>,
     /// The unfinished payments that this charge may belong to. They are therefore not counted as abandoned.
     pub(super) may_pay: Vec<PaymentId>,
     /// Whether its open rows are expected to wait: it is the hold of a placed order, or the shop still has time to
@@ -116,6 +116,9 @@ pub struct TrackedCharge {
     pub(super) seen_paid_at: Option<Instant>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) refunded_double: Option<Box<RefundedDouble>>,
+    /// The reason why its rows could not be read when it was last compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) rows_error: Option<Box<str>>,
     #[serde(skip)]
     pub(super) custody: Custody,
 }
@@ -139,7 +142,7 @@ impl TrackedCharge {
             ..ChargeDetails::default()
         };
         Self {
-            charge,
+            charge: charge.into(),
             presence: ChargePresenceAtProvider::Found,
             source: ChargeFetchMethod::List,
             is_filtered: false,
@@ -151,6 +154,7 @@ impl TrackedCharge {
             is_awaited: false,
             seen_paid_at: None,
             refunded_double: None,
+            rows_error: None,
             custody: Custody::Progress,
         }
     }
@@ -175,18 +179,19 @@ impl TrackedCharge {
         self.seen_paid_at = is_newly_paid
             .then_some(self.read_at)
             .or(earlier.seen_paid_at);
+        let mut merged = self.charge.to_inner();
         let old = earlier.charge;
-        for id in old.aliases.into_iter().chain([old.provider_ref]) {
-            if !self.charge.is_known_by_id(&id) {
-                self.charge.aliases.push(id);
+        for id in old.aliases.iter().chain([&old.provider_ref]) {
+            if !merged.is_known_by_id(id) {
+                merged.aliases.push(id.clone());
             }
         }
-        self.charge.order = self.charge.order.take().or(old.order);
-        self.charge.reference = self.charge.reference.take().or(old.reference);
-        if self.presence == ChargePresenceAtProvider::UnknownId || self.charge.created_at.is_none()
-        {
-            self.charge.created_at = old.created_at;
+        merged.order = merged.order.or_else(|| old.order.clone());
+        merged.reference = merged.reference.or_else(|| old.reference.clone());
+        if self.presence == ChargePresenceAtProvider::UnknownId || merged.created_at.is_none() {
+            merged.created_at = old.created_at;
         }
+        self.charge.set(merged);
         self.refunded_double = match &earlier.finding {
             _ if !matches!(
                 self.charge.status(),
@@ -197,7 +202,7 @@ impl TrackedCharge {
             }
             Some(finding) if finding.kind == FindingKind::ChargedTwice => {
                 Some(Box::new(RefundedDouble {
-                    finding: finding.clone(),
+                    finding: finding.to_inner(),
                     seen_at: self.read_at,
                 }))
             }
@@ -217,6 +222,14 @@ impl TrackedCharge {
         self.refunded_double
             .as_ref()
             .is_some_and(|refunded| self.read_at < REFUND_WATCH.after(refunded.seen_at))
+    }
+
+    /// Says why this charge cannot be compared with our rows, if it cannot.
+    pub(super) fn obstacle(&self) -> Option<String> {
+        match &self.rows_error {
+            Some(why) => Some(format!("its rows cannot be read: {why}")),
+            None => self.charge.why_unreadable().map(str::to_owned),
+        }
     }
 
     pub(super) fn id(&self) -> &ProviderRef {

@@ -131,7 +131,7 @@ impl ReconciliationState {
     pub fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {
         let tracked = self.tracked.get(id)?;
         Some(AccountCharge {
-            charge: tracked.charge.clone(),
+            charge: tracked.charge.to_inner(),
             account: tracked.account.clone(),
         })
     }
@@ -146,7 +146,7 @@ impl ReconciliationState {
         let mut charges = Vec::new();
         for kept in self.evidence.refunded_without_row(from) {
             charges.push(AccountCharge {
-                charge: kept.charge.clone(),
+                charge: kept.charge.to_inner(),
                 account: kept.account.clone(),
             });
         }

@@ -142,12 +142,12 @@ impl LookUpRunner<'_> {
         let mut observed = Vec::with_capacity(charges.len());
         let mut fields = Vec::with_capacity(charges.len());
         for charge in charges {
-            let charge = match look_up.detail {
+            let mut charge = match look_up.detail {
                 ListedChargeDetail::Whole => self.add_dispute_outcome(charge, steps).await,
                 ListedChargeDetail::Abridged => charge,
             };
-            observed.push(charge.whole.map_err(super::no_response_outcome)?);
-            fields.push(charge.link_fields);
+            fields.push(std::mem::take(&mut charge.link_fields));
+            observed.push(charge.into_listed().map_err(super::no_response_outcome)?);
         }
         Ok(ChargePageBatch {
             charges: observed,

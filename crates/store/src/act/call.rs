@@ -1,7 +1,10 @@
 //! Sends one guarded call, and decides from its failure whether it may have reached the database.
 
+use serde::Serialize;
 use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
 use sqlx::postgres::PgRow;
+use sqlx::types::Json;
 use sqlx::{Executor, PgConnection};
 
 use crate::batch::{StatementBatch, StatementBatchResponse, sql_text_literal};
@@ -70,7 +73,17 @@ pub(crate) async fn call_guarded_function(
     store: &PgStore,
     line: &mut DatabaseSession,
     function: &str,
-    order: Value,
+    order: impl Serialize,
+) -> Result<GuardedCallResponse, GuardedCallError> {
+    let order = to_raw_value(&order).map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
+    call_with_json(store, line, function, Json(order)).await
+}
+
+async fn call_with_json(
+    store: &PgStore,
+    line: &mut DatabaseSession,
+    function: &str,
+    order: Json<Box<RawValue>>,
 ) -> Result<GuardedCallResponse, GuardedCallError> {
     let checked = guarded_call_statement(store, function).await?;
     let has_usual_defaults = store
@@ -222,7 +235,7 @@ async fn send_call_batch(
 async fn send_single_call(
     connection: &mut PgConnection,
     checked: &Checked,
-    order: Value,
+    order: Json<Box<RawValue>>,
     transaction: CallTransactionMode,
 ) -> Result<Vec<PgRow>, GuardedCallError> {
     let not_sent =

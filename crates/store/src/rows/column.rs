@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use payments::next_step::ResumeKind;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::ResultRowReader;
 use guard::approval::{ApprovalState, ResumeRequestState, StoredPlan};
@@ -78,7 +79,7 @@ columns!("bool": bool; );
 columns!("text[]": Vec<String>; );
 columns!("int4": i32; );
 columns!("int8": i64; LogId = LogId, EvidenceId = EvidenceId, ApprovalId = ApprovalId, ResumeId = ResumeId, Attempt = Attempt);
-columns!("jsonb": Value; );
+columns!("jsonb": Value, Box<RawValue>; );
 columns!("text": String;
     PaymentStatus = |word: String| Self::from(word.as_str()), RecordStatus = |word: String| Self::from(word.as_str()),
     RecoveryPoint = |word: String| Self::from(word.as_str()),

@@ -1,6 +1,7 @@
 //! One row, read column by column.
 
 use chrono::DateTime;
+use serde_json::value::RawValue;
 use sqlx::postgres::{PgRow, PgValueFormat, Postgres};
 use sqlx::{Column, Decode, Row, Type as SqlType, TypeInfo, ValueRef};
 
@@ -97,16 +98,15 @@ impl<'r> ResultRowReader<'r> {
         &self,
         column: &str,
     ) -> Result<T, StoreError> {
-        serde_json::from_value(self.get::<Option<_>>(column)?.unwrap_or_default()).map_err(
-            |error| {
-                tracing::warn!(column, error = %error, "a document could not be read");
-                self.column_mismatch_error(
-                    column,
-                    "a JSON document of the expected structure",
-                    "a different structure",
-                )
-            },
-        )
+        let document = self.decode_column::<&RawValue>(column, "jsonb")?;
+        serde_json::from_str(document.map_or("null", RawValue::get)).map_err(|error| {
+            tracing::warn!(column, error = %error, "a document could not be read");
+            self.column_mismatch_error(
+                column,
+                "a JSON document of the expected structure",
+                "a different structure",
+            )
+        })
     }
 
     /// Reads a `timestamptz` column from its raw microseconds. PostgreSQL's range of instants is wider than ours and

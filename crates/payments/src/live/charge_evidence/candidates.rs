@@ -66,7 +66,7 @@ impl LookedUpPayment<'_> {
         }
         Some(CandidateCharge {
             claim: self.match_strength(open)?,
-            charge: open.charge.clone(),
+            charge: open.charge.to_inner(),
             read_at: open.read_at,
         })
     }

@@ -254,8 +254,11 @@ impl ReconciliationRound<'_> {
     /// Returns the tracked charge with this id, or a placeholder that has only the id, so that the charge's rows can be
     /// found.
     pub fn tracked_charge_or_id_only_stub(&self, asked: &ChargeId) -> ObservedCharge {
-        let kept = self.state.tracked.get(&asked.id).cloned();
-        kept.unwrap_or_else(|| TrackedCharge::for_unknown_id(asked.clone(), self.now))
-            .charge
+        match self.state.tracked.get(&asked.id) {
+            Some(kept) => kept.charge.to_inner(),
+            None => TrackedCharge::for_unknown_id(asked.clone(), self.now)
+                .charge
+                .into_inner(),
+        }
     }
 }

@@ -176,7 +176,10 @@ impl ReconciliationRound<'_> {
                 (ChargeListingPurpose::Compare, ChargeAttribution::Purchase(owned)) => {
                     self.process_matched_charge(charge, &owned);
                 }
-                (ChargeListingPurpose::Compare, ChargeAttribution::Nobody) => {
+                (
+                    ChargeListingPurpose::Compare,
+                    ChargeAttribution::Nobody | ChargeAttribution::Unreadable(_),
+                ) => {
                     self.track_charge(charge);
                 }
                 (

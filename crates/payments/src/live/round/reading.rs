@@ -59,7 +59,16 @@ impl ReconciliationRound<'_> {
         asked: ChargeId,
         why: &str,
     ) -> Result<(), ReconciliationFailure> {
-        self.note_failure(asked.account.as_ref(), why);
+        if let Some(kept) = self.state.tracked.get_mut(&asked.id)
+            && kept.charge.why_unreadable().is_some()
+        {
+            // The summary names it already.
+            kept.read_at = self.now;
+            self.dequeue(&asked);
+            return Ok(());
+        }
+        let why = format!("{} cannot be read: {why}", asked.id);
+        self.note_failure(asked.account.as_ref(), &why);
         self.unreadable.insert(asked);
         let is_outage = self.unreadable.len() >= MAX_FAILED_READS;
         self.failure
@@ -108,10 +117,12 @@ impl ReconciliationRound<'_> {
         let ids: Vec<ProviderRef> = charge.charge.aliases.clone();
         for id in ids.iter().chain([&charge.id().clone()]) {
             if let Some(earlier) = self.state.tracked.remove(id) {
-                charge.merge_earlier_fetch(earlier);
+                charge.merge_earlier_fetch(earlier.into_inner());
             }
         }
-        self.state.tracked.insert(charge.id().clone(), charge);
+        self.state
+            .tracked
+            .insert(charge.id().clone(), charge.into());
         self.needs_judging = true;
     }
 
@@ -168,7 +179,10 @@ impl ReconciliationRound<'_> {
     /// Has the charges that are not final, or have a finding, read again. Where a period has more of them than pages,
     /// as with direct debits, it is listed instead.
     fn queue_refetches(&mut self) {
-        let tracked = (self.state.tracked.values()).filter(|one| one.is_due_for_refetch(self.now));
+        let tracked = self
+            .state
+            .all_tracked()
+            .filter(|one| one.is_due_for_refetch(self.now));
         let attempts = (self.state.evidence.charges_without_paid_row())
             .filter(|one| self.is_attempt_due(one) && !self.state.tracked.contains_key(one.id()));
         let mut by_period: BTreeMap<Option<(Instant, usize)>, Vec<&TrackedCharge>> =

@@ -11,10 +11,11 @@ use crate::ids::{ProviderName, ProviderRef};
 use crate::live::finding::FindingAcknowledgementKey;
 use crate::live::open_items::OpenItems;
 use crate::live::tracked::{Custody, TrackedCharge};
+use crate::shared::Shared;
 use crate::time::Instant;
 
 /// The open items of one provider, by the id of the charge.
-pub type ChargeItems = OpenItems<TrackedCharge>;
+pub type ChargeItems = OpenItems<Shared<TrackedCharge>>;
 
 /// Records the end of a charge's item, if it is one.
 pub(in crate::live) fn close(items: &mut ChargeItems, charge: &TrackedCharge, now: Instant) {
@@ -30,11 +31,11 @@ impl TrackedCharge {
     }
 
     /// Returns the charge as an item holds it, which is the same in every process.
-    fn as_item(&self) -> Self {
-        Self {
+    fn as_item(&self) -> Shared<Self> {
+        Shared::from(Self {
             custody: Custody::default(),
             ..self.clone()
-        }
+        })
     }
 
     fn has_mode_of(&self, scope: &LiveReconciliationSettings) -> bool {
@@ -67,7 +68,7 @@ impl ReconciliationState {
                 (None, None) => continue,
                 (own, Some(stored)) => {
                     let mut charge = own.unwrap_or_else(|| stored.clone());
-                    charge.finding = charge.finding.or_else(|| stored.finding.clone());
+                    charge.finding = charge.finding.take().or_else(|| stored.finding.clone());
                     charge.custody = Custody::Item;
                     charge
                 }
@@ -94,9 +95,9 @@ impl ReconciliationState {
             self.unread.insert(charge.id_with_account());
             let inherited = TrackedCharge {
                 custody: Custody::Inherited,
-                ..charge.clone()
+                ..charge.to_inner()
             };
-            self.tracked.insert(charge.id().clone(), inherited);
+            self.tracked.insert(charge.id().clone(), inherited.into());
             if self.phase == LiveReconciliationPhase::Current {
                 self.phase = LiveReconciliationPhase::CatchingUp;
             }
@@ -114,8 +115,7 @@ impl ReconciliationState {
             finding.is_some_and(|finding| finding.provider == *provider)
         };
         let all = || {
-            self.tracked
-                .values()
+            self.all_tracked()
                 .chain(self.evidence.charges_without_paid_row())
         };
         let purchases: BTreeSet<_> = all()
