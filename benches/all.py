@@ -23,6 +23,7 @@ import cost
 import distant
 import monitor
 import reconcile
+import scale
 import unrecorded
 from server import temporary_server
 from service import ROOT, Bench, Figures, psql
@@ -32,6 +33,7 @@ BENCHMARKS: dict[str, Callable[[Bench], Figures]] = {
     "compared": compared.measure,
     "distant": distant.measure,
     "unrecorded": unrecorded.measure,
+    "scale": scale.measure,
     "reconcile": reconcile.measure,
     "monitor": monitor.measure,
     "cost": cost.measure,

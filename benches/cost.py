@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from service import Bench, Figures, Service, insert_payments, recovery_point_schema, require, table
+from service import Bench, Figures, Service, insert_payments, peak_memory_mib, recovery_point_schema, require, table
 
 STUCK = 500
 PAYMENTS_PER_SECOND = 20
@@ -65,10 +65,6 @@ def cpu_seconds(pid: int | str) -> float:
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     user, system = int(fields[11]), int(fields[12])
     return (user + system) / os.sysconf("SC_CLK_TCK")
-
-
-def peak_memory_mib(pid: int) -> float:
-    return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) / 1024
 
 
 def backend_cpu_seconds(service: Service) -> dict[str, float]:

@@ -3,18 +3,16 @@
 import json
 import math
 import re
-import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from fractions import Fraction
 from pathlib import Path
 
-from cost import peak_memory_mib
 from service import AMOUNT, Bench, Figures, Schema, Service, require, table
 from shop import MAPPING, PROVIDER, TABLE
 from stripe_mock import LARGEST_PAGE, Json, Sales, StripeMock, number_of
@@ -149,17 +147,8 @@ class SellingShop:
 
     def check(self) -> Run:
         self.stripe.requests.clear()
-        result = Path(self.service.folder.name, "check.json")
-        memory, started = 0.0, time.monotonic()
-        with result.open("w") as output:
-            command = [self.service.bench.binary, "check", "--json"]
-            process = subprocess.Popen(command, cwd=result.parent, env=self.service.variables, stdout=output)
-            while process.poll() is None:
-                with suppress(IndexError):  # The process has just ended.
-                    memory = peak_memory_mib(process.pid)
-                time.sleep(0.02)
-        line = json.loads(result.read_text())["line"]
-        return Run(process.returncode, line, time.monotonic() - started, len(self.stripe.requests), memory)
+        run = self.service.measure("check", "--json")
+        return Run(run.code, json.loads(run.output)["line"], run.seconds, len(self.stripe.requests), run.memory_mib)
 
     def catch_up(self, most_runs: int) -> list[Run]:
         """Runs `check` until it is OK."""

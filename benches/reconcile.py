@@ -1,13 +1,9 @@
 """Measures `unstuck reconcile` on reports of two sizes, matched by id and by order."""
 
 import json
-import subprocess
-import time
-from contextlib import suppress
 from datetime import datetime, timedelta
 from pathlib import Path
 
-from cost import peak_memory_mib
 from service import AMOUNT, Bench, Figures, Service, insert_payments, recovery_point_schema, require, table
 
 START = datetime(2026, 1, 1)
@@ -26,24 +22,10 @@ def write_report(path: Path, lines: int, way: str) -> None:
 
 def load(service: Service, report: Path, lines: int) -> str:
     """Returns the time that the load took, and the client's peak memory."""
-    command = [service.bench.binary, "reconcile", "--provider", "stripe", "--json", str(report)]
-    result = report.with_suffix(".json")
-    memory = 0.0
-    started = time.monotonic()
-    with result.open("w") as output:
-        process = subprocess.Popen(
-            command, cwd=service.folder.name, env=service.variables, stdout=output, stderr=subprocess.STDOUT
-        )
-        # The peak that wait4 reports would include the memory of this Python process from before the exec.
-        while process.poll() is None:
-            with suppress(IndexError):  # The process has just ended.
-                memory = peak_memory_mib(process.pid)
-            time.sleep(0.02)
-    seconds = time.monotonic() - started
-    printed = result.read_text()
-    is_matched = process.returncode == 0 and json.loads(printed.splitlines()[-1])["matched"] == lines
-    require(is_matched, f"not every line was matched: {printed}")
-    return f"{seconds:.1f} s, {memory:.0f} MiB"
+    run = service.measure("reconcile", "--provider", "stripe", "--json", str(report))
+    is_matched = run.code == 0 and json.loads(run.output.splitlines()[-1])["matched"] == lines
+    require(is_matched, f"not every line was matched: {run.output}")
+    return f"{run.seconds:.1f} s, {run.memory_mib:.0f} MiB"
 
 
 def load_into_new_database(bench: Bench, way: str, lines: int) -> str:

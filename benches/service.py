@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -107,6 +108,33 @@ def psql(address: str, sql: str) -> str:
     return result.stdout.strip()
 
 
+def peak_memory_mib(pid: int) -> float:
+    return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) / 1024
+
+
+@dataclass(frozen=True)
+class MeasuredRun:
+    code: int
+    output: str
+    seconds: float
+    memory_mib: float
+
+
+def run_measured(command: Sequence[str], folder: str, variables: dict[str, str]) -> MeasuredRun:
+    memory = 0.0
+    started = time.monotonic()
+    with tempfile.TemporaryFile("w+") as output:
+        process = subprocess.Popen(command, cwd=folder, env=variables, stdout=output)
+        # The peak that wait4 reports would include the memory of this Python process from before the exec.
+        while process.poll() is None:
+            with suppress(IndexError):  # The process has just ended.
+                memory = peak_memory_mib(process.pid)
+            time.sleep(0.005)
+        seconds = time.monotonic() - started
+        output.seek(0)
+        return MeasuredRun(process.returncode, output.read(), seconds, memory)
+
+
 class Service:
     """A new database, a database user that may read it, and a configuration. All are removed on exit.
 
@@ -161,6 +189,9 @@ class Service:
             capture_output=True,
         )
         return result, time.monotonic() - started
+
+    def measure(self, *arguments: str) -> MeasuredRun:
+        return run_measured([self.bench.binary, *arguments], self.folder.name, self.variables)
 
     def run_json(self, *arguments: str) -> Any:
         result, _ = self.run(*arguments, "--json")
