@@ -8,6 +8,7 @@
 mod answer;
 mod api;
 mod checkout;
+mod columns;
 mod flaw;
 mod flow;
 mod gateway;

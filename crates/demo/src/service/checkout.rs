@@ -21,6 +21,7 @@ use super::answer::ServiceResponse;
 use super::flow::PaymentFlow;
 use super::request::{self, ApiRequestLogEntry, non_empty_header};
 use crate::clock;
+use crate::service::columns::from_row;
 
 pub(super) use rows::{Checkout, Saga};
 pub(super) use steps::{Ended, Step};
@@ -59,7 +60,7 @@ CREATE TABLE shipments (
 );";
 
 /// The body of a checkout request.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, sqlx::FromRow)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub(super) struct CheckoutRequestBody {
     pub(super) order_id: String,
     sku: String,
@@ -69,6 +70,15 @@ pub(super) struct CheckoutRequestBody {
     currency: String,
     customer_id: Option<String>,
 }
+
+from_row!(CheckoutRequestBody {
+    order_id,
+    sku,
+    quantity,
+    amount,
+    currency,
+    customer_id
+});
 
 pub(super) fn router() -> Router<Arc<PaymentFlow>> {
     Router::new().route(

@@ -18,6 +18,7 @@ use sqlx::postgres::{PgArguments, PgPool, PgQueryResult, Postgres};
 use sqlx::query::Query;
 
 use super::flaw::ServiceFlawSet;
+use crate::service::columns::{from_row, text_column};
 use payments::time::{Instant, Seconds};
 
 pub(super) use calls::NotSent;
@@ -25,25 +26,24 @@ pub(super) use retry_request::{Ending, RetryRequest, Take};
 pub(super) use turns::TABLES as RECOVERY_TURNS;
 
 /// The last recovery point that was stored in a payment's idempotency record.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
-#[sqlx(type_name = "text", rename_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(super) enum Reached {
     Created,
     ProviderCalled,
     Charged,
 }
 
+text_column!(Reached);
+
 /// An idempotency record whose lease this worker holds.
-#[derive(Debug, Clone, sqlx::FromRow)]
+#[derive(Debug, Clone)]
 pub(super) struct LeasedIdempotencyRecord {
     pub(super) scope: String,
     pub(super) key: String,
     pub(super) attempt: i32,
-    #[sqlx(rename = "recovery_point")]
     pub(super) reached: Reached,
-    #[sqlx(rename = "payment_id")]
     pub(super) payment: String,
-    #[sqlx(rename = "order_id")]
     pub(super) order: String,
     pub(super) amount: i64,
     pub(super) currency: String,
@@ -54,6 +54,20 @@ pub(super) struct LeasedIdempotencyRecord {
     /// idempotency key set a limit.
     pub(super) not_after: Option<Instant>,
 }
+
+from_row!(LeasedIdempotencyRecord {
+    scope,
+    key,
+    attempt,
+    reached = "recovery_point",
+    payment = "payment_id",
+    order = "order_id",
+    amount,
+    currency,
+    provider_key,
+    provider_ref,
+    not_after,
+});
 
 impl LeasedIdempotencyRecord {
     /// Builds a query with the record's scope bound to `$1`, its key to `$2` and the leased attempt

@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use sqlx::PgExecutor;
-use sqlx::postgres::PgPool;
+use sqlx::postgres::{PgPool, PgRow};
+use sqlx::{FromRow, PgExecutor, Row as _};
 
 use super::{CheckoutRequestBody, Step};
+use crate::service::columns::text_column;
 use crate::service::request::truncated_sha256_hex;
 
 /// The state of a checkout saga, which reserves the stock, charges the customer and ships the parcel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
-#[sqlx(type_name = "text", rename_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(in crate::service) enum Saga {
     Running,
     /// The saga is being rolled back, because a step before the payment's capture failed permanently.
@@ -18,6 +19,8 @@ pub(in crate::service) enum Saga {
     Shipped,
     Cancelled,
 }
+
+text_column!(Saga);
 
 impl Saga {
     /// Returns the status text that customers see.
@@ -31,16 +34,29 @@ impl Saga {
     }
 }
 
-#[derive(Debug, Clone, sqlx::FromRow)]
+#[derive(Debug, Clone)]
 pub(in crate::service) struct Checkout {
     pub(super) id: String,
     pub(super) saga_id: String,
     pub(super) scope: String,
-    #[sqlx(flatten)]
     pub(in crate::service) basket: CheckoutRequestBody,
     pub(in crate::service) state: Saga,
     pub(super) reason: Option<String>,
     pub(in crate::service) tries: i32,
+}
+
+impl FromRow<'_, PgRow> for Checkout {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            id: row.try_get("id")?,
+            saga_id: row.try_get("saga_id")?,
+            scope: row.try_get("scope")?,
+            basket: CheckoutRequestBody::from_row(row)?,
+            state: row.try_get("state")?,
+            reason: row.try_get("reason")?,
+            tries: row.try_get("tries")?,
+        })
+    }
 }
 
 impl Checkout {

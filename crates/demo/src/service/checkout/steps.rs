@@ -7,13 +7,13 @@ use sqlx::PgConnection;
 use sqlx::postgres::PgPool;
 
 use super::Checkout;
+use crate::service::columns::text_column;
 use crate::service::flow::PaymentFlow;
 use crate::service::records::IncomingPayment;
 use crate::service::request::truncated_sha256_hex;
 
 /// One of the three steps of the demo's checkout saga.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type, strum::IntoStaticStr)]
-#[sqlx(type_name = "text", rename_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub(in crate::service) enum Step {
     /// Reserves the stock. This step can be undone.
@@ -23,6 +23,8 @@ pub(in crate::service) enum Step {
     /// Ships the parcel. This step is retried until it succeeds.
     Ship,
 }
+
+text_column!(Step);
 
 /// The result of one attempt at a step of the checkout saga.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,13 +7,14 @@ use sqlx::Row;
 
 use super::facts::read_record_detail;
 use super::{LeasedIdempotencyRecord, RecordRepository, SqlResult};
+use crate::service::columns::from_row;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::record::RecordDetail;
 use payments::time::Instant;
 
 /// An operator's request that the service retry a payment.
-#[derive(Debug, Clone, sqlx::FromRow)]
+#[derive(Debug, Clone)]
 pub(in crate::service) struct RetryRequest {
     /// The id of the request's row in `unstuck.decision`.
     pub(in crate::service) id: i64,
@@ -26,6 +27,15 @@ pub(in crate::service) struct RetryRequest {
     /// The worker that claimed the retry request, or `None` while it is unclaimed.
     pub(in crate::service) worker: Option<String>,
 }
+
+from_row!(RetryRequest {
+    id,
+    scope,
+    key,
+    attempt,
+    not_after,
+    worker
+});
 
 impl RetryRequest {
     pub(in crate::service) fn record(&self) -> RecordId {

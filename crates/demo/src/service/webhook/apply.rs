@@ -7,6 +7,7 @@
 use axum::http::StatusCode;
 
 use super::IncomingWebhookEvent;
+use crate::service::columns::from_row;
 use crate::service::flow::PaymentFlow;
 use crate::service::gateway::{ProviderCallResult, classify_charge};
 use crate::service::options::DEMO_PROVIDER_NAME;
@@ -24,7 +25,7 @@ pub(in crate::service) enum Applied {
 }
 
 /// The payment that a webhook's charge belongs to, with the state of its idempotency record.
-#[derive(Debug, Clone, sqlx::FromRow)]
+#[derive(Debug, Clone)]
 struct PaymentMatchingWebhook {
     scope: String,
     key: String,
@@ -37,6 +38,17 @@ struct PaymentMatchingWebhook {
     /// Whether a worker or an operator holds the lease on the idempotency record.
     held: bool,
 }
+
+from_row!(PaymentMatchingWebhook {
+    scope,
+    key,
+    status,
+    provider_ref,
+    amount,
+    currency,
+    attempt,
+    held,
+});
 
 impl PaymentMatchingWebhook {
     /// Returns why a webhook event that reports the status `wanted` is skipped, or `None` if it may give the payment
