@@ -205,9 +205,9 @@ impl<'a> BatchLookup<'a> {
                 .known
                 .candidate_charges(&self.candidate_charge_query(subject))
                 .into_iter();
-            candidates.any(|one| {
-                one.claim == CandidateMatchStrength::Named
-                    && one.charge.class.has_ever_moved_money()
+            candidates.any(|candidate| {
+                candidate.claim == CandidateMatchStrength::Named
+                    && candidate.charge.class.has_ever_moved_money()
             })
         };
         if (self.state.is_high_volume_shop() || self.freshness == EvidenceFreshness::FreshInBulk)
@@ -243,14 +243,16 @@ impl<'a> BatchLookup<'a> {
             };
             all.push((position, found));
         }
-        for (period, some) in [
+        for (period, subjects) in [
             (AttemptPeriodListing::List, listing),
             (AttemptPeriodListing::Skip, skipping),
         ] {
-            let sent: Vec<ProviderLookUpQuery> =
-                some.iter().map(|(_, one)| one.sent.clone()).collect();
+            let sent: Vec<ProviderLookUpQuery> = subjects
+                .iter()
+                .map(|(_, subject)| subject.sent.clone())
+                .collect();
             let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
-            for ((position, subject), reply) in some.into_iter().zip(replies) {
+            for ((position, subject), reply) in subjects.into_iter().zip(replies) {
                 let found = PartialLookup {
                     subject,
                     evidence: reply.evidence,

@@ -4,6 +4,8 @@
 //! Every change of a record goes through `OperatorSession::execute_validated_changes`: that of the dialog for one payment,
 //! a plan's canary, and each of its batches.
 
+use std::collections::BTreeMap;
+
 use super::finish_command::{CommandEnvironment, run_command_with_timeout};
 use super::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
 use super::session::OperatorSession;
@@ -39,7 +41,36 @@ impl LookupStorage {
 }
 
 /// The outcome of an action on a payment, and the result of its provider look-up if it made one.
-pub type ExecutionResult = (Outcome, Option<Evidence>);
+#[derive(Debug)]
+pub(crate) struct ExecutionResult {
+    pub outcome: Outcome,
+    pub evidence: Option<Evidence>,
+}
+
+impl From<Outcome> for ExecutionResult {
+    fn from(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            evidence: None,
+        }
+    }
+}
+
+impl ExecutionResult {
+    fn with_evidence(outcome: Outcome, evidence: Evidence) -> Self {
+        Self {
+            outcome,
+            evidence: Some(evidence),
+        }
+    }
+}
+
+/// Why the final check keeps a change from being sent.
+enum Objection {
+    NoAnswer(LookupError),
+    /// The provider now says something else than in the look-up that authorised the change.
+    Contradiction(Box<Evidence>),
+}
 
 /// Selects which provider look-up serves as the last check before a resume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,55 +84,65 @@ pub(crate) enum FinalProviderCheck {
 }
 
 impl OperatorSession {
-    /// Carries out changes that have passed all safety checks, and returns their results in the same
-    /// order.
+    /// Carries out changes that have passed the guard, and returns their results in the same order.
     pub(crate) async fn execute_validated_changes(
         &self,
         changes: Vec<Armed>,
         check: FinalProviderCheck,
     ) -> Vec<ExecutionResult> {
-        let (to_check, mut to_send): (Vec<_>, Vec<_>) =
-            changes.into_iter().enumerate().partition(|(_, armed)| {
-                check != FinalProviderCheck::StoredLookup
-                    && armed
-                        .authorised_change()
-                        .affected_payment_and_evidence()
-                        .is_some()
-            });
-        let ids: Vec<RecordId> = to_check
-            .iter()
-            .map(|(_, armed)| armed.record_id())
-            .collect();
-        let freshness = match check {
-            FinalProviderCheck::Separate(freshness) => freshness,
-            FinalProviderCheck::StoredLookup => EvidenceFreshness::Fresh,
-        };
-        let responses = Box::pin(self.run_final_provider_check(&ids, freshness)).await;
-        let mut results = Vec::new();
-        let mut contradicted = Vec::new();
-        for ((position, armed), response) in to_check.into_iter().zip(responses) {
-            match response {
-                Ok(evidence) if armed.matches_final_provider_look_up(&evidence) => {
-                    to_send.push((position, armed));
-                }
-                Ok(evidence) => contradicted.push((position, armed, evidence)),
-                Err(why) => results.push((position, (not_sent_outcome(&why.to_string()), None))),
+        let mut objections = Box::pin(self.objections_to(&changes, check)).await;
+        let mut confirmed = Vec::new();
+        let mut objected = Vec::new();
+        for (position, armed) in changes.into_iter().enumerate() {
+            match objections.remove(&position) {
+                None => confirmed.push(armed),
+                Some(objection) => objected.push((position, armed, objection)),
             }
         }
         // The confirmed changes go first, so that nothing delays them after their final check.
-        let (positions, to_send): (Vec<usize>, Vec<Armed>) = to_send.into_iter().unzip();
-        let outcomes = Box::pin(self.send_changes_to_database(to_send)).await;
-        for (position, outcome) in positions.into_iter().zip(outcomes) {
-            results.push((position, (outcome, None)));
+        let outcomes = Box::pin(self.send_changes_to_database(confirmed)).await;
+        let mut results: Vec<ExecutionResult> = outcomes.into_iter().map(Into::into).collect();
+        for (position, armed, objection) in objected {
+            let result = match objection {
+                Objection::NoAnswer(why) => not_sent_outcome(&why.to_string()).into(),
+                Objection::Contradiction(evidence) => {
+                    Box::pin(self.abandon_unconfirmed_change(armed, *evidence)).await
+                }
+            };
+            results.insert(position.min(results.len()), result);
         }
-        for (position, armed, evidence) in contradicted {
-            results.push((
-                position,
-                Box::pin(self.abandon_unconfirmed_change(armed, evidence)).await,
-            ));
+        results
+    }
+
+    /// Makes the final check of those changes that rest on a look-up. Returns what speaks against them, by position.
+    async fn objections_to(
+        &self,
+        changes: &[Armed],
+        check: FinalProviderCheck,
+    ) -> BTreeMap<usize, Objection> {
+        let mut objections = BTreeMap::new();
+        let FinalProviderCheck::Separate(freshness) = check else {
+            return objections;
+        };
+        let mut to_check = Vec::new();
+        let mut ids = Vec::new();
+        for (position, armed) in changes.iter().enumerate() {
+            let change = armed.authorised_change();
+            if change.affected_payment_and_evidence().is_some() {
+                to_check.push((position, armed));
+                ids.push(armed.record_id());
+            }
         }
-        results.sort_by_key(|(position, _)| *position);
-        results.into_iter().map(|(_, result)| result).collect()
+        let responses = Box::pin(self.run_final_provider_check(&ids, freshness)).await;
+        for ((position, armed), response) in to_check.into_iter().zip(responses) {
+            let objection = match response {
+                Ok(evidence) if armed.matches_final_provider_look_up(&evidence) => continue,
+                Ok(evidence) => Objection::Contradiction(Box::new(evidence)),
+                Err(why) => Objection::NoAnswer(why),
+            };
+            objections.insert(position, objection);
+        }
+        objections
     }
 
     /// Reads these payments again and looks them up at the provider, without storing the results.
@@ -124,12 +165,16 @@ impl OperatorSession {
         let mut responses = look_up_payments(&self.store, &self.providers, requests, freshness)
             .await
             .into_iter();
-        let response = |record: Option<RecordWithHistory>| {
-            record
-                .and_then(|_| responses.next())
-                .unwrap_or(Err(LookupError::NoRecord))
-        };
-        records.into_iter().map(response).collect()
+        let mut results = Vec::with_capacity(ids.len());
+        for record in records {
+            let response = if record.is_some() {
+                responses.next()
+            } else {
+                None
+            };
+            results.push(response.unwrap_or(Err(LookupError::NoRecord)));
+        }
+        results
     }
 
     /// Sends payment changes to the database, and runs the team's configured command for each resume decision that was
@@ -169,7 +214,7 @@ impl OperatorSession {
             "the final check with {} did not confirm your look-up.",
             final_check.provider
         );
-        (not_sent_outcome(&why), Some(final_check))
+        ExecutionResult::with_evidence(not_sent_outcome(&why), final_check)
     }
 
     /// Runs the command configured in `[finish]`, and writes its start and its result to the audit
@@ -221,7 +266,7 @@ impl OperatorSession {
         storage: LookupStorage,
     ) -> ExecutionResult {
         let executed = Box::pin(self.try_lookup(armed, storage)).await;
-        executed.unwrap_or_else(|why| (not_sent_outcome(&why.to_string()), None))
+        executed.unwrap_or_else(|why| not_sent_outcome(&why.to_string()).into())
     }
 
     async fn try_lookup(
@@ -253,7 +298,8 @@ impl OperatorSession {
             LookupStorage::Memory => {
                 let evidence = asking.await?;
                 let detail = Some(evidence.outcome.as_str().to_owned());
-                return Ok((Outcome::Done { log: None, detail }, Some(evidence)));
+                let outcome = Outcome::Done { log: None, detail };
+                return Ok(ExecutionResult::with_evidence(outcome, evidence));
             }
             LookupStorage::Database if asks_provider => (logging.await?, asking.await?),
             // The reports may not contain the payment, and then there is no look-up to log.
@@ -266,7 +312,7 @@ impl OperatorSession {
             .store
             .store_lookup_result(armed, intent, &evidence)
             .await;
-        Ok((outcome, Some(evidence)))
+        Ok(ExecutionResult::with_evidence(outcome, evidence))
     }
 }
 

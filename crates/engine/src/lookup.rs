@@ -195,7 +195,10 @@ async fn look_up_at_provider(
     mut requests: Vec<LookupRequest<'_>>,
     freshness: EvidenceFreshness,
 ) -> Vec<Evidence> {
-    let queries: Vec<ProviderLookUpQuery> = requests.iter().map(|one| one.query.clone()).collect();
+    let queries: Vec<ProviderLookUpQuery> = requests
+        .iter()
+        .map(|request| request.query.clone())
+        .collect();
     let mut results = ask_provider_about_payments(store, account, &queries, freshness).await;
     repeat_with_new_ids(
         store,

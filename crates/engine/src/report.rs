@@ -16,7 +16,7 @@ use monitor::report::{
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
-use payments::balance::{Balance, State};
+use payments::balance::{Balance, OwedRefund, State};
 use payments::ids::RecordId;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
@@ -378,7 +378,7 @@ fn add_refunds_owed(id: &RecordId, balance: &Balance, report: &mut IncidentRepor
     let Some(keep) = balance.charge_to_keep() else {
         return;
     };
-    for (charge, money) in balance.refunds_owed() {
+    for OwedRefund { charge, money } in balance.refunds_owed() {
         let charge = charge.id_for_refund();
         if report.refunds.iter().all(|known| known.charge != *charge) {
             report.refunds.push(RefundOwed {

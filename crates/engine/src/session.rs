@@ -321,18 +321,15 @@ impl OperatorSession {
         storage: LookupStorage,
     ) -> Result<(RecordWithHistory, Evidence), RecordProcessingError> {
         let armed = self.authorise_lookup(record)?;
-        let evidence = match self.execute_lookup(armed, storage).await {
-            (Outcome::Done { .. }, Some(evidence)) => evidence,
-            (Outcome::Done { .. }, None) => {
-                return Err(RecordProcessingError::LookUp(
-                    "It returned no result.".to_owned(),
-                ));
-            }
-            (
-                Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. },
-                _,
-            ) => return Err(RecordProcessingError::LookUp(why)),
-        };
+        let result = self.execute_lookup(armed, storage).await;
+        if let Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } =
+            result.outcome
+        {
+            return Err(RecordProcessingError::LookUp(why));
+        }
+        let evidence = result
+            .evidence
+            .ok_or_else(|| RecordProcessingError::LookUp("It returned no result.".to_owned()))?;
         let after = self.read_record(&record.detail.record.id).await?;
         let evidence = find_stored_lookup(&after, &evidence).unwrap_or(evidence);
         Ok((after, evidence))

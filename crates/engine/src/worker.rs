@@ -271,10 +271,11 @@ impl Worker {
         id: RecordId,
         sending: impl Future<Output = ExecutionResult> + Send + 'static,
     ) -> ActionReport {
-        let (outcome, evidence) = tokio::spawn(as_action(sending)).await.unwrap_or_else(|_| {
-            let why = "the action crashed; see the log file (--log) for details".to_owned();
-            (Outcome::Unknown { why, intent: None }, None)
-        });
+        let ExecutionResult { outcome, evidence } =
+            tokio::spawn(as_action(sending)).await.unwrap_or_else(|_| {
+                let why = "the action crashed; see the log file (--log) for details".to_owned();
+                Outcome::Unknown { why, intent: None }.into()
+            });
         let after = self.read_record_with_history(&id).await;
         let after = after.map(|record| record.map(|record| *record));
         let record = after.as_ref().ok().and_then(Option::as_ref);
@@ -296,7 +297,7 @@ impl Worker {
     ) -> ExecutionResult {
         let session = match self.session().await {
             Ok(session) => session,
-            Err(error) => return (not_sent_outcome(&format!("{error}.")), None),
+            Err(error) => return not_sent_outcome(&format!("{error}.")).into(),
         };
         if armed.authorised_change() == &GuardedChange::LookUp {
             return session.execute_lookup(armed, storage).await;
@@ -309,14 +310,14 @@ impl Worker {
             .await;
         results.pop().unwrap_or_else(|| {
             let why = "the action returned no result".to_owned();
-            (Outcome::Unknown { why, intent: None }, None)
+            Outcome::Unknown { why, intent: None }.into()
         })
     }
 
     async fn send_approval_action(self, action: ApprovalAction) -> ExecutionResult {
         match self.connected_store() {
-            Ok(store) => (store.submit_approval_action(action).await, None),
-            Err(error) => (not_sent_outcome(&format!("{error}.")), None),
+            Ok(store) => store.submit_approval_action(action).await.into(),
+            Err(error) => not_sent_outcome(&format!("{error}.")).into(),
         }
     }
 }

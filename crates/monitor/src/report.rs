@@ -112,7 +112,7 @@ impl AffectedPaymentOutcome {
             }
             // The refund that is owed keeps the incident open.
             State::ChargedTwice
-                if balance.refunds_owed().next().is_some() && has_only_its_booked_charge() =>
+                if !balance.refunds_owed().is_empty() && has_only_its_booked_charge() =>
             {
                 Self::Paid
             }

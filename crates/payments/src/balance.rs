@@ -52,6 +52,8 @@ use crate::time::Instant;
 /// A charge, and its place in the purchase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
+    /// Its position among the entries, which is that of the charge in the input.
+    pub index: usize,
     pub charge: ObservedCharge,
     pub owner: Owner,
     /// The index of the row that the charge was made for: its owner, or else the only row that it can belong to.
@@ -106,17 +108,33 @@ pub struct Balance {
     pub has_unsent_refund: bool,
 }
 
+/// An extra charge, and the money that it still holds.
+#[derive(Debug)]
+pub struct OwedRefund<'a> {
+    pub charge: &'a ObservedCharge,
+    pub money: Money,
+}
+
+impl<'a> OwedRefund<'a> {
+    fn for_entry(entry: &'a Entry) -> Option<Self> {
+        Some(Self {
+            charge: &entry.charge,
+            money: entry.charge.kept()?,
+        })
+    }
+}
+
 impl Purchase {
     /// Judges the purchase at the time `now`. Without a time, no grace period applies and no checkout is abandoned.
     pub fn judge(self, now: Option<Instant>) -> Balance {
         let mut entries = pairing::pair_charges_with_rows(&self);
         let count = count::count_charges(&self, &entries);
-        let possible = pairing::possible_charges(&self, &entries).into_iter();
-        for (index, role) in
-            (count.roles.iter().copied()).chain(possible.map(|at| (at, Role::Possible)))
-        {
-            if let Some(entry) = entries.get_mut(index) {
-                entry.role = role;
+        let possible = pairing::possible_charges(&self, &entries);
+        for entry in &mut entries {
+            if possible.contains(&entry.index) {
+                entry.role = Role::Possible;
+            } else if let Some(role) = count.roles.get(&entry.index) {
+                entry.role = *role;
             }
         }
         let ledger = Ledger {
@@ -178,17 +196,18 @@ impl Balance {
         paying.min_by_key(|entry| operation(entry.row) != operation(row))
     }
 
-    /// Returns the charges to refund, each with the amount. There are none if a person has to decide.
-    pub fn refunds_owed(&self) -> impl Iterator<Item = (&ObservedCharge, Money)> {
+    /// Returns the charges to refund. There are none if a person has to decide.
+    pub fn refunds_owed(&self) -> Vec<OwedRefund<'_>> {
+        if self.refund_obstacle.is_some() {
+            return Vec::new();
+        }
         let extra = self.with_role(Role::Extra);
-        extra
-            .filter(|_| self.refund_obstacle.is_none())
-            .filter_map(|entry| Some((&entry.charge, entry.charge.kept()?)))
+        extra.filter_map(OwedRefund::for_entry).collect()
     }
 
     /// Returns the charges to keep, if a refund is owed. Whoever passes that refund on has to store them.
     pub fn choices(&self, purchase: &str) -> Vec<Choice> {
-        if self.refunds_owed().next().is_none() {
+        if self.refunds_owed().is_empty() {
             return Vec::new();
         }
         self.with_role(Role::Pays)
@@ -206,11 +225,11 @@ impl Balance {
     }
 
     pub fn has(&self, kind: FindingKind) -> bool {
-        self.discrepancies.iter().any(|one| one.kind == kind)
+        self.discrepancies.iter().any(|found| found.kind == kind)
     }
 
     pub fn has_doubt(&self, kind: DoubtKind) -> bool {
-        self.doubts.iter().any(|one| one.kind == kind)
+        self.doubts.iter().any(|doubt| doubt.kind == kind)
     }
 }
 
@@ -222,10 +241,9 @@ struct Ledger<'a> {
 }
 
 impl<'a> Ledger<'a> {
-    /// Returns the charges that count towards the purchase, with their indexes.
-    fn counted(&self) -> impl Iterator<Item = (usize, &'a Entry)> + use<'a> {
-        let entries = self.entries.iter().enumerate();
-        entries.filter(|(_, entry)| entry.is_counted())
+    /// Returns the charges that count towards the purchase.
+    fn counted(&self) -> impl Iterator<Item = &'a Entry> + use<'a> {
+        self.entries.iter().filter(|entry| entry.is_counted())
     }
 
     fn row(&self, index: Option<usize>) -> Option<&'a Row> {
@@ -237,11 +255,11 @@ impl<'a> Ledger<'a> {
     }
 
     fn has_paying_charge(&self) -> bool {
-        self.counted().any(|(_, entry)| entry.role == Role::Pays)
+        self.counted().any(|entry| entry.role == Role::Pays)
     }
 
     fn kept(&self) -> Totals {
-        let holding = self.counted().filter(|(_, one)| one.charge.holds_money());
-        holding.filter_map(|(_, one)| one.charge.kept()).collect()
+        let holding = self.counted().filter(|entry| entry.charge.holds_money());
+        holding.filter_map(|entry| entry.charge.kept()).collect()
     }
 }

@@ -76,7 +76,7 @@ impl NextStep {
         if check_resumable(detail, &decision.step).is_err() {
             return Self::Escalate;
         }
-        let owes_refund = balance.is_some_and(|balance| balance.refunds_owed().next().is_some());
+        let owes_refund = balance.is_some_and(|balance| !balance.refunds_owed().is_empty());
         let is_leased = decision.row == LEASE_ROW
             && !matches!(detail.record.status, RecordStatus::Unrecognised(_));
         match decision.step {

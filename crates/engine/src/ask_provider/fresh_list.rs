@@ -66,23 +66,39 @@ pub(super) async fn read_from_list(
         .buffer_unordered(MAX_CONCURRENT_LISTS)
         .concat()
         .await;
-    let reading = |wanted: &ObservedCharge| {
-        let (same, others): (Vec<_>, Vec<_>) = listed
-            .iter()
-            .filter(|one| is_related(one, wanted))
-            .partition(|one| one.is_same_charge(wanted));
-        let charge = same
-            .first()
-            .filter(|_| others.iter().all(|one| one.is_unpaid()))?;
-        Some((
-            wanted.provider_ref.clone(),
-            ChargeReading {
-                charge: (*charge).clone(),
-                read_at,
-            },
-        ))
-    };
-    saved.iter().filter_map(reading).collect()
+    let mut readings = ChargeReadings::new();
+    for wanted in &saved {
+        if let Some(charge) = find_if_sole_payment(&listed, wanted).cloned() {
+            readings.insert(
+                wanted.provider_ref.clone(),
+                ChargeReading { charge, read_at },
+            );
+        }
+    }
+    readings
+}
+
+/// Finds a charge in a list, unless another charge of its order may have taken money too.
+fn find_if_sole_payment<'l>(
+    listed: &'l [ObservedCharge],
+    wanted: &ObservedCharge,
+) -> Option<&'l ObservedCharge> {
+    let has_rival = listed.iter().any(|other| {
+        is_related(other, wanted) && !other.is_same_charge(wanted) && !other.is_unpaid()
+    });
+    if has_rival {
+        return None;
+    }
+    listed.iter().find(|charge| charge.is_same_charge(wanted))
+}
+
+fn is_related_to_any(listed: &ObservedCharge, wanted: &[ObservedCharge]) -> bool {
+    wanted.iter().any(|wanted| is_related(listed, wanted))
+}
+
+fn time_between(earlier: &ObservedCharge, later: &ObservedCharge) -> Seconds {
+    let times = earlier.created_at.zip(later.created_at);
+    times.map_or(Seconds(0), |(earlier, later)| age(earlier, later))
 }
 
 fn is_related(listed: &ObservedCharge, wanted: &ObservedCharge) -> bool {
@@ -100,12 +116,10 @@ fn period_of(charges: &[ObservedCharge]) -> Option<TimeWindow> {
 
 /// Divides charges, which are sorted by time, into those that share a list.
 fn runs(charges: &[ObservedCharge], can_filter_by_time: bool) -> Vec<&[ObservedCharge]> {
-    let is_near = |one: &ObservedCharge, next: &ObservedCharge| {
-        let times = one.created_at.zip(next.created_at);
-        !can_filter_by_time || times.is_some_and(|(one, next)| age(one, next) <= MAX_GAP_IN_LIST)
-    };
     charges
-        .chunk_by(is_near)
+        .chunk_by(|charge, next| {
+            !can_filter_by_time || time_between(charge, next) <= MAX_GAP_IN_LIST
+        })
         .filter(|run| run.len() >= MIN_CHARGES_PER_LIST)
         .collect()
 }
@@ -116,8 +130,11 @@ async fn list_run(
     run: &[ObservedCharge],
     wanted: &[ObservedCharge],
 ) -> Vec<ObservedCharge> {
-    let Some(period) = period_of(run).filter(|_| provider.can_filter_charge_list_by_time()) else {
+    if !provider.can_filter_charge_list_by_time() {
         return list_slice(provider, run, wanted).await;
+    }
+    let Some(period) = period_of(run) else {
+        return Vec::new();
     };
     let probe = ChargeListCursor::from(period).page_by_page();
     let Ok(first) = provider.list_next_charge_pages(probe).await else {
@@ -125,9 +142,9 @@ async fn list_run(
     };
     let page_length = time_covered_by(&first.charges);
     let mut related = first.charges;
-    related.retain(|one| wanted.iter().any(|wanted| is_related(one, wanted)));
+    related.retain(|listed| is_related_to_any(listed, wanted));
     let mut unread = run.to_vec();
-    unread.retain(|charge| !related.iter().any(|one| one.is_same_charge(charge)));
+    unread.retain(|charge| !related.iter().any(|listed| listed.is_same_charge(charge)));
     if first.rest.is_some() {
         let mut lists = Vec::new();
         for slice in slices_worth_listing(&unread, page_length) {
@@ -152,17 +169,13 @@ fn slices_worth_listing(
     charges: &[ObservedCharge],
     page_length: Seconds,
 ) -> Vec<&[ObservedCharge]> {
-    let seconds_between = |one: &ObservedCharge, later: &ObservedCharge| {
-        let times = one.created_at.zip(later.created_at);
-        times.map_or(0, |(one, later)| age(one, later).0)
-    };
     let longest = page_length.0.saturating_mul(SLICE_TENTHS_OF_PAGE) / 10;
     let longest = longest.max(SHORTEST_SLICE.0);
     let (mut slices, mut rest) = (Vec::new(), charges);
     while let Some(first) = rest.first() {
-        let count = rest.partition_point(|one| seconds_between(first, one) <= longest);
+        let count = rest.partition_point(|charge| time_between(first, charge).0 <= longest);
         let (slice, later) = rest.split_at(count.max(1));
-        let span = slice.last().map_or(0, |last| seconds_between(first, last));
+        let span = slice.last().map_or(0, |last| time_between(first, last).0);
         if usize::try_from(span / page_length.0).is_ok_and(|pages| pages < slice.len()) {
             slices.push(slice);
         }
@@ -179,13 +192,14 @@ async fn list_slice(
 ) -> Vec<ObservedCharge> {
     let mut rest = period_of(slice).map(ChargeListCursor::from);
     let (mut related, mut requests) = (Vec::new(), 0);
-    while let Some(list) = rest.take().filter(|_| requests < slice.len())
+    while requests < slice.len()
+        && let Some(list) = rest.take()
         && let Ok(pages) = provider.list_next_charge_pages(list).await
     {
         requests += pages.requests.max(1);
         rest = pages.rest;
         let charges = pages.charges.into_iter();
-        related.extend(charges.filter(|one| wanted.iter().any(|wanted| is_related(one, wanted))));
+        related.extend(charges.filter(|listed| is_related_to_any(listed, wanted)));
     }
     related
 }

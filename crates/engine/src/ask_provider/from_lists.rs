@@ -127,7 +127,7 @@ impl BatchLookup<'_> {
             .iter()
             .map(|subject| self.paid_charge_if_order_has_no_other(subject))
             .collect();
-        let oldest = saved.iter().flatten().map(|one| one.read_at).min();
+        let oldest = saved.iter().flatten().map(|saved| saved.read_at).min();
         let changed = match oldest {
             Some(oldest) if oldest < self.asked_at => {
                 refunded_or_disputed(self.account, oldest, self.asked_at).await
@@ -164,7 +164,7 @@ impl BatchLookup<'_> {
         for (subject, charge) in subjects.iter().zip(&saved) {
             let Some(charge) = charge
                 .as_ref()
-                .filter(|one| !readings.contains_key(&one.provider_ref))
+                .filter(|charge| !readings.contains_key(&charge.provider_ref))
             else {
                 continue;
             };
@@ -189,7 +189,7 @@ impl BatchLookup<'_> {
         let answer = |(subject, saved): (&PaymentBeingLookedUp<'_>, Option<ObservedCharge>)| {
             let reading = readings.get(&saved?.provider_ref);
             let ChargeReading { charge, read_at } =
-                reading.filter(|one| is_own_paid_charge(&one.charge, subject))?;
+                reading.filter(|reading| is_own_paid_charge(&reading.charge, subject))?;
             let mut evidence = self.evidence_of_charge(subject, charge.clone());
             evidence.steps.push(LookupTraceEntry {
                 asked: "the list of charges around the time of this one".to_owned(),
@@ -237,8 +237,8 @@ impl BatchLookup<'_> {
         among: &ProviderChargeCache,
         subject: &PaymentBeingLookedUp<'_>,
     ) -> Option<CandidateCharge> {
-        let mut candidates = among.candidate_charges(&self.candidate_charge_query(subject));
-        let only = candidates.pop().filter(|_| candidates.is_empty())?;
+        let candidates = among.candidate_charges(&self.candidate_charge_query(subject));
+        let [only] = <[_; 1]>::try_from(candidates).ok()?;
         let is_paid = only.claim == CandidateMatchStrength::Named
             && is_own_paid_charge(&only.charge, subject);
         is_paid.then_some(only)
@@ -255,13 +255,14 @@ async fn current_readings(
         return ChargeReadings::new();
     }
     let mut readings = account.take_readings();
-    readings.retain(|_, one| MAX_SAVED_CHARGE_AGE.after(one.read_at) >= now);
-    let Some(oldest) = readings.values().map(|one| one.read_at).min() else {
+    readings.retain(|_, reading| MAX_SAVED_CHARGE_AGE.after(reading.read_at) >= now);
+    let Some(oldest) = readings.values().map(|reading| reading.read_at).min() else {
         return readings;
     };
     match refunded_or_disputed(account, oldest, now).await {
         Some(changed) => {
-            readings.retain(|_, one| !changed.iter().any(|id| one.charge.is_known_by_id(id)));
+            readings
+                .retain(|_, reading| !changed.iter().any(|id| reading.charge.is_known_by_id(id)));
         }
         None => readings.clear(),
     }
@@ -301,5 +302,10 @@ fn is_own_paid_charge(charge: &ObservedCharge, subject: &PaymentBeingLookedUp<'_
 }
 
 fn total_duration(periods: &[TimeWindow]) -> Seconds {
-    Seconds(periods.iter().map(|one| age(one.from, one.to).0).sum())
+    Seconds(
+        periods
+            .iter()
+            .map(|period| age(period.from, period.to).0)
+            .sum(),
+    )
 }

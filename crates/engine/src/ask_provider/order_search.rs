@@ -69,8 +69,10 @@ impl BatchLookup<'_> {
     /// Searches for the other charges of each payment's order, where the provider responded, and records how complete
     /// that search was.
     pub(super) async fn search_order_charges(&mut self, all: &mut [PartialLookup<'_>]) {
-        let answered: Vec<&PartialLookup<'_>> =
-            all.iter().filter(|one| one.provider_responded()).collect();
+        let answered: Vec<&PartialLookup<'_>> = all
+            .iter()
+            .filter(|found| found.provider_responded())
+            .collect();
         self.calibrate_charge_search(&answered).await;
         self.forget_periods_with_changed_rows(&answered).await;
         let mut missing: BTreeMap<
@@ -101,7 +103,7 @@ impl BatchLookup<'_> {
         if answered.iter().any(lacks_calibration) {
             self.calibrate_charge_list().await;
         }
-        for found in all.iter_mut().filter(|one| one.provider_responded()) {
+        for found in all.iter_mut().filter(|found| found.provider_responded()) {
             found.order_search = Some(
                 match self
                     .known
@@ -119,8 +121,8 @@ impl BatchLookup<'_> {
     async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookup<'_>]) {
         let unsearched = all
             .iter()
-            .filter(|one| one.search.is_none() && !one.evidence.steps.is_empty());
-        let Some(began_at) = unsearched.map(|one| one.subject.life.began_at).min() else {
+            .filter(|found| found.search.is_none() && !found.evidence.steps.is_empty());
+        let Some(began_at) = unsearched.map(|found| found.subject.life.began_at).min() else {
             return;
         };
         let run = self.state.periods_to_verify_since(began_at);

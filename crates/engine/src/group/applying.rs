@@ -157,15 +157,7 @@ impl<'a> ApplyPlanJob<'a> {
         if self.session.is_interrupted() {
             self.halt(INTERRUPTED_MESSAGE);
         }
-        let size = match self.halted {
-            Some(_) => self.rest.len(),
-            None if self.rest.iter().any(SavedPlanStep::resends_webhook) => RESEND_BATCH_SIZE,
-            // A command can take long, and the look-ups of a batch would grow old meanwhile.
-            None if planned_external_command(&first.promises).is_some() => 1,
-            None if self.will_request_approval(first).await => APPROVAL_REQUEST_BATCH_SIZE,
-            None if self.rest.len() == self.plan.steps().len() => FIRST_BATCH_SIZE,
-            None => BATCH_SIZE,
-        };
+        let size = self.next_batch_size(first).await;
         let (steps, rest) = self.rest.split_at(size.min(self.rest.len()));
         self.rest = rest;
         let mut slots: Vec<PlanStepWithResult<'a>> = steps
@@ -175,7 +167,9 @@ impl<'a> ApplyPlanJob<'a> {
         if self.halted.is_none() {
             Box::pin(self.run_batch(&mut slots)).await;
         }
-        if let Some(keeper) = self.write_session.take_if(|_| rest.is_empty()) {
+        if rest.is_empty()
+            && let Some(keeper) = self.write_session.take()
+        {
             keeper.close().await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
@@ -200,6 +194,26 @@ impl<'a> ApplyPlanJob<'a> {
                 .unwrap_or_else(|| PlanStepResult::new(PlanStepStatus::NotAttempted, why)),
         };
         Some(slots.into_iter().map(report).collect())
+    }
+
+    async fn next_batch_size(&self, first: &SavedPlanStep) -> usize {
+        if self.halted.is_some() {
+            return self.rest.len();
+        }
+        if self.rest.iter().any(SavedPlanStep::resends_webhook) {
+            return RESEND_BATCH_SIZE;
+        }
+        // A command can take long, and the look-ups of a batch would grow old meanwhile.
+        if planned_external_command(&first.promises).is_some() {
+            return 1;
+        }
+        if self.will_request_approval(first).await {
+            return APPROVAL_REQUEST_BATCH_SIZE;
+        }
+        if self.rest.len() == self.plan.steps().len() {
+            return FIRST_BATCH_SIZE;
+        }
+        BATCH_SIZE
     }
 
     /// Reads the payments of these resume steps again, such as those that waited for the service, and returns their
@@ -256,14 +270,12 @@ impl<'a> ApplyPlanJob<'a> {
         for (account, readings) in accounts.zip(readings.unwrap_or_default()) {
             account.keep_readings(readings);
         }
-        let freshness = match self.required_freshness() {
-            EvidenceFreshness::FreshInBulk if self.plan.only_requests_approval(&records) => {
-                EvidenceFreshness::Saved
-            }
-            freshness @ (EvidenceFreshness::Saved
-            | EvidenceFreshness::Fresh
-            | EvidenceFreshness::FreshInBulk) => freshness,
-        };
+        let mut freshness = self.required_freshness();
+        if freshness == EvidenceFreshness::FreshInBulk && self.plan.only_requests_approval(&records)
+        {
+            // The approver's look-up and the run's own will be fresh.
+            freshness = EvidenceFreshness::Saved;
+        }
         let session = self.session;
         session.expect_more_lookups(records.len(), self.rest.len());
         if records.len() < FIRST_BATCH_SIZE {
@@ -387,7 +399,10 @@ impl<'a> ApplyPlanJob<'a> {
         step: &SavedPlanStep,
         now: Result<RecordWithHistory, RecordProcessingError>,
     ) -> PlanStepResult {
-        let logged = self.earlier.iter().find(|one| one.plan_hash == step.hash);
+        let logged = self
+            .earlier
+            .iter()
+            .find(|change| change.plan_hash == step.hash);
         let result = match (logged, verify_effects_of_resume_step(step, now)) {
             (Some(logged), _) => PlanStepResult::new(PlanStepStatus::Contradicted, &logged.detail),
             (None, VerifiedPlanStepOutcome::Contradicted(rows)) => PlanStepResult::new(
@@ -428,14 +443,15 @@ impl<'a> ApplyPlanJob<'a> {
             .partition(|(slot, _)| slot.step.resends_webhook());
         Box::pin(self.resend_webhooks(resends)).await;
         for (slot, armed) in changes {
-            let is_plain = planned_external_command(&slot.step.promises).is_none();
-            match self.halted {
-                Some(_) => break,
-                None if is_plain && self.verified.contains(&slot.step.kind()) => {
-                    slots.push(slot);
-                    together.push(armed);
-                }
-                None => Box::pin(self.apply_canary_change(slot, armed)).await,
+            if self.halted.is_some() {
+                break;
+            }
+            let has_command = planned_external_command(&slot.step.promises).is_some();
+            if has_command || !self.verified.contains(&slot.step.kind()) {
+                Box::pin(self.apply_canary_change(slot, armed)).await;
+            } else {
+                slots.push(slot);
+                together.push(armed);
             }
         }
         if self.halted.is_some() {
@@ -482,7 +498,9 @@ impl<'a> ApplyPlanJob<'a> {
         let Some(result) = &mut slot.result else {
             return;
         };
-        if let Some(satisfied) = satisfied.filter(|_| result.status == PlanStepStatus::Done) {
+        if result.status == PlanStepStatus::Done
+            && let Some(satisfied) = satisfied
+        {
             match satisfied.recheck_after_change(self.session, &step.id).await {
                 CanaryCheck::Passed => {}
                 CanaryCheck::Violated { rule, why } => {
@@ -538,7 +556,7 @@ impl<'a> ApplyPlanJob<'a> {
         check: FinalProviderCheck,
     ) {
         let results = self.session.execute_validated_changes(changes, check).await;
-        let outcomes = results.into_iter().map(|(outcome, _)| outcome).collect();
+        let outcomes = results.into_iter().map(|result| result.outcome).collect();
         Box::pin(self.verify_outcomes(slots, outcomes, verified_step_result)).await;
     }
 

@@ -13,9 +13,11 @@ use store::contradictions::ContradictedChange;
 
 use crate::session::{OperatorSession, RecordProcessingError};
 
-/// The ids of the consistency rules that the first payment of a resume run satisfied before it was changed. It holds
-/// `None` if the database could not be reached.
-pub(super) struct RulesSatisfiedBeforeChange(Option<BTreeSet<String>>);
+/// The consistency rules that the first payment of a run satisfied before it was changed.
+pub(super) struct RulesSatisfiedBeforeChange {
+    /// `None` if the database could not be reached.
+    ids: Option<BTreeSet<String>>,
+}
 
 /// The result of comparing the consistency rules before and after the first change of a resume run.
 pub(super) enum CanaryCheck {
@@ -34,12 +36,13 @@ type RuleResults = Vec<(RuleMetadata, Vec<RuleViolation>)>;
 
 impl RulesSatisfiedBeforeChange {
     pub async fn read_before_change(session: &OperatorSession, id: &RecordId) -> Self {
-        Self(check_rules(session, id).await.map(|results| {
+        let ids = check_rules(session, id).await.map(|results| {
             let satisfied = results
                 .into_iter()
                 .filter(|(_, violations)| violations.is_empty());
             satisfied.map(|(rule, _)| rule.id).collect()
-        }))
+        });
+        Self { ids }
     }
 
     pub async fn recheck_after_change(
@@ -47,21 +50,24 @@ impl RulesSatisfiedBeforeChange {
         session: &OperatorSession,
         id: &RecordId,
     ) -> CanaryCheck {
-        let Some((satisfied, results)) = self.0.zip(check_rules(session, id).await) else {
+        let Some((satisfied, results)) = self.ids.zip(check_rules(session, id).await) else {
             return CanaryCheck::Interrupted;
         };
-        let violation = results.into_iter().find_map(|(rule, violations)| {
-            let violation = violations.first().filter(|_| satisfied.contains(&rule.id))?;
-            let why = format!(
-                "The change was made, but it violates rule {} ({}): {}. Correct this payment. Before you go on, \
-                 complete [finish] and run unstuck install again, or turn the rule off in [rules].",
-                rule.id,
-                rule.sentence.trim_end_matches('.'),
-                violation.detail.trim_end_matches('.')
-            );
-            Some(CanaryCheck::Violated { rule: rule.id, why })
-        });
-        violation.unwrap_or(CanaryCheck::Passed)
+        for (rule, violations) in results {
+            if satisfied.contains(&rule.id)
+                && let Some(violation) = violations.first()
+            {
+                let why = format!(
+                    "The change was made, but it violates rule {} ({}): {}. Correct this payment. Before you go on, \
+                     complete [finish] and run unstuck install again, or turn the rule off in [rules].",
+                    rule.id,
+                    rule.sentence.trim_end_matches('.'),
+                    violation.detail.trim_end_matches('.')
+                );
+                return CanaryCheck::Violated { rule: rule.id, why };
+            }
+        }
+        CanaryCheck::Passed
     }
 }
 
@@ -74,20 +80,22 @@ pub(super) async fn blocking_reason_from_earlier_runs(
     steps: &[SavedPlanStep],
     earlier: &[ContradictedChange],
 ) -> Option<String> {
-    for one in earlier {
+    for change in earlier {
         let id = RecordId {
-            scope: one.scope.clone(),
-            key: one.key.clone(),
+            scope: change.scope.clone(),
+            key: change.key.clone(),
         };
-        if steps.iter().any(|step| step.hash == one.plan_hash) {
+        if steps.iter().any(|step| step.hash == change.plan_hash) {
             return Some(format!(
                 "The result for {id} contradicted this plan, so the plan cannot be continued. Correct the cause, and make a new plan."
             ));
         }
-        let is_alike = |step: &SavedPlanStep| step.step == one.step && step.mapping == one.mapping;
-        let Some(rule) = one.rule.as_ref().filter(|_| steps.iter().any(is_alike)) else {
+        let is_alike =
+            |step: &SavedPlanStep| step.step == change.step && step.mapping == change.mapping;
+        if !steps.iter().any(is_alike) {
             continue;
-        };
+        }
+        let Some(rule) = &change.rule else { continue };
         let results = check_rules(session, &id).await.unwrap_or_default();
         if results
             .iter()

@@ -54,7 +54,7 @@ impl<'a> PlanningJob<'a> {
     /// Whether the payments that were looked up so far give a plan that leaves corrections out.
     pub fn has_ordinary_steps(&self) -> bool {
         let mut selected = select_bulk_steps(self.proposals.clone()).steps.into_iter();
-        selected.any(|one| one.goes_before_corrections())
+        selected.any(|step| step.goes_before_corrections())
     }
 
     /// Goes on with more payments, after all earlier ones were looked up.

@@ -79,7 +79,11 @@ impl ProposedRecoveryStep {
                 .order
                 .as_ref()
                 .and_then(|order| order.tenant.clone()),
-            state: PaymentState::from_newest_look_up(&record).filter(|_| is_open),
+            state: if is_open {
+                PaymentState::from_newest_look_up(&record)
+            } else {
+                None
+            },
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, context, now)

@@ -49,11 +49,10 @@ impl Charged {
     }
 }
 
-type Indexed<'a> = (usize, &'a Entry);
-
 pub(super) struct Count {
     pub charged: Charged,
-    pub roles: Vec<(usize, Role)>,
+    /// The role of each charge that holds money, by its index.
+    pub roles: BTreeMap<usize, Role>,
     /// The charges that are parts of one payment, each group by itself.
     pub parts: Vec<Vec<usize>>,
     /// The charges of which it is not clear whether they pay one purchase.
@@ -76,7 +75,7 @@ enum Group<'a> {
 pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
     let mut count = Count {
         charged: Charged::Never,
-        roles: Vec::new(),
+        roles: BTreeMap::new(),
         parts: Vec::new(),
         unclear: Vec::new(),
         misses_total: false,
@@ -84,7 +83,7 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
     let groups = group_kept_charges(purchase, entries);
     for (group, members) in &groups {
         let mut kept = count.without_verifications(members);
-        kept.sort_by_cached_key(|(_, entry)| preference_to_keep(purchase, entry));
+        kept.sort_by_cached_key(|entry| preference_to_keep(purchase, entry));
         let relation = if *group == Group::Order {
             relate_to_order(purchase, entries, &kept)
         } else {
@@ -95,12 +94,12 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
     if groups.len() > 1 {
         let charged = relate_groups(purchase, &groups);
         if matches!(charged, Charged::Unclear(_)) && !count.charged.is_twice() {
-            count.unclear = groups.values().flatten().map(|(at, _)| *at).collect();
+            count.unclear = groups.values().flatten().map(|entry| entry.index).collect();
         }
         count.raise_to(charged);
     }
     if count.charged == Charged::Once && may_be_paid_by_unread_row(purchase, entries) {
-        count.unclear = groups.values().flatten().map(|(at, _)| *at).collect();
+        count.unclear = groups.values().flatten().map(|entry| entry.index).collect();
         count.raise_to(Charged::Unclear(
             "whether the order's paid payment still holds its money, because its charge was not read",
         ));
@@ -113,14 +112,15 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
 
 /// Whether money is kept that no row records, while a paid row has a charge that was not read.
 fn may_be_paid_by_unread_row(purchase: &Purchase, entries: &[Entry]) -> bool {
-    let is_unbooked =
-        |one: &Entry| one.is_counted() && one.charge.holds_money() && one.booked_by.is_none();
+    let is_unbooked = |entry: &Entry| {
+        entry.is_counted() && entry.charge.holds_money() && entry.booked_by.is_none()
+    };
     let is_unread = |(index, row): (usize, &Row)| {
         row.state == PaymentRowState::Paid
             && row.reading == RowReading::Unread
             && row.books.buyer.is_none()
             && row.amount_after_refunds().is_none_or(|rest| rest.minor > 0)
-            && entries.iter().all(|one| one.row != Some(index))
+            && entries.iter().all(|entry| entry.row != Some(index))
     };
     purchase.terms.payments_per_order == PaymentsPerOrder::Once
         && entries.iter().any(is_unbooked)
@@ -130,13 +130,13 @@ fn may_be_paid_by_unread_row(purchase: &Purchase, entries: &[Entry]) -> bool {
 fn group_kept_charges<'a>(
     purchase: &'a Purchase,
     entries: &'a [Entry],
-) -> BTreeMap<Group<'a>, Vec<Indexed<'a>>> {
+) -> BTreeMap<Group<'a>, Vec<&'a Entry>> {
     let buyers: BTreeSet<u32> = (purchase.rows.iter())
         .filter_map(|row| row.books.buyer)
         .collect();
     let is_paid_several_times = purchase.terms.payments_per_order == PaymentsPerOrder::Several;
-    let mut groups: BTreeMap<Group<'_>, Vec<Indexed<'_>>> = BTreeMap::new();
-    for (index, entry) in entries.iter().enumerate() {
+    let mut groups: BTreeMap<Group<'_>, Vec<&Entry>> = BTreeMap::new();
+    for entry in entries {
         if !entry.is_counted() || !entry.charge.holds_money() {
             continue;
         }
@@ -149,13 +149,13 @@ fn group_kept_charges<'a>(
             }
             Some((_, row)) => Group::Buyer(row.books.buyer),
         };
-        groups.entry(group).or_default().push((index, entry));
+        groups.entry(group).or_default().push(entry);
     }
     groups
 }
 
 /// Relates charges that were made for different operations or customers under one order id.
-fn relate_groups(purchase: &Purchase, groups: &BTreeMap<Group<'_>, Vec<Indexed<'_>>>) -> Charged {
+fn relate_groups(purchase: &Purchase, groups: &BTreeMap<Group<'_>, Vec<&Entry>>) -> Charged {
     if groups.contains_key(&Group::Unknown) {
         return Charged::Unclear(WHAT_EACH_WAS_FOR);
     }
@@ -163,12 +163,12 @@ fn relate_groups(purchase: &Purchase, groups: &BTreeMap<Group<'_>, Vec<Indexed<'
         return Charged::Separately("This order may be paid several times");
     }
     // A guest who pays again may have become a second customer.
-    let mut firsts: Vec<Indexed<'_>> = groups
+    let mut firsts: Vec<&Entry> = groups
         .values()
         .filter_map(|all| all.first().copied())
         .collect();
-    firsts.sort_by_key(|(_, one)| (one.charge.money.amount, one.charge.made_at()));
-    let is_repeated = |pair: &[Indexed<'_>]| {
+    firsts.sort_by_key(|entry| (entry.charge.money.amount, entry.charge.made_at()));
+    let is_repeated = |pair: &[&Entry]| {
         !have_different_amounts(pair) && time_span(pair) < MAX_GAP_BETWEEN_ATTEMPTS
     };
     if firsts.windows(2).any(is_repeated) {
@@ -191,34 +191,32 @@ impl Count {
         }
     }
 
-    fn without_verifications<'a>(&mut self, members: &[Indexed<'a>]) -> Vec<Indexed<'a>> {
-        let amounts = members
-            .iter()
-            .filter_map(|(_, entry)| entry.charge.captured());
+    fn without_verifications<'a>(&mut self, members: &[&'a Entry]) -> Vec<&'a Entry> {
+        let amounts = members.iter().filter_map(|entry| entry.charge.captured());
         let largest = amounts.max_by_key(|money| money.minor);
         let mut kept = Vec::new();
-        for &(index, entry) in members {
+        for &entry in members {
             match (entry.charge.captured(), &largest) {
                 (Some(small), Some(price)) if is_card_verification(&small, price) => {
-                    self.roles.push((index, Role::Verification));
+                    self.roles.insert(entry.index, Role::Verification);
                 }
-                _ => kept.push((index, entry)),
+                _ => kept.push(entry),
             }
         }
         kept
     }
 
-    fn add_group(&mut self, purchase: &Purchase, kept: &[Indexed<'_>], mut relation: Relation) {
-        if relation.charged.is_twice() && may_include_strangers_charge(purchase, kept) {
+    fn add_group(&mut self, purchase: &Purchase, kept: &[&Entry], mut relation: Relation) {
+        if relation.charged.is_twice() && may_include_another_s_charge(purchase, kept) {
             relation.charged = Charged::Unclear(
                 "whose each charge is. Several payments in our database have the same id",
             );
         }
-        let indexes = kept.iter().map(|(index, _)| *index);
+        let indexes = kept.iter().map(|entry| entry.index);
         for (position, index) in indexes.clone().enumerate() {
             let is_extra = relation.charged.is_twice() && !relation.paying.contains(&position);
-            self.roles
-                .push((index, if is_extra { Role::Extra } else { Role::Pays }));
+            let role = if is_extra { Role::Extra } else { Role::Pays };
+            self.roles.insert(index, role);
         }
         match relation.charged {
             // Each such part is compared with its own row.
@@ -255,8 +253,8 @@ impl From<Charged> for Relation {
 }
 
 /// Relates the kept charges of an order to its total, and to what was paid by other methods.
-fn relate_to_order(purchase: &Purchase, entries: &[Entry], kept: &[Indexed<'_>]) -> Relation {
-    let charges: Vec<_> = kept.iter().map(|(_, entry)| &entry.charge).collect();
+fn relate_to_order(purchase: &Purchase, entries: &[Entry], kept: &[&Entry]) -> Relation {
+    let charges: Vec<_> = kept.iter().map(|entry| &entry.charge).collect();
     let by_rows = relate_charges(purchase, kept);
     if charges
         .iter()
@@ -312,15 +310,15 @@ fn relate_to_order(purchase: &Purchase, entries: &[Entry], kept: &[Indexed<'_>])
     }
 }
 
-fn has_own_row_each(kept: &[Indexed<'_>]) -> bool {
-    let rows: BTreeSet<usize> = kept.iter().filter_map(|(_, entry)| entry.row).collect();
+fn has_own_row_each(kept: &[&Entry]) -> bool {
+    let rows: BTreeSet<usize> = kept.iter().filter_map(|entry| entry.row).collect();
     rows.len() == kept.len()
 }
 
 /// Whether a charge that no row stores may have come here through a payment id that another customer has too.
-fn may_include_strangers_charge(purchase: &Purchase, kept: &[Indexed<'_>]) -> bool {
+fn may_include_another_s_charge(purchase: &Purchase, kept: &[&Entry]) -> bool {
     purchase.rows.iter().any(|row| row.books.is_id_shared)
-        && kept.iter().any(|(_, entry)| !entry.is_stored())
+        && kept.iter().any(|entry| !entry.is_stored())
 }
 
 /// Orders charges by which to keep: the one that was named before, else that of the oldest paid row, else a row's own
@@ -351,8 +349,8 @@ fn preference_to_keep(purchase: &Purchase, entry: &Entry) -> impl Ord + use<> {
 }
 
 /// Relates the kept charges of one group. The first is the one to keep.
-fn relate_charges(purchase: &Purchase, kept: &[Indexed<'_>]) -> Charged {
-    let [(_, first), _, ..] = kept else {
+fn relate_charges(purchase: &Purchase, kept: &[&Entry]) -> Charged {
+    let [first, _, ..] = kept else {
         return Charged::Once;
     };
     let is_each_paid = has_own_paid_operation_each(purchase, kept);
@@ -366,8 +364,8 @@ fn relate_charges(purchase: &Purchase, kept: &[Indexed<'_>]) -> Charged {
         if fits_into(kept, &price) {
             return Charged::InParts(price);
         }
-        let falls_short = |(_, one): &Indexed<'_>| {
-            let amount = one.charge.captured();
+        let falls_short = |entry: &&Entry| {
+            let amount = entry.charge.captured();
             amount.is_some_and(|part| part.currency == price.currency && part.minor < price.minor)
         };
         if kept.iter().all(falls_short) {
@@ -378,7 +376,7 @@ fn relate_charges(purchase: &Purchase, kept: &[Indexed<'_>]) -> Charged {
     }
     let apart = time_span(kept);
     let operations: BTreeSet<_> = (kept.iter())
-        .map(|(_, one)| operation_of(purchase, one))
+        .map(|entry| operation_of(purchase, entry))
         .collect();
     let repeats_operation = operations.len() < kept.len() && !operations.contains(&None);
     match purchase.terms.payments_per_order {
@@ -414,8 +412,8 @@ fn operation_of<'a>(purchase: &'a Purchase, entry: &Entry) -> Option<&'a RecordI
 }
 
 /// Whether each charge is recorded, with its amount, by a paid row of another operation.
-fn has_own_paid_operation_each(purchase: &Purchase, kept: &[Indexed<'_>]) -> bool {
-    let operation = |(_, entry): &Indexed<'_>| {
+fn has_own_paid_operation_each(purchase: &Purchase, kept: &[&Entry]) -> bool {
+    let operation = |entry: &&Entry| {
         let row = purchase.rows.get(entry.booked_by?)?;
         let is_paid = row.state == PaymentRowState::Paid
             && row
@@ -423,23 +421,27 @@ fn has_own_paid_operation_each(purchase: &Purchase, kept: &[Indexed<'_>]) -> boo
                 .as_ref()
                 .map(|price| entry.charge.due_for_price(price))
                 == entry.charge.requested();
-        row.operation.as_ref().filter(|_| is_paid)
+        if is_paid {
+            row.operation.as_ref()
+        } else {
+            None
+        }
     };
     let operations: Option<BTreeSet<&RecordId>> = kept.iter().map(operation).collect();
     operations.is_some_and(|all| all.len() == kept.len())
 }
 
-fn have_different_amounts(kept: &[Indexed<'_>]) -> bool {
-    let amount = |(_, one): &Indexed<'_>| {
-        let money = one.charge.requested()?;
+fn have_different_amounts(kept: &[&Entry]) -> bool {
+    let amount = |entry: &&Entry| {
+        let money = entry.charge.requested()?;
         Some((money.minor, money.currency))
     };
     let amounts: Option<BTreeSet<_>> = kept.iter().map(amount).collect();
     amounts.is_some_and(|all| all.len() == kept.len())
 }
 
-fn time_span(kept: &[Indexed<'_>]) -> Seconds {
-    let times = || kept.iter().filter_map(|(_, one)| one.charge.made_at());
+fn time_span(kept: &[&Entry]) -> Seconds {
+    let times = || kept.iter().filter_map(|entry| entry.charge.made_at());
     let ends = times().min().zip(times().max());
     ends.map_or(Seconds(0), |(first, last)| age(first, last))
 }
@@ -455,10 +457,10 @@ fn price(purchase: &Purchase, entry: &Entry) -> Option<Money> {
 }
 
 /// Whether the charges together keep no more than the price.
-fn fits_into(kept: &[Indexed<'_>], price: &Money) -> bool {
+fn fits_into(kept: &[&Entry], price: &Money) -> bool {
     let nothing = Money::new(0, price.currency.code());
-    let sum = kept.iter().try_fold(nothing, |sum, (_, one)| {
-        let part = one.charge.kept().filter(|part| part.minor > 0)?;
+    let sum = kept.iter().try_fold(nothing, |sum, entry| {
+        let part = entry.charge.kept().filter(|part| part.minor > 0)?;
         sum.checked_add(&part).ok()
     });
     sum.is_some_and(|sum| sum.minor <= price.minor)

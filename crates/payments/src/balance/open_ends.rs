@@ -47,9 +47,13 @@ impl Ledger<'_> {
                 .any(|row| row.is_open() && !is_over(row)),
             has_ended: self.has_ended(),
         };
-        let of_charges = (self.counted()).filter_map(|one| self.open_end_of_charge(one, purchase));
-        let unsent = self.unsent_refunds().filter_map(|one| one.due_at);
-        let order = self.paid_without_order().and_then(|(_, until)| until);
+        let of_charges = self
+            .counted()
+            .filter_map(|entry| self.open_end_of_charge(entry, purchase));
+        let unsent = self.unsent_refunds().filter_map(|refund| refund.due_at);
+        let order = self
+            .paid_without_order()
+            .and_then(|paid| paid.update_due_at);
         of_charges
             .chain(unsent.map(OpenEnd::BookedRefund))
             .chain(order.map(OpenEnd::OrderUpdate))
@@ -57,12 +61,8 @@ impl Ledger<'_> {
             .collect()
     }
 
-    fn open_end_of_charge(
-        &self,
-        (index, entry): (usize, &Entry),
-        purchase: PurchaseProgress,
-    ) -> Option<OpenEnd> {
-        let row = self.row(entry.row);
+    fn open_end_of_charge(&self, entry: &Entry, purchase: PurchaseProgress) -> Option<OpenEnd> {
+        let (index, row) = (entry.index, self.row(entry.row));
         match entry.charge.status() {
             ChargeStatusClass::Pending | ChargeStatusClass::Unrecognised => {
                 Some(OpenEnd::Processing(index))
@@ -103,7 +103,7 @@ impl Ledger<'_> {
     /// attempt is over, its debit has bounced, or it was paid in another way and refunded.
     fn has_ended(&self) -> bool {
         let rows = || self.purchase.rows.iter();
-        let has_bounced = |(_, entry): (usize, &Entry)| {
+        let has_bounced = |entry: &Entry| {
             let row = self.row(entry.row);
             entry.charge.is_declined() && row.is_some_and(|row| row.state == PaymentRowState::Paid)
         };
@@ -123,7 +123,7 @@ impl Ledger<'_> {
         let rows = &self.purchase.rows;
         let mut has_outcome: Vec<bool> = rows.iter().map(|row| row.attempt.is_some()).collect();
         let mut has_money = vec![false; rows.len()];
-        for (_, entry) in self.counted() {
+        for entry in self.counted() {
             let status = entry.charge.status();
             let has_ended = status.has_ever_moved_money()
                 || matches!(

@@ -221,7 +221,7 @@ impl Coverage {
             None => Some(Basis::LookUp),
         };
         Self {
-            basis: basis.filter(|_| is_enough),
+            basis: if is_enough { basis } else { None },
             doubts,
         }
     }

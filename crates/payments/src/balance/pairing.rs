@@ -12,31 +12,33 @@ const MAX_UNNAMED_CANDIDATES: usize = 64;
 
 pub(super) fn pair_charges_with_rows(purchase: &Purchase) -> Vec<Entry> {
     let owners = Owners::new(purchase);
-    let entry = |charge: &ObservedCharge| {
+    let mut entries = Vec::with_capacity(purchase.charges.len());
+    for (index, charge) in purchase.charges.iter().enumerate() {
         let owner = owners.owner_of(charge);
-        let index = match owner {
+        let row = match owner {
             Owner::Row { index, .. } => Some(index),
             Owner::Contested { row, .. } => row,
             Owner::Order | Owner::Another { .. } | Owner::Unattributed => None,
         };
-        let books_it = |index: &usize| {
-            purchase.rows.get(*index).is_some_and(|row| {
-                let stored = row.provider_ref.as_ref();
-                row.was_paid() && stored.is_some_and(|id| charge.is_known_by_id(id))
-            })
-        };
-        Entry {
+        let own_row = row.and_then(|row| purchase.rows.get(row));
+        let is_recorded = own_row.is_some_and(|row| is_paid_with_id_of(row, charge));
+        entries.push(Entry {
+            index,
             charge: charge.clone(),
             owner,
-            row: index,
-            booked_by: index.filter(books_it),
+            row,
+            booked_by: if is_recorded { row } else { None },
             role: Role::None,
-        }
-    };
-    let mut entries: Vec<Entry> = purchase.charges.iter().map(entry).collect();
+        });
+    }
     pair_paid_rows_without_id(&purchase.rows, &mut entries);
     pair_last_row_with_last_charge(&purchase.rows, &mut entries);
     entries
+}
+
+fn is_paid_with_id_of(row: &Row, charge: &ObservedCharge) -> bool {
+    let stored = row.provider_ref.as_ref();
+    row.was_paid() && stored.is_some_and(|id| charge.is_known_by_id(id))
 }
 
 /// Lets each paid row that stores no id account for the charge that fits it best.
@@ -51,10 +53,10 @@ fn pair_paid_rows_without_id(rows: &[Row], entries: &mut [Entry]) {
     };
     let mut named: HashMap<usize, Vec<usize>> = HashMap::new();
     let mut others = VecDeque::new();
-    for (index, entry) in entries.iter().enumerate().filter(|(_, one)| is_free(one)) {
+    for entry in entries.iter().filter(|entry| is_free(entry)) {
         match entry.row.filter(|row| rows.get(*row).is_some_and(lacks_id)) {
-            Some(row) => named.entry(row).or_default().push(index),
-            None => others.push_back(index),
+            Some(row) => named.entry(row).or_default().push(entry.index),
+            None => others.push_back(entry.index),
         }
     }
     let mut waiting: Vec<(usize, &Row)> = rows.iter().enumerate().collect();
@@ -64,12 +66,12 @@ fn pair_paid_rows_without_id(rows: &[Row], entries: &mut [Entry]) {
         let own = named.remove(&row_index).unwrap_or_default();
         let candidates = own.iter().chain(others.iter().take(MAX_UNNAMED_CANDIDATES));
         let best = candidates
-            .filter_map(|index| Some((*index, entries.get(*index)?)))
+            .filter_map(|index| entries.get(*index))
             // A row that was not read may have a charge of its own, so it takes no other row's.
-            .filter(|(_, entry)| {
+            .filter(|entry| {
                 row.reading == RowReading::Read || entry.row.is_none_or(|own| own == row_index)
             })
-            .min_by_key(|(_, entry)| {
+            .min_by_key(|entry| {
                 (
                     !fits(row, &entry.charge),
                     !entry.charge.holds_money(),
@@ -77,7 +79,7 @@ fn pair_paid_rows_without_id(rows: &[Row], entries: &mut [Entry]) {
                     entry.charge.made_at(),
                 )
             })
-            .map(|(index, _)| index);
+            .map(|entry| entry.index);
         if let Some(place) = others.iter().position(|index| Some(*index) == best) {
             others.remove(place);
         }
@@ -104,7 +106,7 @@ fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
     });
     let mut unowned = entries
         .iter_mut()
-        .filter(|one| one.is_counted() && one.row.is_none());
+        .filter(|entry| entry.is_counted() && entry.row.is_none());
     let (Some((index, row)), None, Some(entry), None) =
         (free.next(), free.next(), unowned.next(), unowned.next())
     else {
@@ -118,12 +120,12 @@ fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
 
 /// Returns the unattributed charges that may have paid the purchase: they took money or still may, and neither their
 /// amount nor their payer rules them out.
-pub(super) fn possible_charges(purchase: &Purchase, entries: &[Entry]) -> Vec<usize> {
+pub(super) fn possible_charges(purchase: &Purchase, entries: &[Entry]) -> HashSet<usize> {
     let own = || {
         entries
             .iter()
-            .filter(|one| one.is_counted())
-            .map(|one| &one.charge)
+            .filter(|entry| entry.is_counted())
+            .map(|entry| &entry.charge)
     };
     let is_possible = |charge: &ObservedCharge| {
         let of_rows = purchase.rows.iter().filter_map(|row| row.money.clone());
@@ -136,9 +138,10 @@ pub(super) fn possible_charges(purchase: &Purchase, entries: &[Entry]) -> Vec<us
             own().next().is_none() || own().any(|own| own.may_have_same_payer_as(charge));
         !charge.is_unpaid() && has_price && has_payer
     };
-    let all = entries.iter().enumerate();
-    all.filter(|(_, one)| one.owner == Owner::Unattributed && is_possible(&one.charge))
-        .map(|(index, _)| index)
+    entries
+        .iter()
+        .filter(|entry| entry.owner == Owner::Unattributed && is_possible(&entry.charge))
+        .map(|entry| entry.index)
         .collect()
 }
 

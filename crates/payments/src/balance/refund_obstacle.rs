@@ -61,10 +61,8 @@ impl Ledger<'_> {
     /// amount changes, but the money may have been paid back by hand all the same.
     pub(super) fn is_acknowledged(&self) -> bool {
         let decisions = &self.purchase.decisions;
-        let holding = self
-            .counted()
-            .filter(|(_, entry)| entry.charge.holds_money());
-        let mut kinds = holding.flat_map(|(_, entry)| decisions.acknowledged_kinds(&entry.charge));
+        let holding = self.counted().filter(|entry| entry.charge.holds_money());
+        let mut kinds = holding.flat_map(|entry| decisions.acknowledged_kinds(&entry.charge));
         decisions.has_acknowledged_violation() || kinds.any(|kind| ABOUT_KEPT_MONEY.contains(&kind))
     }
 
@@ -146,8 +144,7 @@ impl Ledger<'_> {
     }
 
     fn has_status(&self, class: ChargeStatusClass) -> bool {
-        self.counted()
-            .any(|(_, entry)| entry.charge.status() == class)
+        self.counted().any(|entry| entry.charge.status() == class)
     }
 
     fn lacks_due_amount(&self, keep: &Entry) -> bool {

@@ -42,7 +42,7 @@ impl Row {
 
 /// A refund that the shop has booked, and that the provider lacks.
 pub(super) struct UnsentRefund<'a> {
-    pub entry: (usize, &'a Entry),
+    entry: &'a Entry,
     row: &'a Row,
     missing: Money,
     /// The end of the time that the application has to send it, if that is still ahead.
@@ -51,13 +51,17 @@ pub(super) struct UnsentRefund<'a> {
 
 impl<'a> Ledger<'a> {
     pub(super) fn refund_discrepancies(&self, count: &Count) -> Vec<Discrepancy> {
-        let parts: HashSet<usize> = count.parts.iter().flatten().copied().collect();
-        let unsent = self.unsent_refunds().filter(|one| one.due_at.is_none());
-        let single = self.counted().filter(|(index, _)| !parts.contains(index));
-        (unsent.map(|one| one.discrepancy()))
-            .chain(single.filter_map(|one| self.unbooked_refund(one, count)))
-            .chain(self.refunded_open_rows())
-            .collect()
+        let mut all = Vec::new();
+        for refund in self.unsent_refunds() {
+            if refund.due_at.is_none() {
+                all.push(refund.discrepancy());
+            }
+        }
+        for entry in self.whole_payments(count) {
+            all.extend(self.unbooked_refund(entry, count));
+        }
+        all.extend(self.refunded_open_rows());
+        all
     }
 
     pub(super) fn has_unsent_refund(&self) -> bool {
@@ -68,46 +72,51 @@ impl<'a> Ledger<'a> {
             .fold(0, i64::saturating_add);
         let sent = self
             .counted()
-            .map(|(_, entry)| entry.charge.refunded_or_refunding_minor())
+            .map(|entry| entry.charge.refunded_or_refunding_minor())
             .fold(0, i64::saturating_add);
         booked > sent || self.unsent_refunds().next().is_some()
     }
 
     pub(super) fn unsent_refunds(&self) -> impl Iterator<Item = UnsentRefund<'a>> {
         // A shop may book the refund of an extra charge on the only row that it has.
-        let unbooked = self.counted().filter(|(_, one)| one.booked_by.is_none());
-        let elsewhere = unbooked.fold(0_i64, |sum, (_, one)| {
-            sum.saturating_add(one.charge.refunded_or_refunding_minor())
-        });
-        self.counted().filter_map(move |entry| {
-            let charge = &entry.1.charge;
-            let row = self.row(entry.1.booked_by)?;
-            let captured = charge.captured();
-            let captured = captured.or_else(|| row.money.clone())?;
-            let whole = row.money.as_ref().unwrap_or(&captured).minor;
-            let booked = row.booked_refunds(whole.min(captured.minor));
-            let missing = booked
-                .saturating_sub(charge.refunded_or_refunding_minor())
-                .saturating_sub(elsewhere.min(row.books.refunded_with_id));
-            // Some providers show no refunds, and some only whole ones.
-            let would_show = row.state == PaymentRowState::Refunded
-                || (charge.details.refund_visibility.is_shown()
-                    && (charge.money.refunded.is_some() || booked >= captured.minor));
-            let is_comparable = entry.1.role != Role::None
-                && charge.status() != ChargeStatusClass::Disputed
-                && !charge.is_being_refunded_in_full();
-            let ends = (row.books.refunded_at).map(|at| REFUND_SENDING_GRACE.after(at));
-            (missing > 0 && would_show && is_comparable).then(|| UnsentRefund {
-                entry,
-                row,
-                missing: Money::new(missing, captured.currency.code()),
-                due_at: ends.filter(|ends| self.now.is_some_and(|now| now < *ends)),
-            })
+        let refunded_elsewhere = self
+            .counted()
+            .filter(|entry| entry.booked_by.is_none())
+            .map(|entry| entry.charge.refunded_or_refunding_minor())
+            .fold(0, i64::saturating_add);
+        self.counted()
+            .filter_map(move |entry| self.unsent_refund(entry, refunded_elsewhere))
+    }
+
+    fn unsent_refund(&self, entry: &'a Entry, refunded_elsewhere: i64) -> Option<UnsentRefund<'a>> {
+        let charge = &entry.charge;
+        let row = self.row(entry.booked_by)?;
+        let captured = charge.captured().or_else(|| row.money.clone())?;
+        let whole = row.money.as_ref().unwrap_or(&captured).minor;
+        let booked = row.booked_refunds(whole.min(captured.minor));
+        let missing = booked
+            .saturating_sub(charge.refunded_or_refunding_minor())
+            .saturating_sub(refunded_elsewhere.min(row.books.refunded_with_id));
+        // Some providers show no refunds, and some only whole ones.
+        let would_show = row.state == PaymentRowState::Refunded
+            || (charge.details.refund_visibility.is_shown()
+                && (charge.money.refunded.is_some() || booked >= captured.minor));
+        let is_comparable = entry.role != Role::None
+            && charge.status() != ChargeStatusClass::Disputed
+            && !charge.is_being_refunded_in_full();
+        if missing <= 0 || !would_show || !is_comparable {
+            return None;
+        }
+        Some(UnsentRefund {
+            entry,
+            row,
+            missing: Money::new(missing, captured.currency.code()),
+            due_at: self.end_if_ahead(row.books.refunded_at, REFUND_SENDING_GRACE),
         })
     }
 
-    fn unbooked_refund(&self, one: (usize, &Entry), count: &Count) -> Option<Discrepancy> {
-        let (entry, charge) = (one.1, &one.1.charge);
+    fn unbooked_refund(&self, entry: &Entry, count: &Count) -> Option<Discrepancy> {
+        let charge = &entry.charge;
         let row = self.row(entry.booked_by)?;
         let captured = charge.captured_or_requested()?;
         let refunded = charge.refunded_or_refunding_minor();
@@ -127,50 +136,67 @@ impl<'a> Ledger<'a> {
         } else {
             let mut others = self.counted();
             !charge.holds_money()
-                && others.any(|(_, one)| one.role == Role::Pays && one.booked_by.is_none())
+                && others.any(|other| other.role == Role::Pays && other.booked_by.is_none())
         };
         let has_lost_both = self.purchase.decisions.keeps(charge)
             && !self.has_paying_charge()
             && self.purchase.order_state != OrderState::Cancelled;
         let is_reported =
             row.can_book_refund_of(charge) || has_lost_both || is_unexplained || is_wrong_charge;
-        (is_final && !is_booked && is_reported).then(|| {
-            let refunded = Money::new(refunded, captured.currency.code());
-            let detail = format!("{}, but {refunded} of {captured} was refunded", row.says());
-            Discrepancy::about(one, FindingKind::Refunded, Some(refunded), detail)
-        })
+        if !is_final || is_booked || !is_reported {
+            return None;
+        }
+        let refunded = Money::new(refunded, captured.currency.code());
+        let detail = format!("{}, but {refunded} of {captured} was refunded", row.says());
+        Some(Discrepancy::about(
+            entry,
+            FindingKind::Refunded,
+            Some(refunded),
+            detail,
+        ))
     }
 
     /// Finds the open rows whose charges were all refunded in full or declined.
     fn refunded_open_rows(&self) -> Vec<Discrepancy> {
-        let mut by_row: BTreeMap<usize, Vec<(usize, &Entry)>> = BTreeMap::new();
-        for one in self.counted() {
-            let is_open = |row: &Row| row.state == PaymentRowState::Unfinished;
-            if let Some(row) = one
-                .1
-                .row
-                .filter(|_| self.row(one.1.row).is_some_and(is_open))
-            {
-                by_row.entry(row).or_default().push(one);
-            }
+        // Such a charge may still pay any of the rows.
+        let has_loose_money = self.counted().any(|entry| {
+            entry.role == Role::Pays && entry.booked_by.is_none() && entry.row.is_none()
+        });
+        if has_loose_money {
+            return Vec::new();
         }
-        // Such a charge may still pay the row.
-        let has_unbooked_money = (self.counted())
-            .any(|(_, one)| one.role == Role::Pays && one.booked_by.is_none() && one.row.is_none());
-        let judge = |own: Vec<(usize, &Entry)>| {
-            let has_ended = |(_, one): &(usize, &Entry)| {
-                one.charge.is_fully_refunded() || one.charge.class == ChargeStatusClass::Failed
-            };
-            let refunded = *own.iter().find(|(_, one)| one.charge.is_fully_refunded())?;
-            let row = self.row(refunded.1.row)?;
-            let detail = format!("{}, but its charge was refunded in full", row.says());
-            let money = refunded.1.charge.captured_or_requested();
-            (own.iter().all(has_ended) && !has_unbooked_money && !self.has_lapsed_hold(refunded.1))
-                .then(|| {
-                    Discrepancy::about(refunded, FindingKind::RefundedStillOpen, money, detail)
-                })
-        };
-        by_row.into_values().filter_map(judge).collect()
+        let mut by_row: BTreeMap<Option<usize>, Vec<&Entry>> = BTreeMap::new();
+        for entry in self.counted() {
+            by_row.entry(entry.row).or_default().push(entry);
+        }
+        by_row
+            .values()
+            .filter_map(|charges| self.refunded_open_row(charges))
+            .collect()
+    }
+
+    fn refunded_open_row(&self, charges: &[&Entry]) -> Option<Discrepancy> {
+        let refunded = charges
+            .iter()
+            .find(|entry| entry.charge.is_fully_refunded())?;
+        let row = self.row(refunded.row)?;
+        let have_all_ended = charges.iter().all(|entry| {
+            entry.charge.is_fully_refunded() || entry.charge.class == ChargeStatusClass::Failed
+        });
+        if row.state != PaymentRowState::Unfinished
+            || !have_all_ended
+            || self.has_lapsed_hold(refunded)
+        {
+            return None;
+        }
+        let detail = format!("{}, but its charge was refunded in full", row.says());
+        let money = refunded.charge.captured_or_requested();
+        Some(Discrepancy::about(
+            refunded,
+            FindingKind::RefundedStillOpen,
+            money,
+            detail,
+        ))
     }
 
     /// Returns a row's amount less its booked refunds, and less those that the shop cannot book.
@@ -178,7 +204,7 @@ impl<'a> Ledger<'a> {
         let mut amounts: Vec<Option<Money>> = (self.purchase.rows.iter())
             .map(Row::amount_after_refunds)
             .collect();
-        for (_, entry) in self.counted() {
+        for entry in self.counted() {
             let row = self.row(entry.booked_by);
             let is_unbookable = row.is_some_and(|row| {
                 row.state == PaymentRowState::Paid
@@ -186,7 +212,7 @@ impl<'a> Ledger<'a> {
                     && row.money == entry.charge.captured()
             });
             let amount = entry.booked_by.and_then(|index| amounts.get_mut(index));
-            if let Some(Some(amount)) = amount.filter(|_| is_unbookable) {
+            if is_unbookable && let Some(Some(amount)) = amount {
                 let refunded = entry.charge.refunded_or_refunding_minor();
                 amount.minor = amount.minor.saturating_sub(refunded);
             }
@@ -196,16 +222,16 @@ impl<'a> Ledger<'a> {
 
     pub(super) fn booked(&self) -> Totals {
         let rows = self.purchase.rows.iter().zip(self.net_amounts());
-        rows.filter_map(|(row, amount)| amount.filter(|_| row.was_paid()))
-            .collect()
+        let paid = rows.filter(|(row, _)| row.was_paid());
+        paid.filter_map(|(_, amount)| amount).collect()
     }
 
     pub(super) fn due(&self) -> Totals {
         if self.purchase.order_state == OrderState::Cancelled {
             return Totals::default();
         }
-        let paying = self.counted().filter(|(_, one)| one.role == Role::Pays);
-        let mut rows: HashSet<usize> = paying.filter_map(|(_, one)| one.row).collect();
+        let paying = self.counted().filter(|entry| entry.role == Role::Pays);
+        let mut rows: HashSet<usize> = paying.filter_map(|entry| entry.row).collect();
         if rows.is_empty() {
             let all = self.purchase.rows.iter().enumerate();
             let newest = all.max_by_key(|(_, row)| (row.was_paid(), row.created_at));
@@ -227,15 +253,14 @@ impl<'a> Ledger<'a> {
             }
             return [due].into_iter().collect();
         }
-        amounts
-            .filter_map(|(index, amount)| amount.filter(|_| rows.contains(&index)))
-            .collect()
+        let paying = amounts.filter(|(index, _)| rows.contains(index));
+        paying.filter_map(|(_, amount)| amount).collect()
     }
 }
 
 impl UnsentRefund<'_> {
     fn discrepancy(&self) -> Discrepancy {
-        let charge = &self.entry.1.charge;
+        let charge = &self.entry.charge;
         let missing = &self.missing;
         let refunded = Money::new(
             charge.refunded_or_refunding_minor(),

@@ -1,6 +1,6 @@
 //! Compares each row with its charges, and the order with both.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use super::count::Count;
 use super::{
@@ -9,21 +9,31 @@ use super::{
 };
 use crate::evidence::ChargeStatusClass;
 use crate::money::Money;
-use crate::time::Instant;
+use crate::time::{Instant, Seconds};
 
 impl Discrepancy {
     pub(super) fn about(
-        (index, entry): (usize, &Entry),
+        entry: &Entry,
         kind: FindingKind,
         money: Option<Money>,
         detail: String,
     ) -> Self {
         Self {
             kind,
-            entry: Some(index),
+            entry: Some(entry.index),
             row: entry.row,
             money,
             detail,
+        }
+    }
+
+    fn about_row(index: usize, row: &Row, kind: FindingKind, but: &str) -> Self {
+        Self {
+            kind,
+            entry: None,
+            row: Some(index),
+            money: row.money.clone(),
+            detail: format!("{}, but {but}", row.says()),
         }
     }
 }
@@ -41,21 +51,25 @@ impl Row {
     }
 }
 
-impl Ledger<'_> {
+/// A charge that is recorded as paid, although its order is not served.
+pub(super) struct PaidWithoutOrder<'a> {
+    entry: &'a Entry,
+    row: &'a Row,
+    /// The end of the time that the application has to update the order, if that is still ahead.
+    pub update_due_at: Option<Instant>,
+}
+
+impl<'a> Ledger<'a> {
     pub(super) fn discrepancies(&self, count: &Count, doubts: &[Doubt]) -> Vec<Discrepancy> {
-        let parts: HashSet<usize> = count.parts.iter().flatten().copied().collect();
-        let single = self.counted().filter(|(index, _)| !parts.contains(index));
-        let mut all: Vec<Discrepancy> = (self.counted())
-            .filter_map(|one| self.dispute(one))
-            .collect();
+        let mut all = Vec::new();
+        all.extend(self.counted().filter_map(|entry| self.dispute(entry)));
         all.extend(self.double_charges());
-        all.extend(single.filter_map(|one| self.compare_with_row(one)));
-        all.extend(
-            count
-                .parts
-                .iter()
-                .flat_map(|parts| self.compare_parts(parts)),
-        );
+        for entry in self.whole_payments(count) {
+            all.extend(self.compare_with_row(entry));
+        }
+        for parts in &count.parts {
+            all.extend(self.compare_parts(parts));
+        }
         all.extend(self.unexplained_charges(count));
         all.extend(self.charge_above_total(count));
         all.extend(self.unrecognised_second_charge(count));
@@ -63,11 +77,33 @@ impl Ledger<'_> {
         all.extend(self.refund_discrepancies(count));
         all.extend(self.hold_discrepancies());
         all.extend(self.unserved_order());
-        all.sort_by_key(|one| one.kind.state().urgency());
-        self.merge_wrong_stored_charge(all)
+        all.sort_by_key(|found| found.kind.state().urgency());
+        match self.merge_wrong_stored_charge(&all) {
+            Some(merged) => vec![merged],
+            None => all,
+        }
     }
 
-    fn dispute(&self, one @ (_, entry): (usize, &Entry)) -> Option<Discrepancy> {
+    /// Returns the counted charges that are not parts of one payment.
+    pub(super) fn whole_payments(&self, count: &Count) -> Vec<&'a Entry> {
+        let parts: HashSet<usize> = count.parts.iter().flatten().copied().collect();
+        self.counted()
+            .filter(|entry| !parts.contains(&entry.index))
+            .collect()
+    }
+
+    fn entries_at(&self, indexes: &[usize]) -> Vec<&'a Entry> {
+        let entries = indexes.iter().filter_map(|index| self.entries.get(*index));
+        entries.collect()
+    }
+
+    /// Returns the end of a grace period, unless it is over.
+    pub(super) fn end_if_ahead(&self, began: Option<Instant>, grace: Seconds) -> Option<Instant> {
+        let end = grace.after(began?);
+        (self.now? < end).then_some(end)
+    }
+
+    fn dispute(&self, entry: &Entry) -> Option<Discrepancy> {
         let row = self.row(entry.row);
         let is_booked = row.is_some_and(|row| row.state == PaymentRowState::Refunded);
         let status = entry.charge.status();
@@ -85,43 +121,47 @@ impl Ledger<'_> {
         let subject = row.map_or_else(|| "the order was charged".to_owned(), Row::says);
         let money = entry.charge.captured_or_requested();
         Some(Discrepancy::about(
-            one,
+            entry,
             kind,
             money,
             format!("{subject}, but {what}"),
         ))
     }
 
-    fn double_charges(&self) -> impl Iterator<Item = Discrepancy> {
-        let paying = self.counted().find(|(_, one)| one.role == Role::Pays);
-        let is_owed = |(_, one): &(usize, &Entry)| {
-            one.role == Role::Extra && !one.charge.is_being_refunded_in_full()
+    fn double_charges(&self) -> Vec<Discrepancy> {
+        let Some(paying) = self.counted().find(|entry| entry.role == Role::Pays) else {
+            return Vec::new();
         };
-        self.counted().filter(is_owed).filter_map(move |one| {
-            let keep = &paying?.1.charge.provider_ref;
-            let detail = if one.1.charge.details.is_payout {
+        let keep = &paying.charge.provider_ref;
+        let mut found = Vec::new();
+        for entry in self.counted() {
+            if entry.role != Role::Extra || entry.charge.is_being_refunded_in_full() {
+                continue;
+            }
+            let detail = if entry.charge.details.is_payout {
                 format!("{keep} has already paid this out, and a payout cannot be refunded")
             } else {
                 format!("the order is already paid by {keep}")
             };
-            let money = one.1.charge.kept();
-            Some(Discrepancy::about(
-                one,
+            let money = entry.charge.kept();
+            found.push(Discrepancy::about(
+                entry,
                 FindingKind::ChargedTwice,
                 money,
                 detail,
-            ))
-        })
+            ));
+        }
+        found
     }
 
     /// Compares a charge that holds money with the row that records it, if one does.
-    fn compare_with_row(&self, one @ (_, entry): (usize, &Entry)) -> Option<Discrepancy> {
+    fn compare_with_row(&self, entry: &Entry) -> Option<Discrepancy> {
         let charge = &entry.charge;
         if !matches!(entry.role, Role::Pays | Role::Verification) {
             return None;
         }
         let Some(row) = self.row(entry.booked_by) else {
-            return self.not_recorded(one);
+            return self.not_recorded(entry);
         };
         let (ours, captured) = (row.money.as_ref()?, charge.captured()?);
         // Some applications reduce the row's amount when they refund a part.
@@ -132,16 +172,22 @@ impl Ledger<'_> {
             && charge.requested().as_ref() == Some(ours)
             && captured.minor < ours.minor;
         let is_compared = row.state == PaymentRowState::Paid && !charge.is_being_refunded_in_full();
-        (is_compared && !is_equal && !is_accepted).then(|| {
-            let detail = format!(
-                "{}, but for {ours}, while the provider charged {captured}",
-                row.says()
-            );
-            Discrepancy::about(one, FindingKind::OtherAmount, Some(captured), detail)
-        })
+        if !is_compared || is_equal || is_accepted {
+            return None;
+        }
+        let detail = format!(
+            "{}, but for {ours}, while the provider charged {captured}",
+            row.says()
+        );
+        Some(Discrepancy::about(
+            entry,
+            FindingKind::OtherAmount,
+            Some(captured),
+            detail,
+        ))
     }
 
-    fn not_recorded(&self, one @ (_, entry): (usize, &Entry)) -> Option<Discrepancy> {
+    fn not_recorded(&self, entry: &Entry) -> Option<Discrepancy> {
         if !self.purchase.terms.has_payment_rows || entry.charge.is_being_refunded_in_full() {
             return None;
         }
@@ -156,7 +202,7 @@ impl Ledger<'_> {
         };
         let money = entry.charge.captured();
         Some(Discrepancy::about(
-            one,
+            entry,
             FindingKind::NotRecorded,
             money,
             detail,
@@ -165,45 +211,48 @@ impl Ledger<'_> {
 
     /// Compares the parts of one payment, as a whole, with the paid row among theirs.
     fn compare_parts(&self, parts: &[usize]) -> Vec<Discrepancy> {
-        let parts: Vec<(usize, &Entry)> = (parts.iter())
-            .filter_map(|index| Some((*index, self.entries.get(*index)?)))
-            .collect();
-        let booked = (parts.iter()).find_map(|one| Some((*one, self.row(one.1.booked_by)?)));
-        let Some((first, row)) = booked else {
-            return (parts.iter())
-                .filter_map(|one| self.not_recorded(*one))
-                .collect();
-        };
-        let sum = |amount: fn(&Entry) -> Option<Money>| {
-            let amounts = parts.iter().filter_map(|(_, one)| amount(one));
-            amounts.fold(0_i64, |sum, part| sum.saturating_add(part.minor))
-        };
-        let captured = sum(|one| one.charge.captured());
-        let kept = sum(|one| one.charge.kept());
+        let parts = self.entries_at(parts);
+        for part in &parts {
+            if let Some(row) = self.row(part.booked_by) {
+                return Vec::from_iter(self.compare_sum(&parts, part, row));
+            }
+        }
+        let unrecorded = parts.iter().filter_map(|part| self.not_recorded(part));
+        unrecorded.collect()
+    }
+
+    fn compare_sum(&self, parts: &[&Entry], recorded: &Entry, row: &Row) -> Option<Discrepancy> {
+        let ours = row.money.as_ref()?;
+        let captured = sum_minor(parts.iter().filter_map(|part| part.charge.captured()));
+        let kept = sum_minor(parts.iter().filter_map(|part| part.charge.kept()));
         let is_accepted = self.purchase.terms.short_payment == ShortPayment::Accepted;
-        let ours = (row.money.iter())
-            .filter(|ours| ours.minor != captured && ours.minor != kept && !is_accepted);
-        let differs = |ours: &Money| {
-            let captured = Money::new(captured, ours.currency.code());
-            let detail = format!(
-                "{}, but for {ours}, while the provider charged {captured} in {} parts",
-                row.says(),
-                parts.len()
-            );
-            Discrepancy::about(first, FindingKind::OtherAmount, Some(captured), detail)
-        };
-        ours.map(differs).collect()
+        if ours.minor == captured || ours.minor == kept || is_accepted {
+            return None;
+        }
+        let captured = Money::new(captured, ours.currency.code());
+        let detail = format!(
+            "{}, but for {ours}, while the provider charged {captured} in {} parts",
+            row.says(),
+            parts.len()
+        );
+        Some(Discrepancy::about(
+            recorded,
+            FindingKind::OtherAmount,
+            Some(captured),
+            detail,
+        ))
     }
 
     fn unexplained_charges(&self, count: &Count) -> Option<Discrepancy> {
         let Charged::Unclear(what) = count.charged else {
             return None;
         };
-        let charges = (count.unclear.iter()).filter_map(|at| Some((*at, self.entries.get(*at)?)));
-        let newest =
-            charges.max_by_key(|(_, one)| (one.charge.made_at(), &one.charge.provider_ref))?;
+        let newest = self
+            .entries_at(&count.unclear)
+            .into_iter()
+            .max_by_key(|entry| (entry.charge.made_at(), &entry.charge.provider_ref))?;
         let detail = format!("the order has several payments. Check {what}");
-        let money = newest.1.charge.kept();
+        let money = newest.charge.kept();
         Some(Discrepancy::about(
             newest,
             FindingKind::SeveralCharges,
@@ -216,13 +265,13 @@ impl Ledger<'_> {
         if !count.misses_total || count.charged != Charged::Once {
             return None;
         }
-        let (index, entry) = self
+        let entry = self
             .counted()
-            .find(|(_, entry)| entry.role == Role::Pays && entry.booked_by.is_some())?;
+            .find(|entry| entry.role == Role::Pays && entry.booked_by.is_some())?;
         let (total, kept) = (self.purchase.total.as_ref()?, entry.charge.kept()?);
         let detail = format!("the order's total is {total}, but the provider charged {kept}");
         Some(Discrepancy::about(
-            (index, entry),
+            entry,
             FindingKind::OtherAmount,
             Some(kept),
             detail,
@@ -239,7 +288,7 @@ impl Ledger<'_> {
         if !is_paid || count.charged.is_twice() {
             return None;
         }
-        let (index, entry) = self.counted().find(|(_, entry)| {
+        let entry = self.counted().find(|entry| {
             entry.booked_by.is_none() && entry.charge.status() == ChargeStatusClass::Unrecognised
         })?;
         let detail = format!(
@@ -247,7 +296,7 @@ impl Ledger<'_> {
             entry.charge.raw
         );
         Some(Discrepancy::about(
-            (index, entry),
+            entry,
             FindingKind::SeveralCharges,
             entry.charge.requested(),
             detail,
@@ -260,135 +309,154 @@ impl Ledger<'_> {
             && doubts
                 .iter()
                 .all(|doubt| doubt.kind > DoubtKind::Unsearched);
-        let rows = &self.purchase.rows;
-        let mut own: Vec<Option<(usize, &Entry)>> = vec![None; rows.len()];
-        let rank = |entry: &Entry| (entry.booked_by.is_some(), !entry.charge.is_unpaid());
-        let mut known = HashSet::new();
-        for one @ (_, entry) in self.counted() {
-            known.extend(
-                entry
-                    .charge
-                    .aliases
-                    .iter()
-                    .chain([&entry.charge.provider_ref]),
-            );
-            if let Some(slot) = entry.row.and_then(|index| own.get_mut(index))
-                && slot.is_none_or(|(_, other)| rank(other) < rank(entry))
-            {
-                *slot = Some(one);
+        let mut known_ids = HashSet::new();
+        let mut best_of_row: HashMap<usize, &Entry> = HashMap::new();
+        for entry in self.counted() {
+            known_ids.insert(&entry.charge.provider_ref);
+            known_ids.extend(&entry.charge.aliases);
+            let Some(row) = entry.row else { continue };
+            let best = best_of_row.entry(row).or_insert(entry);
+            if rank_as_payment(best) < rank_as_payment(entry) {
+                *best = entry;
             }
         }
-        let judge = |index: usize, row: &Row, own: Option<(usize, &Entry)>| {
+
+        let mut found = Vec::new();
+        for (index, row) in self.purchase.rows.iter().enumerate() {
             let is_free = row.money.as_ref().is_some_and(|money| money.minor == 0);
             if !row.was_paid() || row.reading != RowReading::Read || is_free {
-                return None;
+                continue;
             }
-            if let Some(id) = row.provider_ref.as_ref().filter(|id| !known.contains(id)) {
-                return Some(Discrepancy {
-                    kind: FindingKind::UnknownId,
-                    entry: None,
-                    row: Some(index),
-                    money: row.money.clone(),
-                    detail: format!("{}, but the provider does not know {id}", row.says()),
-                });
+            if let Some(id) = &row.provider_ref
+                && !known_ids.contains(id)
+            {
+                let but = format!("the provider does not know {id}");
+                found.push(Discrepancy::about_row(
+                    index,
+                    row,
+                    FindingKind::UnknownId,
+                    &but,
+                ));
+            } else if let Some(entry) = best_of_row.get(&index) {
+                found.extend(unsuccessful_charge(row, entry));
+            } else if row.state == PaymentRowState::Paid && is_absence_proven {
+                let but = "the provider has no charge for it";
+                found.push(Discrepancy::about_row(
+                    index,
+                    row,
+                    FindingKind::NotCharged,
+                    but,
+                ));
             }
-            if own.is_none() && row.state == PaymentRowState::Paid && is_absence_proven {
-                return Some(Discrepancy {
-                    kind: FindingKind::NotCharged,
-                    entry: None,
-                    row: Some(index),
-                    money: row.money.clone(),
-                    detail: format!("{}, but the provider has no charge for it", row.says()),
-                });
-            }
-            let one @ (_, entry) = own.filter(|(_, entry)| entry.charge.is_unpaid())?;
-            let money = entry.charge.captured_or_requested();
-            let is_booked = row.state == PaymentRowState::Refunded
-                || money
-                    .as_ref()
-                    .is_some_and(|all| row.books.refunded >= all.minor);
-            let reason = &entry.charge.raw;
-            let detail = format!("{}, but its charge did not succeed ({reason})", row.says());
-            (!is_booked).then(|| Discrepancy::about(one, FindingKind::NotCharged, money, detail))
-        };
-        let rows = rows.iter().zip(own).enumerate();
-        rows.filter_map(|(index, (row, own))| judge(index, row, own))
-            .collect()
+        }
+        found
     }
 
-    /// Returns the charge that is booked as paid although its order is not served, and until when the application
-    /// may still be updating that order.
-    pub(super) fn paid_without_order(&self) -> Option<((usize, &Entry), Option<Instant>)> {
+    pub(super) fn paid_without_order(&self) -> Option<PaidWithoutOrder<'a>> {
         let state = self.purchase.order_state;
-        let is_kept = |(_, entry): &(usize, &Entry)| {
+        if state == OrderState::Served {
+            return None;
+        }
+        for entry in self.counted() {
+            let Some(row) = self.row(entry.booked_by) else {
+                continue;
+            };
             let charge = &entry.charge;
             // A shop may keep a fee when it cancels an order.
             let is_fee = state == OrderState::Cancelled && charge.refunded_minor() > 0;
-            let row = self.row(entry.booked_by);
-            entry.role == Role::Pays
+            if entry.role == Role::Pays
                 && charge.status() == ChargeStatusClass::Succeeded
-                && row.is_some_and(|row| row.state == PaymentRowState::Paid)
+                && row.state == PaymentRowState::Paid
                 && !is_fee
-        };
-        let one = self.counted().find(is_kept)?;
-        let row = self.row(one.1.booked_by)?;
-        let ends = (row.changed_at.or(row.created_at)).map(|at| ORDER_UPDATE_GRACE.after(at));
-        let ahead = ends.filter(|ends| self.now.is_some_and(|now| now < *ends));
-        (state != OrderState::Served).then_some((one, ahead))
+            {
+                let paid_at = row.changed_at.or(row.created_at);
+                return Some(PaidWithoutOrder {
+                    entry,
+                    row,
+                    update_due_at: self.end_if_ahead(paid_at, ORDER_UPDATE_GRACE),
+                });
+            }
+        }
+        None
     }
 
     fn unserved_order(&self) -> Option<Discrepancy> {
-        let (one, None) = self.paid_without_order()? else {
+        let paid = self.paid_without_order()?;
+        if paid.update_due_at.is_some() {
             return None;
-        };
+        }
         let order = match self.purchase.order_state {
             OrderState::Served => return None,
             OrderState::Waiting => "is not paid",
             OrderState::Cancelled => "is cancelled",
             OrderState::Missing => "does not exist",
         };
-        let detail = format!(
-            "{}, but its order {order}",
-            self.row(one.1.booked_by)?.says()
-        );
+        let detail = format!("{}, but its order {order}", paid.row.says());
+        let money = paid.entry.charge.kept();
         Some(Discrepancy::about(
-            one,
+            paid.entry,
             FindingKind::NoOrder,
-            one.1.charge.kept(),
+            money,
             detail,
         ))
     }
 
     /// Reports one discrepancy in place of two if a row stores a charge without money, and the only other charge has
     /// paid the row's amount.
-    fn merge_wrong_stored_charge(&self, all: Vec<Discrepancy>) -> Vec<Discrepancy> {
-        let merged = || {
-            let [one, other] = all.as_slice() else {
-                return None;
-            };
-            let (unrecorded, stored) = if one.kind == FindingKind::NotRecorded {
-                (one, other)
-            } else {
-                (other, one)
-            };
-            let paying = self.entries.get(unrecorded.entry?)?;
-            let row = self.row(stored.row)?;
-            let is_empty = matches!(stored.kind, FindingKind::NotCharged | FindingKind::Refunded)
-                && !self.entries.get(stored.entry?)?.charge.holds_money();
-            let is_paid = unrecorded.kind == FindingKind::NotRecorded
-                && paying.role == Role::Pays
-                && (row.money.is_none() || row.money == paying.charge.kept());
-            let id = row.provider_ref.as_ref().filter(|_| is_empty && is_paid)?;
-            Some(Discrepancy {
-                kind: FindingKind::OtherCharge,
-                detail: format!(
-                    "this charge paid the order, but {} stores {id}, which charged nothing",
-                    row.name()
-                ),
-                ..unrecorded.clone()
-            })
+    fn merge_wrong_stored_charge(&self, all: &[Discrepancy]) -> Option<Discrepancy> {
+        let (unrecorded, stored) = match all {
+            [first, second] if first.kind == FindingKind::NotRecorded => (first, second),
+            [first, second] if second.kind == FindingKind::NotRecorded => (second, first),
+            _ => return None,
         };
-        let merged = merged();
-        merged.map_or(all, |one| vec![one])
+        let paying = self.entries.get(unrecorded.entry?)?;
+        let row = self.row(stored.row)?;
+        let is_empty = matches!(stored.kind, FindingKind::NotCharged | FindingKind::Refunded)
+            && !self.entries.get(stored.entry?)?.charge.holds_money();
+        let is_paid =
+            paying.role == Role::Pays && (row.money.is_none() || row.money == paying.charge.kept());
+        if !is_empty || !is_paid {
+            return None;
+        }
+        Some(Discrepancy {
+            kind: FindingKind::OtherCharge,
+            detail: format!(
+                "this charge paid the order, but {} stores {}, which charged nothing",
+                row.name(),
+                row.provider_ref.as_ref()?
+            ),
+            ..unrecorded.clone()
+        })
     }
+}
+
+/// Of a row's charges, the one that it records comes first, and then any that may have taken money.
+fn rank_as_payment(entry: &Entry) -> impl Ord + use<> {
+    (entry.booked_by.is_some(), !entry.charge.is_unpaid())
+}
+
+/// Reports a paid row whose charge took no money, unless the row shows a refund of all of it.
+fn unsuccessful_charge(row: &Row, entry: &Entry) -> Option<Discrepancy> {
+    let money = entry.charge.captured_or_requested();
+    let is_refunded = row.state == PaymentRowState::Refunded
+        || money
+            .as_ref()
+            .is_some_and(|all| row.books.refunded >= all.minor);
+    if !entry.charge.is_unpaid() || is_refunded {
+        return None;
+    }
+    let reason = &entry.charge.raw;
+    let detail = format!("{}, but its charge did not succeed ({reason})", row.says());
+    Some(Discrepancy::about(
+        entry,
+        FindingKind::NotCharged,
+        money,
+        detail,
+    ))
+}
+
+fn sum_minor(amounts: impl Iterator<Item = Money>) -> i64 {
+    amounts
+        .map(|money| money.minor)
+        .fold(0, i64::saturating_add)
 }

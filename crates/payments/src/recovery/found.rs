@@ -1,19 +1,19 @@
 //! Rows 7 to 13: the provider reports charges.
 
-use super::super::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
-use super::super::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
-use super::super::payment::PaymentStatus;
-use super::super::record::MAX_SIBLING_PAYMENTS;
-use super::super::terms::{
-    OrderPaymentModel, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
-    RowWritesOnResume,
-};
-use super::super::time::{self, Instant, Seconds};
 use super::hits::{Hit, OperationBalance};
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, RecoveryStep, refuse_if_calibration_failed,
+    RecoveryInputs, RecoveryStep, StepRefusal, refuse_if_calibration_failed,
 };
+use crate::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
+use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
+use crate::payment::PaymentStatus;
+use crate::record::MAX_SIBLING_PAYMENTS;
+use crate::terms::{
+    OrderPaymentModel, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
+    RowWritesOnResume,
+};
+use crate::time::{self, Instant, Seconds};
 
 /// A provider look-up that found charges.
 pub(super) struct LookupWithCharges<'a> {
@@ -36,7 +36,7 @@ impl<'a> LookupWithCharges<'a> {
         if let Some(refusal) = hits.find_map(|hit| self.case.refuse_if_foreign(hit)) {
             return Decision::new(7, RecoveryStep::Refuse(refusal));
         }
-        match self.purchase.discrepancies().next().map(|one| one.kind) {
+        match self.purchase.discrepancies().next().map(|found| found.kind) {
             Some(FindingKind::ChargedTwice) => Decision::new(
                 8,
                 RecoveryStep::Refuse(self.purchase.refuse_double_charge()),
@@ -101,12 +101,7 @@ impl<'a> LookupWithCharges<'a> {
             return Decision::wait(7, why, self.next_refund_lookup_time());
         }
         if self.may_stand_in(&of_order, &own) {
-            let unfit = |hit: &&Hit<'_>| {
-                let wrong_money = self.case.refuse_if_money_mismatch(hit.charge);
-                (self.case.refuse_if_wrong_live_or_test_mode(hit.charge))
-                    .or(wrong_money.filter(|_| !hit.is(ChargeStatusClass::Open)))
-            };
-            if let Some(refusal) = of_order.iter().find_map(unfit) {
+            if let Some(refusal) = of_order.iter().find_map(|hit| self.refuse_as_stand_in(hit)) {
                 return Decision::new(7, RecoveryStep::Refuse(refusal));
             }
             own.append(&mut of_order);
@@ -114,58 +109,64 @@ impl<'a> LookupWithCharges<'a> {
         let mut paid = own
             .iter()
             .filter(|hit| hit.is(ChargeStatusClass::Succeeded));
-        let yes = paid.next();
+        let first_paid = paid.next();
         let mut rivals = of_order
             .iter()
             .filter(|hit| !self.pays_another_purchase(hit) && !self.pays_another_part(hit));
         if let Some(other) = rivals.next().or(paid.next()) {
             return refuse_other_charge(other);
         }
-        let find = |wanted: &[ChargeStatusClass]| {
-            own.iter().find(|hit| wanted.contains(&hit.charge.class))
-        };
-        let moving = find(&[ChargeStatusClass::Pending, ChargeStatusClass::Unrecognised]);
-        let open = find(&[ChargeStatusClass::Open]);
-        let hold = find(&[ChargeStatusClass::Authorised]);
-        let not_final = |hit: &ObservedCharge| {
-            let why = format!(
-                "{} is {} ({}), which is not final.",
-                hit.provider_ref, hit.class, hit.raw
-            );
-            Decision::wait(12, why, self.next_lookup_time())
-        };
-        match (yes, moving.or(open), hold) {
-            (Some(yes), Some(other), _) => {
-                let why = format!(
-                    "{} succeeded, but {} is still {}.",
-                    yes.charge.provider_ref, other.charge.provider_ref, other.charge.raw
-                );
-                Decision::wait(9, why, self.next_lookup_time())
-            }
-            (Some(yes), None, _) => self
-                .wait_or_refuse_if_inconclusive(yes.charge)
-                .or_else(|| self.refuse_if_not_due(yes.charge))
-                .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(yes.charge)),
-            (None, Some(open), None) if open.is_abandoned && self.has_last_attempt_settled() => {
-                let name = &open.charge.provider_ref;
-                Decision::refuse(
-                    11,
-                    format!(
-                        "{name} ({}) is waiting for the customer, who may still pay it.",
-                        open.charge.raw
-                    ),
-                    format!(
-                        "Have the payment service cancel {name} at the provider, then look \
-                         up again."
-                    ),
-                )
-            }
-            (None, Some(other), _) => not_final(other.charge),
-            (None, None, Some(hold)) => self
-                .decide_for_expiring_authorisation(hold.charge)
-                .unwrap_or_else(|| not_final(hold.charge)),
-            (None, None, None) => self.decide_when_all_declined(own.first().map(|hit| hit.charge)),
+        match first_paid {
+            Some(paid) => self.decide_with_paid_charge(paid.charge, &own),
+            None => self.decide_without_paid_charge(&own),
         }
+    }
+
+    fn refuse_as_stand_in(&self, hit: &Hit<'_>) -> Option<StepRefusal> {
+        let wrong_mode = self.case.refuse_if_wrong_live_or_test_mode(hit.charge);
+        if wrong_mode.is_some() || hit.is(ChargeStatusClass::Open) {
+            return wrong_mode;
+        }
+        self.case.refuse_if_money_mismatch(hit.charge)
+    }
+
+    /// Decides rows 9 and 10. `paid` is the only successful charge among the payment's `own`.
+    fn decide_with_paid_charge(&self, paid: &ObservedCharge, own: &[&Hit<'_>]) -> Decision {
+        if let Some(other) = first_unfinished(own) {
+            let why = format!(
+                "{} succeeded, but {} is still {}.",
+                paid.provider_ref, other.charge.provider_ref, other.charge.raw
+            );
+            return Decision::wait(9, why, self.next_lookup_time());
+        }
+        self.wait_or_refuse_if_inconclusive(paid)
+            .or_else(|| self.refuse_if_not_due(paid))
+            .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(paid))
+    }
+
+    /// Decides rows 11 to 13.
+    fn decide_without_paid_charge(&self, own: &[&Hit<'_>]) -> Decision {
+        let hold = own.iter().find(|hit| hit.is(ChargeStatusClass::Authorised));
+        if let Some(unfinished) = first_unfinished(own) {
+            if unfinished.is_abandoned && hold.is_none() && self.has_last_attempt_settled() {
+                return refuse_abandoned_checkout(unfinished.charge);
+            }
+            return self.wait_until_final(unfinished.charge);
+        }
+        if let Some(hold) = hold {
+            return self
+                .decide_for_expiring_authorisation(hold.charge)
+                .unwrap_or_else(|| self.wait_until_final(hold.charge));
+        }
+        self.decide_when_all_declined(own.first().map(|hit| hit.charge))
+    }
+
+    fn wait_until_final(&self, charge: &ObservedCharge) -> Decision {
+        let why = format!(
+            "{} is {} ({}), which is not final.",
+            charge.provider_ref, charge.class, charge.raw
+        );
+        Decision::wait(12, why, self.next_lookup_time())
     }
 
     /// Whether the order's charges may be treated as this payment's own.
@@ -180,7 +181,7 @@ impl<'a> LookupWithCharges<'a> {
             && detail
                 .siblings
                 .iter()
-                .all(|one| one.status == PaymentStatus::Failed)
+                .all(|sibling| sibling.status == PaymentStatus::Failed)
             && own.iter().all(|hit| hit.is(ChargeStatusClass::Failed))
             && matches!(of_order, [only] if !only.is(ChargeStatusClass::Refunding));
         of_order.iter().all(|hit| hit.names_only_order(detail))
@@ -318,11 +319,11 @@ impl<'a> LookupWithCharges<'a> {
 
     /// Returns the decision to mark the payment as paid with its only successful charge (row 10 of the recovery
     /// decision table), unless another payment row already stores that charge.
-    fn mark_paid_unless_stored_elsewhere(&self, yes: &ObservedCharge) -> Decision {
+    fn mark_paid_unless_stored_elsewhere(&self, paid: &ObservedCharge) -> Decision {
         let holds = |stored: &Option<_>| {
             stored
                 .as_ref()
-                .is_some_and(|stored| yes.is_known_by_id(stored))
+                .is_some_and(|stored| paid.is_known_by_id(stored))
         };
         match self
             .case
@@ -331,18 +332,18 @@ impl<'a> LookupWithCharges<'a> {
             .iter()
             .find(|sibling| holds(&sibling.provider_ref))
         {
-            Some(other) => refuse_charge_stored_elsewhere(yes, other.payment.as_str(), 7),
+            Some(other) => refuse_charge_stored_elsewhere(paid, other.payment.as_str(), 7),
             None => self
                 .refuse_if_no_payment_row(
-                    yes,
+                    paid,
                     OrderPaymentModel::NotMapped != self.case.detail.terms.orders,
                 )
                 .unwrap_or_else(|| match self.correction_to_mark_paid() {
-                    Some(correction) => self.correct(10, correction, yes),
+                    Some(correction) => self.correct(10, correction, paid),
                     None => Decision::new(
                         10,
                         RecoveryStep::Adopt {
-                            charge: yes.clone(),
+                            charge: paid.clone(),
                         },
                     ),
                 }),
@@ -469,6 +470,27 @@ pub(super) fn refuse_charge_stored_elsewhere(
             hit.provider_ref
         ),
         MANUAL_RECONCILIATION_ADVICE,
+    )
+}
+
+/// Returns a charge that the provider is still processing, or else one that waits for the customer.
+fn first_unfinished<'h>(hits: &[&'h Hit<'h>]) -> Option<&'h Hit<'h>> {
+    let processing = hits
+        .iter()
+        .find(|hit| hit.is(ChargeStatusClass::Pending) || hit.is(ChargeStatusClass::Unrecognised));
+    let open = hits.iter().find(|hit| hit.is(ChargeStatusClass::Open));
+    processing.or(open).copied()
+}
+
+fn refuse_abandoned_checkout(charge: &ObservedCharge) -> Decision {
+    let name = &charge.provider_ref;
+    Decision::refuse(
+        11,
+        format!(
+            "{name} ({}) is waiting for the customer, who may still pay it.",
+            charge.raw
+        ),
+        format!("Have the payment service cancel {name} at the provider, then look up again."),
     )
 }
 

@@ -35,14 +35,16 @@ impl<'a> OperationBalance<'a> {
 
     pub fn hits(&self) -> Vec<Hit<'_>> {
         let deciding = self.look_up.charges_for_recovery_decision();
-        let entries = self.balance.entries.iter().enumerate();
-        entries
-            .filter(|(_, entry)| deciding.contains(&&entry.charge))
-            .map(|(index, entry)| Hit {
+        let open_ends = &self.balance.open_ends;
+        self.balance
+            .entries
+            .iter()
+            .filter(|entry| deciding.contains(&&entry.charge))
+            .map(|entry| Hit {
                 charge: &entry.charge,
                 owner: entry.charge.determine_charge_owner(self.detail),
                 entry,
-                is_abandoned: (self.balance.open_ends).contains(&OpenEnd::AbandonedCheckout(index)),
+                is_abandoned: open_ends.contains(&OpenEnd::AbandonedCheckout(entry.index)),
             })
             .collect()
     }
@@ -61,19 +63,19 @@ impl<'a> OperationBalance<'a> {
                 .is_some_and(is_own)
         });
         let discrepancies = self.balance.discrepancies.iter();
-        discrepancies.filter(move |one| match one.row.and_then(|index| rows.get(index)) {
-            Some(row) if is_own(row) => true,
-            _ if !is_paid_once => false,
-            _ if one.kind == FindingKind::ChargedTwice && has_own_money => true,
-            row => row.is_none() && !has_open_sibling,
+        discrepancies.filter(move |found| {
+            let row = found.row.and_then(|index| rows.get(index));
+            let doubles_own_charge = found.kind == FindingKind::ChargedTwice && has_own_money;
+            let is_nobody_else_s = row.is_none() && !has_open_sibling;
+            row.is_some_and(is_own) || (is_paid_once && (doubles_own_charge || is_nobody_else_s))
         })
     }
 
     pub fn has(&self, kind: FindingKind) -> bool {
-        self.discrepancies().any(|one| one.kind == kind)
+        self.discrepancies().any(|found| found.kind == kind)
     }
 
-    /// Words a double charge, and names the charges to refund if the balance does.
+    /// Describes a double charge, and names the charges to refund if the balance does.
     pub fn refuse_double_charge(&self) -> StepRefusal {
         let describe =
             |entry: &Entry| format!("{} ({})", entry.charge.provider_ref, entry.charge.money());
@@ -84,8 +86,11 @@ impl<'a> OperationBalance<'a> {
             kept.unwrap_or_default(),
             extra.join(" and ")
         );
-        let owed: Vec<String> = (self.balance.refunds_owed())
-            .map(|(charge, money)| format!("{} ({money})", charge.provider_ref))
+        let owed: Vec<String> = self
+            .balance
+            .refunds_owed()
+            .iter()
+            .map(|refund| format!("{} ({})", refund.charge.provider_ref, refund.money))
             .collect();
         let way_out = match self.balance.refund_obstacle {
             Some(obstacle) => format!(

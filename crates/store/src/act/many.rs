@@ -53,10 +53,10 @@ impl PgStore {
 
     /// Makes or decides several requests for approval, and returns the outcomes in the same order.
     pub async fn submit_approval_actions(&self, all: Vec<ApprovalAction>) -> Vec<Outcome> {
-        let calls = all.iter().map(|one| {
+        let calls = all.iter().map(|action| {
             (
-                approval_function_name(one).to_owned(),
-                one.database_command(),
+                approval_function_name(action).to_owned(),
+                action.database_command(),
             )
         });
         self.log_intents_and_run_guarded_calls(calls.collect())

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::by_purchase::Purchase;
+use payments::balance::OwedRefund;
 use payments::ids::ProviderRef;
 use payments::money::Money;
 
@@ -39,7 +40,8 @@ pub(super) fn charges_to_refund(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> 
     );
     let owed = balance
         .refunds_owed()
-        .map(|(charge, money)| ChargeToRefund {
+        .into_iter()
+        .map(|OwedRefund { charge, money }| ChargeToRefund {
             charge: charge.id_for_refund().clone(),
             money,
             why: match subscription_advice(
